@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rooms of the services core call each other in one direction, and only through their doors.
+"""The rooms of the services core call each other in one direction, and only through their doors. Within a room, only a
+few files call each other in a cycle.
 
 Calls are read from the objects' symbols, so a declaration in the wrong header hides none. The files at the top of
 src/core/marathon are in no room. They may use all rooms, and no room may call them.
@@ -17,20 +18,29 @@ import purity
 CORE = "src/core/marathon"
 TOP = "the top"
 ALL = "*.h"
+# Each of these may use those before it. All other rooms may use them all.
+BASE = ["definition", "state", "instances", "agents", "volumes", "recovery", "scheduler"]
 # For each room: the rooms that it may use, and the headers that others may include.
 ROOMS = {
     "definition": ([], ALL),
-    "state": (["definition"], ALL),
-    "instances": (["definition", "state"],
-                  "age.h app.h blame.h closing.h health.h inherit.h instance.h instances.h launch.h member.h offers.h owner.h placing.h "
-                  "loss.h node_list.h nodes.h pod_tasks.h presence.h queue.h reservation.h room.h silent.h spread.h status.h "
-                  "sticky.h vacancy.h yield.h"),
-    "names": (["definition", "state", "instances"], "dns.h dns_kept.h names.h"),
-    "apps": (["definition", "state", "instances", "names"], "apps.h"),
-    "jobs": (["definition", "state", "instances"], "jobs.h"),
-    "runs": (["definition", "state", "instances"], "runs.h"),
-    "api": (["definition", "state", "instances", "agents", "volumes", "recovery", "apps", "jobs", "runs"], "openapi.h routes.h schema.h"),
+    "state": (BASE[:1], ALL),
+    "instances": (BASE[:2], "amounts.h app.h health.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h"),
+    "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h presence.h room.h"),
+    "volumes": (BASE[:4], "reservation.h"),
+    "recovery": (BASE[:5], "age.h inherit.h loss.h"),
+    "scheduler": (BASE[:6], "blame_place.h launch.h member.h offers.h placing.h silent.h spread.h status.h sticky.h vacancy.h yield.h"),
+    "names": (BASE, "dns.h dns_kept.h names.h"),
+    "apps": (BASE + ["names"], "apps.h"),
+    "jobs": (BASE, "jobs.h"),
+    "runs": (BASE, "indices.h run.h runs.h"),
+    "queue": (BASE + ["runs"], "order.h"),
+    "runs_api": (BASE + ["runs", "queue"], "runs_api.h"),
+    "api": (BASE + ["apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
 }
+# Headers that only the rooms of BASE and the top may include.
+BASE_HEADERS = ["instances/fleet.h", "agents/blame_parts.h", "volumes/reservation_parts.h"]
+# The most files that may call each other in a cycle.
+CYCLE_MAX = 15
 # The core's interface to its shell. Each room defines its own part of it.
 INTERFACE = "marathon.h"
 
@@ -69,7 +79,7 @@ def judge_include(path, header):
         return "%s may not use %s" % (room, other)
     if is_door(header):
         return None
-    if room != other:
+    if room != other and not (header in BASE_HEADERS and room in (*BASE, TOP)):
         return "it is private to %s" % other
     return "it is private, and a door would show it to all" if own.endswith(".h") and is_door(own) else None
 
@@ -83,22 +93,55 @@ def find_wrong_includes(root):
     return found
 
 
-def find_wrong_calls(root, build):
+def read_calls(root, build):
+    """For each file of the core: each symbol that it takes from another file, and that file."""
     compiled = dict(purity.list_objects(build))
     objects = {path: compiled.get(os.path.realpath(os.path.join(root, CORE, path))) for path in list_core(root, "*.c")}
     missing = [path for path, made in objects.items() if made is None or not os.path.exists(made)]
     if missing or not objects:
-        return ["%s has no object of %s" % (build, ", ".join(missing) or CORE)]
+        raise FileNotFoundError("%s has no object of %s" % (build, ", ".join(missing) or CORE))
     defined = purity.list_symbols(list(objects.values()), "--defined-only", "--extern-only")
     imported = purity.list_symbols(list(objects.values()), "-u")
     homes = {symbol: path for path, made in objects.items() for symbol in defined[made]}
-    return ["%s uses %s of %s: %s may not use %s" % (path, symbol, homes[symbol], find_room(path), find_room(homes[symbol]))
-            for path, made in objects.items() for symbol in sorted(imported[made] & homes.keys())
-            if not may_use(find_room(path), find_room(homes[symbol]))]
+    return {path: {symbol: homes[symbol] for symbol in sorted(imported[made] & homes.keys())} for path, made in objects.items()}
 
 
-def find_faults(root, build):
-    return find_strangers(root) or find_wrong_includes(root) + find_wrong_calls(root, build)
+def find_wrong_calls(calls):
+    return ["%s uses %s of %s: %s may not use %s" % (path, symbol, home, find_room(path), find_room(home))
+            for path, used in calls.items() for symbol, home in used.items() if not may_use(find_room(path), find_room(home))]
+
+
+def find_reachable(calls, start):
+    seen, waiting = set(), [start]
+    while waiting:
+        new = set(calls[waiting.pop()].values()) - seen
+        seen |= new
+        waiting += new
+    return seen
+
+
+def find_cycles(calls):
+    """The sets of files in which each calls every other, directly or not. The largest comes first."""
+    reachable = {path: find_reachable(calls, path) for path in calls}
+    cycles = {tuple(sorted(other for other in reachable[path] if path in reachable[other])) for path in calls}
+    return sorted(cycles - {()}, key=lambda cycle: (-len(cycle), cycle))
+
+
+def describe_cycles(cycles):
+    """One line with the size of each room's largest cycle."""
+    sizes = {room: max((len(cycle) for cycle in cycles if room in map(find_room, cycle)), default=0) for room in [*ROOMS, TOP]}
+    return "files in the largest call cycle: " + ", ".join("%s %d" % size for size in sizes.items())
+
+
+def find_faults(root, build, report=print):
+    if strangers := find_strangers(root):
+        return strangers
+    calls = read_calls(root, build)
+    cycles = find_cycles(calls)
+    report(describe_cycles(cycles))
+    return find_wrong_includes(root) + find_wrong_calls(calls) + [
+        "%d files call each other in a cycle, and %d may: %s" % (len(cycle), CYCLE_MAX, " ".join(cycle))
+        for cycle in cycles if len(cycle) > CYCLE_MAX]
 
 
 # ---- the check of this check ----
@@ -107,9 +150,9 @@ SOUND = {
     "marathon.c": '#include "marathon/runs/runs.h"\nint top(void) { return runs(); }',
     "state/state.c": "int state(void) { return 1; }",
     "jobs/job.c": "int job(void) { return 1; }",
-    "runs/run.h": "int state(void);",
+    "runs/run_fate.h": "int state(void);",
     "runs/runs.h": "int runs(void);",
-    "runs/run.c": '#include "marathon/runs/run.h"\nint runs(void) { return state(); }',
+    "runs/run.c": '#include "marathon/runs/run_fate.h"\nint runs(void) { return state(); }',
     **{room + "/README.md": "" for room in ("state", "jobs", "runs")},
 }
 # Each is one file more or another text, and a part of what must be said about it.
@@ -118,13 +161,20 @@ FAULTS = [
     ("runs/across.c", "int job(void);\nint across(void) { return job(); }", "runs may not use jobs"),
     ("runs/to_top.c", "int top(void);\nint (*const to_top)(void) = top;", "runs may not use the top"),
     ("state/up.h", '#include "marathon/runs/runs.h"', "state may not use runs"),
-    ("store.h", '#include "marathon/runs/run.h"', "it is private to runs"),
-    ("runs/runs.h", '#include "marathon/runs/run.h"\nint runs(void);', "a door would show it"),
+    ("store.h", '#include "marathon/runs/run_fate.h"', "it is private to runs"),
+    ("runs/runs.h", '#include "marathon/runs/run_fate.h"\nint runs(void);', "a door would show it"),
+    ("jobs/job.h", '#include "marathon/instances/fleet.h"', "it is private to instances"),
     ("attic/old.h", "", "attic has no row"),
 ]
 
 
-def judge_sample(files):
+def make_cycle(size):
+    """Files of a room, each of which calls the next."""
+    return {"jobs/link%d.c" % at: "int link%d(void);\nint link%d(void) { return link%d(); }" % ((at + 1) % size, at, (at + 1) % size)
+            for at in range(size)}
+
+
+def judge_sample(files, report=lambda line: None):
     """Compiles a small core, and returns what find_faults says of it."""
     with tempfile.TemporaryDirectory(prefix="meseta-rooms-") as root:
         commands = []
@@ -137,11 +187,16 @@ def judge_sample(files):
             subprocess.run(["cc", "-c", "-Isrc/core", commands[-1]["file"], "-o", commands[-1]["output"]], cwd=root, check=True)
         with open(os.path.join(root, "compile_commands.json"), "w", encoding="utf-8") as file:
             json.dump(commands, file)
-        return find_faults(root, root)
+        return find_faults(root, root, report)
 
 
 def check_rooms_see():
     """The check of the rooms passes a small sound core, and finds each fault that is put into it."""
-    found = ["in a sound core: " + line for line in judge_sample(SOUND)]
+    reports = []
+    found = ["in a sound core: " + line for line in judge_sample({**SOUND, **make_cycle(CYCLE_MAX)}, reports.append)]
+    if not any("jobs %d, runs 0," % CYCLE_MAX in line for line in reports):
+        found.append("the cycles of a sound core are reported as %r" % reports)
+    if not any("in a cycle" in line for line in judge_sample({**SOUND, **make_cycle(CYCLE_MAX + 1)})):
+        found.append("a cycle of %d files passes" % (CYCLE_MAX + 1))
     return found + ["%s passes, although: %s" % (name, words) for name, text, words in FAULTS
                     if not any(words in line for line in judge_sample({**SOUND, name: text}))]

@@ -6,11 +6,12 @@
 #include "base/text.h"
 #include "marathon/agents/blame.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/queue/order.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
+#include "marathon/scheduler/status.h"
 #include "model/trouble_machine.h"
 
 enum { LOOKS_PER_SLICE = 2000 };

@@ -11,26 +11,32 @@
 #include "base/check.h"
 #include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
+#include "marathon/agents/moved.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
+#include "marathon/agents/room.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/member.h"
-#include "marathon/instances/offers.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/room.h"
-#include "marathon/instances/silent.h"
-#include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/names/names.h"
+#include "marathon/queue/order.h"
 #include "marathon/recovery/age.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/restore.h"
 #include "marathon/roles.h"
 #include "marathon/runs/runs.h"
+#include "marathon/runs_api/runs_api.h"
+#include "marathon/scheduler/offers.h"
+#include "marathon/scheduler/silent.h"
+#include "marathon/scheduler/status.h"
+#include "marathon/scheduler/yield.h"
 #include "marathon/state/event.h"
 #include "marathon/state/former.h"
 #include "marathon/store.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/reservation_parts.h"
 
 void marathon_options_init(struct marathon_options *options)
 {
@@ -56,6 +62,12 @@ void marathon_options_init(struct marathon_options *options)
 
 static const struct owner *const owners[] = {&apps_owner, &jobs_owner, &runs_owner, NULL};
 
+static const struct instance_listener instance_listener = {
+    .on_instance_removed = reservation_leave,
+    .on_app_freed = reservation_wipe_all,
+    .on_check_unanswered = moved_look_for_nodes,
+};
+
 struct marathon *marathon_new(const struct marathon_options *options,
                               const struct marathon_effects *effects, void *ctx)
 {
@@ -77,10 +89,21 @@ struct marathon *marathon_new(const struct marathon_options *options,
     };
     m->framework_id = mem_strdup("");
     prng_seed(&m->prng, options->seed);
-    instances_begin(m, owners);
+    instances_begin(m, owners, &instance_listener);
+    closings_begin(m);
+    presence_begin(m);
+    nodes_begin(m);
+    blame_begin(m);
+    reservations_begin(m);
+    inherit_init(m);
+    age_begin(m);
+    offers_begin(m);
+    reconciler_begin(m);
+    yielding_begin(m);
     apps_begin(m);
     jobs_begin(m);
-    runs_begin(m);
+    runs_begin(m, &order_listener);
+    order_begin(m);
     roles_begin(m);
     return m;
 }
@@ -94,8 +117,15 @@ struct marathon *marathon_free(struct marathon *m)
     offers_drop(m);
     apps_free(m);
     runs_free(m);
+    order_free(m);
     jobs_free(m);
     instances_free(m);
+    inherit_free(m);
+    reservations_free(m);
+    blame_free(m);
+    nodes_free(m);
+    presence_free(m);
+    closings_free(m);
     names_free(m);
     roles_free(m);
     formers_free(m);
@@ -374,7 +404,7 @@ void marathon_step(struct marathon *m, struct instant now)
     nodes_follow(m, runs_wait(m));
     runs_follow_queue(m);
     roles_tell(m);
-    queue_ask_for_offers(m, runs_wait(m));
+    offers_ask(m, runs_wait(m));
     marathon_write(m);
     instances_end_step(m);
 }

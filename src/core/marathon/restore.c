@@ -9,11 +9,12 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/queue/order.h"
 #include "marathon/recovery/age.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
+#include "marathon/scheduler/status.h"
 #include "marathon/volumes/reservation.h"
 
 struct listing {

@@ -12,6 +12,7 @@
 #include "marathon/apps/apps.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/queue/order.h"
 #include "marathon/recovery/age.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/former.h"

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "marathon/instances/room.h"
+#include "marathon/agents/room.h"
 #include "marathond/query.h"
 
 struct look {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "marathon/definition/doc.h"
-#include "marathon/instances/status.h"
+#include "marathon/scheduler/status.h"
 
 // The JSON in this file has apostrophes for quotation marks.
 static char *quoted(struct world *w, const char *text)

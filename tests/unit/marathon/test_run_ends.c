@@ -2,7 +2,7 @@
 //
 // The state and the end of an element, when reports come late, in any order, or not at all.
 
-#include "marathon/instances/status.h"
+#include "marathon/scheduler/status.h"
 #include "model/end_texts.h"
 #include "run_stories.h"
 

@@ -205,7 +205,7 @@ static void test_a_run_claims_an_agent_for_its_gpus(void **state)
     submit(&w, ",'gpus':1", "");
     world_turn(&w, 3);
     EXPECT(&w, 3, "r");
-    assert_true(runs_need_all_offers(w.core));
+    assert_true(runs_owner.needs_all_offers(w.core));
     world_close(&w);
 }
 
@@ -266,11 +266,11 @@ static void test_a_run_on_several_nodes_asks_for_the_other_agents(void **state)
     open_world(&w, 2, state);
     submit(&w, ",'cpus':4", ",'array':'1-3'");
     world_turn(&w, 3);
-    assert_false(runs_need_all_offers(w.core));
+    assert_false(runs_owner.needs_all_offers(w.core));
     submit(&w, "", ",'nodes':2");
-    assert_true(runs_need_all_offers(w.core));
+    assert_true(runs_owner.needs_all_offers(w.core));
     act(&w, "4", "hold", "");
-    assert_false(runs_need_all_offers(w.core));
+    assert_false(runs_owner.needs_all_offers(w.core));
     world_close(&w);
 }
 

@@ -15,7 +15,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "marathon/instances/room.h"
+#include "marathon/agents/room.h"
 #include "marathon/marathon.h"
 #include "model/resources.h"
 #include "wire/json_tree.h"

@@ -7,10 +7,11 @@
 #include "base/log.h"
 #include "base/utf8.h"
 #include "marathon/agents/blame_parts.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/outcome.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/status.h"
 #include "model/node_name.h"
 #include "model/task_state.h"
 #include "model/value.h"
@@ -168,13 +169,14 @@ static void raise_to(int64_t *most, int64_t value)
     *most = value > *most ? value : *most;
 }
 
-void blame_note_offer(struct marathon *m, const struct offer *o)
+void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                      const struct resources *plain)
 {
     struct known_agent *agent =
-        blame_see_agent(m->blame, o->offer->agent_id->value, node_name_of_offer(o->offer));
-    raise_to(&agent->cpus, resources_scalar_of(o->left, "cpus", false));
-    raise_to(&agent->mem, resources_scalar_of(o->left, "mem", false));
-    raise_to(&agent->gpus, resources_scalar_of(o->left, "gpus", false));
+        blame_see_agent(m->blame, offer->agent_id->value, node_name_of_offer(offer));
+    raise_to(&agent->cpus, resources_scalar_of(plain, "cpus", false));
+    raise_to(&agent->mem, resources_scalar_of(plain, "mem", false));
+    raise_to(&agent->gpus, resources_scalar_of(plain, "gpus", false));
 }
 
 // A full agent makes no offer, so a new leader knows it only by its tasks.

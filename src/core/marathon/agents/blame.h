@@ -12,13 +12,16 @@
 
 #pragma once
 
-#include "marathon/instances/placing.h"
+#include "marathon/instances/instance.h"
 #include "marathon/state/rest.h"
 
 // A retry waits this long for another agent than the one that has failed it.
 #define BLAME_PATIENCE_MS 60000
 // Retries without a limit end after so many launches in a row that could not be started.
 #define BLAME_ENDLESS_STARTS_MAX 30
+
+void blame_begin(struct marathon *m);
+void blame_free(struct marathon *m);
 
 // Returns whether to give up on a task whose outcome has `is_unstartable`. `count` is the number of
 // such outcomes in a row, with this one. Call it after status_note_end.
@@ -34,19 +37,6 @@ void blame_forget_agent(struct marathon *m, const char *agent_id); // the master
 void blame_forget_work(struct marathon *m, const char *app_id);    // it has ended
 // Lets work that was given up begin afresh. `cannot_start`: its owner has given it up.
 void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start);
-
-// ---- blame_place.c ----
-// Returns whether the work has an agent to avoid, so that the order of offers matters.
-bool blame_has_doubts(const struct placing *p);
-bool blame_doubts(const struct placing *p, const struct offer *o); // another would be better
-bool blame_rests(const struct placing *p, const char *agent_id);   // from this work, or from all
-// Returns whether the work should rather wait than take this offer. `needed` is the number of
-// agents that it takes at once. If so, the offers are asked for again later.
-bool blame_refuses(struct placing *p, const struct offer *o, size_t needed);
-// Returns whether the app has refused an agent that cannot start it, and waits for full ones. There
-// are then enough agents that it does not shun. `app` may be NULL.
-bool blame_awaits_others(const struct app *app);
-bool blame_shuns(struct app *app, const char *agent_id);
 
 // ---- blame_show.c ----
 // Adds to the map: agent id -> one of its rests in words, which live in `arena`.

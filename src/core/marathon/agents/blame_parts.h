@@ -6,6 +6,7 @@
 #pragma once
 
 #include "marathon/agents/blame.h"
+#include "model/resources.h"
 
 // Tasks that failed in a row on one agent, and the rest that may follow from them.
 struct streak {
@@ -76,15 +77,14 @@ struct blame {
 };
 
 // ---- blame.c ----
-void blame_begin(struct marathon *m);
-void blame_free(struct marathon *m);
 void blame_keep(struct blame *all);   // has the rests stored
 void blame_resume(struct blame *all); // call when the instances and the rests are loaded
 struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host);
 // Return whether the agent's rest from all work holds for every user, or for that app's.
 bool blame_holds_for_all(const struct known_agent *agent);
 bool blame_holds_for(const struct known_agent *agent, const struct app *app);
-void blame_note_offer(struct marathon *m, const struct offer *o);
+void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                      const struct resources *plain);
 void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Counts a failure that is no task's, such as that of a volume's creation.
 void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message);
@@ -108,8 +108,3 @@ void pace_note_failure(struct blame *all, const struct known_agent *agent, const
 void pace_forget_agent(struct blame *all, const struct known_agent *agent);
 // Returns the pace of the app's user if it slows her jobs on some agent, and NULL otherwise.
 struct pace *pace_find(const struct app *app);
-
-// ---- blame_place.c ----
-// Like placing_choose, for work that has doubts.
-struct offer *blame_choose(struct placing *p);
-void blame_note_launch(struct placing *p, const struct offer *o);

@@ -69,3 +69,9 @@ void moved_follow_nodes(struct marathon *m)
             follow_node(m, i, node);
     }
 }
+
+void moved_look_for_nodes(struct marathon *m)
+{
+    if (m->options.roster != NULL)
+        nodes_renew(m);
+}

@@ -9,3 +9,5 @@ struct marathon;
 
 // Compares each instance with its node. Call it after a new list of the master.
 void moved_follow_nodes(struct marathon *m);
+// Asks for a new list, since a task that does not respond may have a new address.
+void moved_look_for_nodes(struct marathon *m);

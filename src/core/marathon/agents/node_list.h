@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "marathon/instances/room.h"
+#include "marathon/agents/room.h"
 #include "proto/mesos.pb-c.h"
 
 #define NODE_GPU_TYPE "gpu_type" // the attribute that names the type of an agent's GPUs

@@ -7,9 +7,8 @@
 #include "marathon/agents/closing.h"
 #include "marathon/agents/moved.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/offers.h"
-#include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"
+#include "model/resources.h"
 
 // How old the list may get. A long list costs the master more, so it lasts longer.
 #define FOLLOW_NS (5 * NS_PER_S) // while it is needed
@@ -21,24 +20,10 @@
 
 enum { OFFERED_MAX = 100000 }; // nodes that are known only by offers
 
-// What the service's own tasks hold on one agent. It exists while there are any.
-struct tenancy {
-    size_t count;
-    struct amounts of[TENANT_KINDS];
-    char agent_id[];
-};
-
-// What an instance holds by its definition.
-struct footprint {
-    struct amounts amounts;
-    bool has_volumes;
-};
-
 struct nodes {
     struct marathon *marathon;
     struct node_list *list; // its arena also has the nodes that were added to it
     struct map by_id;       // struct node
-    struct map tenancies;   // agent id -> struct tenancy
     uint64_t version, digest;
     bool is_known;
     bool may_have_gpus;  // by the master's last answer
@@ -51,10 +36,6 @@ struct nodes {
     int64_t asked_at;    // monotonic
     int64_t answered_at; // monotonic; 0: never
     struct timer timer;  // only makes a step due
-    // The earlier version of an app that was parsed last. An app's instances are read in a row.
-    char *parsed_app; // NULL: none
-    int64_t parsed_time;
-    struct footprint parsed;
 };
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -71,12 +52,8 @@ void nodes_begin(struct marathon *m)
 
 void nodes_free(struct marathon *m)
 {
-    MAP_FOREACH (&m->nodes->tenancies, entry)
-        mem_free(entry->value);
-    map_free(&m->nodes->tenancies);
     map_free(&m->nodes->by_id);
     node_list_free(m->nodes->list);
-    mem_free(m->nodes->parsed_app);
 }
 
 static int64_t find_period(const struct nodes *all)
@@ -121,87 +98,16 @@ uint64_t nodes_version(const struct marathon *m)
 
 // ---- the service's own tasks ----
 
-static struct amounts held_by(const struct marathon *m, const char *agent_id, enum tenant kind)
-{
-    const struct tenancy *t = map_get(&m->nodes->tenancies, agent_id);
-    return t != NULL ? t->of[kind] : (struct amounts){0};
-}
-
 // The part that comes from the pools.
 static struct amounts held_plainly(const struct marathon *m, const char *agent_id)
 {
-    return amounts_sum(held_by(m, agent_id, TENANT_RUN), held_by(m, agent_id, TENANT_APP));
+    return amounts_sum(tenancy_held(m, agent_id, TENANT_RUN),
+                       tenancy_held(m, agent_id, TENANT_APP));
 }
 
 static struct amounts held_in_all(const struct marathon *m, const char *agent_id)
 {
-    return amounts_sum(held_plainly(m, agent_id), held_by(m, agent_id, TENANT_RESERVED));
-}
-
-void nodes_release(struct instance *i)
-{
-    struct tenancy *t = TAKE_PTR(i->tenancy);
-    if (t == NULL)
-        return;
-    t->of[i->tenant] = amounts_rest(t->of[i->tenant], i->held);
-    if (--t->count == 0)
-        mem_free(map_remove(&i->marathon->nodes->tenancies, t->agent_id));
-}
-
-static struct footprint footprint_of(const struct spec *spec)
-{
-    return (struct footprint){amounts_of_spec(spec), spec->volume_count > 0};
-}
-
-// If the instance's own version is no longer kept, the current one has to do.
-static struct footprint find_footprint(const struct instance *i)
-{
-    struct nodes *all = i->marathon->nodes;
-    const struct app *app = i->app;
-    const struct kept_version *own =
-        i->configured_at != app->current.configured_at ? app_version_at(app, i->version) : NULL;
-    if (own == NULL)
-        return footprint_of(&app->current.spec);
-    if (own->time == all->parsed_time && text_is_equal(all->parsed_app, app->id))
-        return all->parsed;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    Marathon__App *definition = app_parse(own->text, arena);
-    struct spec spec = {0};
-    if (definition == NULL)
-        return footprint_of(&app->current.spec);
-    spec_read(arena, definition, &spec);
-    mem_free(all->parsed_app);
-    all->parsed_app = mem_strdup(app->id);
-    all->parsed_time = own->time;
-    all->parsed = footprint_of(&spec);
-    spec_free(&spec);
-    return all->parsed;
-}
-
-void nodes_count(struct instance *i)
-{
-    struct map *all = &i->marathon->nodes->tenancies;
-    if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE || i->agent_id == NULL) {
-        nodes_release(i);
-        return;
-    }
-    if (i->tenancy != NULL)
-        return;
-    struct tenancy *t = map_get(all, i->agent_id);
-    if (t == NULL) {
-        size_t size = strlen(i->agent_id) + 1;
-        t = mem_zalloc(sizeof(*t) + size);
-        memcpy(t->agent_id, i->agent_id, size);
-        map_put(all, i->agent_id, t);
-    }
-    const struct footprint footprint = find_footprint(i);
-    i->tenancy = t;
-    i->tenant = i->app->owner->is_planned ? TENANT_RUN : TENANT_APP;
-    if (footprint.has_volumes)
-        i->tenant = TENANT_RESERVED;
-    i->held = footprint.amounts;
-    t->of[i->tenant] = amounts_sum(t->of[i->tenant], i->held);
-    t->count++;
+    return amounts_sum(held_plainly(m, agent_id), tenancy_held(m, agent_id, TENANT_RESERVED));
 }
 
 // ---- a node ----
@@ -229,7 +135,7 @@ struct amounts node_most(const struct node *node, const char *role)
 
 struct amounts node_others(const struct marathon *m, const struct node *node, const char *role)
 {
-    struct amounts others = held_by(m, node->id, TENANT_APP);
+    struct amounts others = tenancy_held(m, node->id, TENANT_APP);
     for (size_t i = 0; i < node->pool_count; i++)
         if (is_open_to(&node->pools[i], role))
             others = amounts_sum(others, node->pools[i].foreign);
@@ -238,7 +144,7 @@ struct amounts node_others(const struct marathon *m, const struct node *node, co
 
 struct amounts node_by_runs(const struct marathon *m, const struct node *node)
 {
-    return held_by(m, node->id, TENANT_RUN);
+    return tenancy_held(m, node->id, TENANT_RUN);
 }
 
 struct amounts node_allocated(const struct marathon *m, const struct node *node)
@@ -307,9 +213,24 @@ bool node_is_allowed(const struct marathon *m, const struct constraint *c, struc
     return nodes_allow(m, c, tally, &names, node_value_of(node, c->field), instances);
 }
 
+static bool names_domain(const struct spec *spec)
+{
+    for (size_t i = 0; i < spec->constraint_count; i++)
+        if (strcmp(spec->constraints[i].field, "@region") == 0 ||
+            strcmp(spec->constraints[i].field, "@zone") == 0)
+            return true;
+    return false;
+}
+
+bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const char *region)
+{
+    return region == NULL || m->region == NULL || strcmp(region, m->region) == 0 ||
+           names_domain(spec);
+}
+
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec)
 {
-    if ((node->broken_parts & spec->parts) != 0 || !placing_allows_region(m, spec, node->region))
+    if ((node->broken_parts & spec->parts) != 0 || !nodes_allow_region(m, spec, node->region))
         return false;
     for (size_t i = 0; i < spec->constraint_count; i++) {
         const struct constraint *c = &spec->constraints[i];
@@ -318,6 +239,24 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
             return false;
     }
     return true;
+}
+
+// ---- an instance's node ----
+
+// A task that an earlier release launched has no stored name.
+const char *instance_node_name(const struct instance *i)
+{
+    if (i->node_name != NULL)
+        return i->node_name;
+    const struct node *node = i->agent_id != NULL ? nodes_find(i->marathon, i->agent_id) : NULL;
+    return node != NULL && strcmp(node->name, node->host) != 0 ? node->name : i->host;
+}
+
+void instance_put_node_name(const struct instance *i, struct json_writer *w)
+{
+    const char *name = instance_node_name(i);
+    if (name != i->host)
+        JSON_KEY_STRING(w, "nodeName", name);
 }
 
 // ---- agents with GPUs ----
@@ -429,15 +368,15 @@ static void add_unlisted(struct node *node, struct amounts more)
 
 // An offer is newer than the list, and only an active agent has one. Returns NULL if there are too
 // many nodes.
-static struct node *find_offered(struct nodes *all, const struct offer *o)
+static struct node *find_offered(struct nodes *all, const Mesos__V1__Offer *offer)
 {
-    struct node *node = map_get(&all->by_id, o->offer->agent_id->value);
+    struct node *node = map_get(&all->by_id, offer->agent_id->value);
     if (node != NULL && node->state == NODE_ACTIVE)
         return node;
     if (node == NULL && all->by_id.count >= all->list->count + OFFERED_MAX)
         return NULL;
     if (node == NULL || amounts_are_zero(node->total)) {
-        node = node_of_offer(all->list->arena, o->offer);
+        node = node_of_offer(all->list->arena, offer);
         node->is_unchecked = true;
         map_put(&all->by_id, node->id, node);
     }
@@ -450,14 +389,15 @@ static struct node *find_offered(struct nodes *all, const struct offer *o)
     return node;
 }
 
-static void learn_from(struct marathon *m, const struct offer *o)
+static void learn_from(struct marathon *m, const Mesos__V1__Offer *offer,
+                       const struct resources *plain)
 {
-    struct node *node = find_offered(m->nodes, o);
+    struct node *node = find_offered(m->nodes, offer);
     struct amounts least = {0};
     if (node == NULL)
         return;
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
-        least.of[kind] = resources_scalar_of(o->left, room_names[kind], false);
+        least.of[kind] = resources_scalar_of(plain, room_names[kind], false);
     // The end of a task may be told after its room is offered, so only the larger one is certain.
     if (!m->nodes->is_known)
         least = amounts_sum(least, amounts_rest(held_plainly(m, node->id), least));
@@ -468,12 +408,14 @@ static void learn_from(struct marathon *m, const struct offer *o)
     note_change(m->nodes);
 }
 
-void nodes_note_offer(struct marathon *m, struct offer *o)
+bool nodes_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                      const struct resources *plain)
 {
-    learn_from(m, o);
-    o->has_gpus = nodes_has_gpus(m, o->offer->agent_id->value);
-    if (o->has_gpus && !marathon_takes_gpus(m))
+    learn_from(m, offer, plain);
+    bool has_gpus = nodes_has_gpus(m, offer->agent_id->value);
+    if (has_gpus && !marathon_takes_gpus(m))
         m->nodes->is_open_to_all = true; // also if the master does not say so
+    return has_gpus;
 }
 
 void nodes_note_loss(struct marathon *m, const char *agent_id)
@@ -622,7 +564,7 @@ void nodes_follow(struct marathon *m, bool is_needed)
     if (is_needed)
         take_gpus(m);
     bool is_wanted = is_needed || all->apps_wait;
-    bool may_move = m->options.roster != NULL && all->tenancies.count > 0; // see moved.h
+    bool may_move = m->options.roster != NULL && tenancies_exist(m); // see moved.h
     if ((!is_wanted && !may_move) || all->is_asked || !can_ask(m))
         return;
     int64_t lasts_ns = is_wanted ? find_period(all) : 2 * find_period(all);

@@ -16,9 +16,14 @@
 #pragma once
 
 #include "marathon/agents/node_list.h"
-#include "marathon/instances/app.h"
+#include "marathon/instances/instance.h"
 #include "marathon/state/rest.h"
 #include "model/node_name.h"
+
+struct resources;
+
+void nodes_begin(struct marathon *m);
+void nodes_free(struct marathon *m);
 
 // ---- the list ----
 // Returns whether the list is the master's. If not, never conclude that something cannot fit.
@@ -41,6 +46,10 @@ void nodes_renew(struct marathon *m); // asks for the list once, if it is some s
 // again when it comes.
 bool nodes_await_first_list(struct marathon *m);
 void nodes_note_subscribed(struct marathon *m);
+// `plain` is what any instance may use of the offer. Returns whether its agent has GPUs, free or
+// not.
+bool nodes_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                      const struct resources *plain);
 void nodes_note_loss(struct marathon *m, const char *agent_id); // the master has given it up
 
 // ---- agents with GPUs ----
@@ -72,9 +81,17 @@ bool nodes_allow(const struct marathon *m, const struct constraint *c, struct ta
                  const struct node_names *names, const char *value, size_t instances);
 bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
                      const struct node *node, size_t instances);
+// An agent outside the master's region gets only what names a region or a zone.
+bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const char *region);
 // Returns whether the spec's constraints and the rule for regions allow its first instance there.
 // For further ones, call node_is_allowed with a tally.
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec);
+
+// ---- an instance's node ----
+// The name of its task's node, for people (model/node_name.h). NULL while it is SCHEDULED.
+const char *instance_node_name(const struct instance *i);
+// Writes that name as the member "nodeName", if it differs from the host.
+void instance_put_node_name(const struct instance *i, struct json_writer *w);
 
 // ---- nodes_show.c ----
 void rest_nodes(struct rest_call *c);

@@ -2,8 +2,8 @@
 
 #include "marathon/agents/presence.h"
 
+#include "marathon/agents/room.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/room.h"
 
 struct presence {
     struct map agents;   // the ids of those that are present

@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "marathon/instances/yield.h"
+#include "marathon/scheduler/yield.h"
 
 struct change;
 

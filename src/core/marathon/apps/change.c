@@ -13,7 +13,6 @@
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/member.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/reservation.h"

@@ -12,8 +12,8 @@
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/launch.h"
 #include "marathon/names/names.h"
+#include "marathon/scheduler/launch.h"
 
 // ---- life cycle ----
 

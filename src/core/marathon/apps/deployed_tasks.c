@@ -5,15 +5,16 @@
 #include <string.h>
 
 #include "marathon/agents/blame.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/status.h"
-#include "marathon/instances/sticky.h"
 #include "marathon/recovery/age.h"
+#include "marathon/scheduler/status.h"
+#include "marathon/scheduler/sticky.h"
 #include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 

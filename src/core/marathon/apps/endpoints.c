@@ -4,7 +4,7 @@
 // other labels, which may be secret.
 
 #include "marathon/apps/deployed.h"
-#include "marathon/instances/silent.h"
+#include "marathon/scheduler/silent.h"
 #include "marathon/state/rest.h"
 
 static void show_endpoints(const struct instance *i, struct json_writer *w)

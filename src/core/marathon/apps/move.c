@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/queue.h"

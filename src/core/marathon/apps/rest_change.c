@@ -7,6 +7,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
 

@@ -20,7 +20,7 @@ static bool is_lost(const struct json_tree *member, const ProtobufCFieldDescript
 }
 
 // Earlier releases took such a group, so it is refused only if it takes something away.
-static void note_type(struct wish *wish, const char *id, const struct json_tree *member,
+static void note_type(struct group_wish *wish, const char *id, const struct json_tree *member,
                       const ProtobufCFieldDescriptor *field)
 {
     const char *wanted = NULL;
@@ -46,7 +46,7 @@ static const ProtobufCFieldDescriptor *find_field(const char *key)
     return NULL;
 }
 
-void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
+void guard_note_unknown(struct group_wish *wish, const char *id, const struct json_tree *given)
 {
     for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
          one = one->next) {
@@ -65,7 +65,7 @@ void guard_note_unknown(struct wish *wish, const char *id, const struct json_tre
 }
 
 // Returns an app that would be deleted with the data in its volumes; or NULL.
-static const struct app *find_destroyed(const struct wish *wish)
+static const struct app *find_destroyed(const struct group_wish *wish)
 {
     for (size_t i = 0; i < wish->count; i++) {
         const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
@@ -77,7 +77,7 @@ static const struct app *find_destroyed(const struct wish *wish)
 
 // An earlier state of a group lacks the apps that came later. That is no wish to destroy their
 // data.
-bool guard_volumes(const struct wish *wish)
+bool guard_volumes(const struct group_wish *wish)
 {
     const struct app *app = find_destroyed(wish);
     if (app != NULL)
@@ -89,7 +89,7 @@ bool guard_volumes(const struct wish *wish)
 }
 
 // Returns an app that would be deleted, or lose instances to `scaleBy`; or NULL.
-static const char *find_loser(const struct wish *wish)
+static const char *find_loser(const struct group_wish *wish)
 {
     for (const struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
         const struct app *app = app_find(wish->call->marathon, one->id);
@@ -103,7 +103,7 @@ static const char *find_loser(const struct wish *wish)
 
 // Clients also name the root group by "//", and some ids end with a slash. Both are enough unless
 // data would go. `own_id` is the body's.
-static bool has_empty_part(const struct wish *wish, const char *own_id)
+static bool has_empty_part(const struct group_wish *wish, const char *own_id)
 {
     if (!rest_has_empty_part(wish->call))
         return false;
@@ -114,7 +114,7 @@ static bool has_empty_part(const struct wish *wish, const char *own_id)
     return lacks_it_too && find_destroyed(wish) != NULL;
 }
 
-static bool refuse_other_id(const struct wish *wish, const char *own_id)
+static bool refuse_other_id(const struct group_wish *wish, const char *own_id)
 {
     marathon_answer_error(wish->call->answer, 422,
                           "The path names the group '%s', and the body '%.300s'. Make them agree, "
@@ -123,7 +123,7 @@ static bool refuse_other_id(const struct wish *wish, const char *own_id)
     return false;
 }
 
-bool guard_losses(const struct wish *wish, const char *own_id)
+bool guard_losses(const struct group_wish *wish, const char *own_id)
 {
     bool lacks_part = has_empty_part(wish, own_id);
     const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
@@ -188,7 +188,7 @@ static bool is_named(const struct rest_call *c, const char *text)
     return id_resolve(c->arena, "/", text, &own, NULL) == 0 && text_ends_with(c->id, own);
 }
 
-bool guard_own_id(struct wish *wish, const char *text, bool is_new)
+bool guard_own_id(struct group_wish *wish, const char *text, bool is_new)
 {
     struct rest_call *c = wish->call;
     if (is_inside(c, text)) {

@@ -8,7 +8,7 @@
 #include "marathon/apps/rest_change.h"
 
 // The changes that a group's definition asks for.
-struct wish {
+struct group_wish {
     struct rest_call *call;
     struct change *changes;
     size_t count, capacity;
@@ -22,10 +22,10 @@ struct wish {
 };
 
 // Warns of unknown and mistyped fields of the group `id`, and keeps one of each for guard_losses.
-void guard_note_unknown(struct wish *wish, const char *id, const struct json_tree *given);
+void guard_note_unknown(struct group_wish *wish, const char *id, const struct json_tree *given);
 // For an earlier version of a group: refuses to delete an app whose volumes hold data.
-bool guard_volumes(const struct wish *wish);
+bool guard_volumes(const struct group_wish *wish);
 // A request that was not fully understood takes nothing away. `own_id` is the body's.
-bool guard_losses(const struct wish *wish, const char *own_id);
+bool guard_losses(const struct group_wish *wish, const char *own_id);
 // Refuses a body whose id, `text`, shows that it would overwrite the wrong group.
-bool guard_own_id(struct wish *wish, const char *text, bool is_new);
+bool guard_own_id(struct group_wish *wish, const char *text, bool is_new);

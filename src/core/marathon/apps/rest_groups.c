@@ -221,7 +221,7 @@ struct wished_group {
     bool has_apps, has_pods, has_groups; // that list is given, and others are removed
 };
 
-static void add_change(struct wish *wish, struct change change)
+static void add_change(struct group_wish *wish, struct change change)
 {
     if (wish->count == wish->capacity) {
         wish->capacity = 2 * wish->capacity + 8;
@@ -230,7 +230,7 @@ static void add_change(struct wish *wish, struct change change)
     wish->changes[wish->count++] = change;
 }
 
-static void wish_group(struct wish *wish, struct wished_group group)
+static void wish_group(struct group_wish *wish, struct wished_group group)
 {
     struct wished_group *kept = arena_alloc(wish->call->arena, sizeof(*kept));
     *kept = group;
@@ -242,7 +242,7 @@ static void wish_group(struct wish *wish, struct wished_group group)
     map_put(&wish->dependencies, group.id, (void *)(uintptr_t)dependencies);
 }
 
-static bool add_group(struct wish *wish, const char *id, const struct json_tree *given,
+static bool add_group(struct group_wish *wish, const char *id, const struct json_tree *given,
                       const struct place *at)
 {
     struct arena *arena = wish->call->arena;
@@ -282,12 +282,12 @@ static bool add_group(struct wish *wish, const char *id, const struct json_tree 
     return true;
 }
 
-static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
+static bool read_group(struct group_wish *wish, const char *id, struct json_tree *given,
                        const struct place *at);
 
 // Whether a copy of an app may keep a role that its top group has forbidden since: the app has that
 // role now, or the same request brings the rule, as a backup does.
-static bool is_older_than_rule(const struct wish *wish, const char *top,
+static bool is_older_than_rule(const struct group_wish *wish, const char *top,
                                const struct json_tree *given)
 {
     const struct marathon *m = wish->call->marathon;
@@ -298,7 +298,7 @@ static bool is_older_than_rule(const struct wish *wish, const char *top,
     return app != NULL ? strcmp(app->current.spec.role, role) == 0 : map_has(&wish->enforcing, top);
 }
 
-static bool read_app(struct wish *wish, struct rest_update *update, bool is_pod,
+static bool read_app(struct group_wish *wish, struct rest_update *update, bool is_pod,
                      struct change *ret_change)
 {
     struct rest_call *c = wish->call;
@@ -313,7 +313,7 @@ static bool read_app(struct wish *wish, struct rest_update *update, bool is_pod,
     return is_read;
 }
 
-static bool read_apps(struct wish *wish, const char *id, const struct json_tree *apps,
+static bool read_apps(struct group_wish *wish, const char *id, const struct json_tree *apps,
                       bool are_pods, const struct place *at)
 {
     struct place list = {.parent = at, .name = are_pods ? "pods" : "apps"};
@@ -338,7 +338,7 @@ static bool read_apps(struct wish *wish, const char *id, const struct json_tree 
     return true;
 }
 
-static bool read_groups(struct wish *wish, const char *id, const struct json_tree *groups,
+static bool read_groups(struct group_wish *wish, const char *id, const struct json_tree *groups,
                         const struct place *at)
 {
     struct place list = {.parent = at, .name = "groups"}, item = {.parent = &list};
@@ -363,7 +363,7 @@ static bool read_groups(struct wish *wish, const char *id, const struct json_tre
 }
 
 // Returns whether a given list of groups omits this group, or one of its ancestors.
-static bool is_left_out(const struct wish *wish, const char *id)
+static bool is_left_out(const struct group_wish *wish, const char *id)
 {
     while (strcmp(id, "/") != 0) {
         const char *around = id_parent(wish->call->arena, id);
@@ -375,7 +375,7 @@ static bool is_left_out(const struct wish *wish, const char *id)
     return false;
 }
 
-static bool will_exist(const struct wish *wish, const char *id)
+static bool will_exist(const struct group_wish *wish, const char *id)
 {
     const struct marathon *m = wish->call->marathon;
     if (map_has(&wish->kept, id) || map_has(&wish->groups, id))
@@ -390,7 +390,7 @@ static bool will_exist(const struct wish *wish, const char *id)
 
 // If nothing is at a group's dependency "../b/x", it is tried from the group's parent, as an app's
 // is. Call this when all changes are known.
-static void find_dependencies(struct wish *wish, struct wished_group *group)
+static void find_dependencies(struct group_wish *wish, struct wished_group *group)
 {
     struct arena *arena = wish->call->arena;
     if (group->dependencies == NULL || group->given == NULL)
@@ -412,7 +412,7 @@ static void find_dependencies(struct wish *wish, struct wished_group *group)
 }
 
 // Removes the apps and pods that the given lists omit.
-static void remove_rest(struct wish *wish)
+static void remove_rest(struct group_wish *wish)
 {
     struct arena *arena = wish->call->arena;
     MAP_FOREACH (&wish->call->marathon->apps->by_id, entry) {
@@ -427,7 +427,7 @@ static void remove_rest(struct wish *wish)
     }
 }
 
-static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
+static bool read_group(struct group_wish *wish, const char *id, struct json_tree *given,
                        const struct place *at)
 {
     const struct json_tree *apps = json_tree_get(given, "apps");
@@ -458,7 +458,7 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
 }
 
 // Multiplies the instances of all apps in the group by `factor`.
-static bool scale(struct wish *wish, const char *id, double factor)
+static bool scale(struct group_wish *wish, const char *id, double factor)
 {
     struct rest_call *c = wish->call;
     if (!(factor >= 0 && factor <= 1000)) {
@@ -483,7 +483,7 @@ static bool scale(struct wish *wish, const char *id, double factor)
     return true;
 }
 
-static void keep_groups(const struct wish *wish)
+static void keep_groups(const struct group_wish *wish)
 {
     struct marathon *m = wish->call->marathon;
     MAP_FOREACH (&m->apps->groups, entry)
@@ -501,7 +501,7 @@ static void keep_groups(const struct wish *wish)
 }
 
 // Restores the group's contents to the version `time`. Apps that exist keep their numbers.
-static bool roll_back(struct wish *wish, const char *time)
+static bool roll_back(struct group_wish *wish, const char *time)
 {
     struct rest_call *c = wish->call;
     struct former_state state;
@@ -540,7 +540,7 @@ static bool names_members(const struct json_tree *given)
            json_tree_get(given, "groups")->count > 0;
 }
 
-static bool read_wish(struct wish *wish, struct json_tree *given, const char *id)
+static bool read_wish(struct group_wish *wish, struct json_tree *given, const char *id)
 {
     struct place root = {0};
     if (json_tree_get(given, "scaleBy")->type != JSON_TREE_NULL) {
@@ -592,7 +592,7 @@ static void patch_group(struct rest_call *c)
 static void change_group(struct rest_call *c, bool is_new)
 {
     struct json_tree *given = rest_body(c);
-    struct wish wish = {.call = c};
+    struct group_wish wish = {.call = c};
     const char *id = c->id;
     struct error err;
     if (given == NULL)
@@ -640,7 +640,7 @@ static void change_group(struct rest_call *c, bool is_new)
 
 static void delete_group(struct rest_call *c)
 {
-    struct wish wish = {.call = c};
+    struct group_wish wish = {.call = c};
     if (!rights_check_group(c, c->id))
         return;
     MAP_FOREACH (&c->marathon->apps->by_id, entry) {

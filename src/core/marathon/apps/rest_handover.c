@@ -6,7 +6,7 @@
 #include "marathon/apps/rest_rights.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
-#include "marathon/instances/member.h"
+#include "marathon/scheduler/member.h"
 
 enum { NAMED_MAX = 50 };
 

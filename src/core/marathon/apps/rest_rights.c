@@ -9,6 +9,7 @@
 #include "marathon/definition/maker.h"
 #include "marathon/names/names.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/volumes/reservation.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app)

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "marathon/apps/change.h"
-#include "marathon/instances/member.h"
 #include "marathon/state/asker.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app); // NULL is fine

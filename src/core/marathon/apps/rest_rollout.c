@@ -8,7 +8,6 @@
 #include "base/words.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/times.h"
-#include "marathon/instances/member.h"
 #include "marathon/state/asker.h"
 
 // Failures come in a row, so the last version that was parsed is remembered.

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"

@@ -17,10 +17,9 @@
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/member.h"
-#include "marathon/instances/sticky.h"
-#include "marathon/instances/vacancy.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/scheduler/sticky.h"
+#include "marathon/scheduler/vacancy.h"
 #include "marathon/volumes/reservation.h"
 
 enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/health.h"

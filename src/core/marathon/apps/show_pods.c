@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/agents/nodes.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/check.h"
 #include "marathon/instances/pod_tasks.h"

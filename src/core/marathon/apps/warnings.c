@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/roster.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
@@ -14,7 +15,7 @@
 #include "marathon/apps/volume_warnings.h"
 #include "marathon/definition/maker.h"
 #include "marathon/instances/health.h"
-#include "marathon/instances/sticky.h"
+#include "marathon/scheduler/sticky.h"
 #include "marathon/volumes/reservation.h"
 
 // ---- unknown fields ----

@@ -3,10 +3,11 @@
 #include "marathon/instances/app.h"
 
 #include "base/check.h"
+#include "marathon/definition/maker.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/volumes/reservation.h"
+#include "marathon/state/asker.h"
 
 static void on_delay_over(struct timer *timer, struct instant now)
 {
@@ -42,7 +43,7 @@ struct app *app_new(struct marathon *m, const char *id, const struct owner *owne
 void app_free(struct app *app)
 {
     CHECK(app->instance_count == 0);
-    reservation_wipe_all(app);
+    app->marathon->fleet->listener->on_app_freed(app);
     if (app->owner->free != NULL)
         app->owner->free(app);
     versions_free(app);
@@ -65,6 +66,28 @@ void app_define(struct app *app, const Marathon__App *definition)
     marathon_note_role(app->marathon, app->current.spec.role);
     app->is_removed = false;
     app_touch(app);
+}
+
+struct app *fleet_find_app(const struct marathon *m, const char *id)
+{
+    OWNERS_FOREACH (m, owner) {
+        struct app *app = owner->find != NULL ? owner->find(m, id) : NULL;
+        if (app != NULL)
+            return app;
+    }
+    return NULL;
+}
+
+const char *app_user(const struct app *app)
+{
+    return definition_user(app->current.definition);
+}
+
+bool app_is_barred(const struct app *app)
+{
+    const struct marathon *m = app->marathon;
+    return m->options.roster != NULL &&
+           account_is_barred(m, definition_maker(app->current.definition), app_user(app));
 }
 
 // ---- settling ----

@@ -99,7 +99,9 @@ struct app *app_new(struct marathon *m, const char *id, const struct owner *owne
 void app_free(struct app *app); // it must have no instance
 // Replaces the app's definition by a copy of a normalized one.
 void app_define(struct app *app, const Marathon__App *definition);
-void app_touch(struct app *app); // its owner settles it in this step
+const char *app_user(const struct app *app); // as definition_user
+bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
+void app_touch(struct app *app);             // its owner settles it in this step
 // Touches the app again by that monotonic time, and asks for offers then.
 void app_wake(struct app *app, int64_t deadline);
 // Adds as many instances as this step allows, and touches the app in the next step for the rest.

@@ -4,8 +4,8 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/outcome.h"
 #include "marathon/instances/owner.h"
-#include "marathon/instances/status.h"
 
 static char *write_delay(const struct marathon *m, const char *id)
 {

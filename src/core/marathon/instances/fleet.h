@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: all instances, their owners, and what the room's files call in each other.
+// All instances, their owners, and what the directories up to scheduler/ call here. Owners do not
+// include this.
 
 #pragma once
 
-#include "marathon/instances/owner.h"
+#include "marathon/instances/instances.h"
 
 struct pod_task;
 
 struct fleet {
     const struct owner *const *owners; // ends with NULL
-    struct map instances;              // id -> struct instance
-    struct map given_up;               // id of a task -> when (freed.c)
-    struct map silent_agents;          // the ids in the master's last list (silent.c)
-    struct list touched;               // struct app
-    struct list later;                 // apps that count as touched in the next step
-    size_t add_room;                   // how many more instances this step may create
+    const struct instance_listener *listener;
+    struct tenancies *tenancies; // tenancy.c
+    struct map instances;        // id -> struct instance
+    struct map given_up;         // id of a task -> when (freed.c)
+    struct map silent_agents;    // the ids in the master's last list (silent.c)
+    struct list touched;         // struct app
+    struct list later;           // apps that count as touched in the next step
+    size_t add_room;             // how many more instances this step may create
     bool holds_launches;
     struct doubt doubt;       // here any response counts as passing
     size_t silent_apps;       // apps with an unanswered check since then
@@ -26,7 +29,7 @@ struct fleet {
     for (const struct owner *const *one##_at_ = (m)->fleet->owners, *one;                          \
          (one = *one##_at_) != NULL; one##_at_++)
 
-// ---- instances.c ----
+// ---- app.c ----
 struct app *fleet_find_app(const struct marathon *m, const char *id); // also a removed one; or NULL
 
 // ---- versions.c, failures.c: each also deletes the stored keys ----
@@ -49,12 +52,14 @@ bool instance_has_old_id(const struct instance *i);
 // Iterates over the ids of its tasks that have not ended. Start with *at = 0; NULL is the end.
 char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *arena);
 
-// ---- status.c ----
-void reconciler_begin(struct marathon *m);
-void status_mark_unanswered(struct instance *i); // status_ask_unanswered then asks about it
+// ---- calls.c ----
 void status_ask_about_stray(struct marathon *m, const char *task_id, const char *agent_id);
 // Kills a task that belongs to no instance. `agent_id` may be NULL.
 void status_kill_stray(struct marathon *m, const char *task_id, const char *agent_id);
+// `labels` must have room for it. The texts are not copied.
+void task_add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
+                    struct arena *arena);
+Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena);
 
 // ---- pod_tasks.c ----
 void pod_start_tasks(struct instance *i, const Marathon__App *pod); // each container is STAGING
@@ -69,7 +74,7 @@ bool pod_has_unknown(const struct instance *i);
 void pod_store_tasks(const struct instance *i, struct json_writer *w); // key and value, or nothing
 void pod_restore_tasks(struct instance *i, const struct json_tree *stored);
 
-// ---- health.c, readiness.c, task_checks.c ----
+// ---- health.c, readiness.c ----
 // Reads a definition's checks. Its tasks share the plan. Returns NULL if there are no checks.
 struct health_plan *health_plan_new(const Marathon__App *definition, int64_t version);
 struct health_plan *health_plan_drop(struct health_plan *plan);       // NULL is fine; returns NULL
@@ -85,7 +90,6 @@ bool health_take_answer(struct marathon *m, const char *id, int status, const ch
 void readiness_probe(struct marathon *m, struct instance *i);
 void readiness_take_answer(struct marathon *m, const char *id, int status, const char *type,
                            const char *body);
-void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status); // `checkResult`
 
 // ---- health_store.c, and what it needs of health.c ----
 struct check_result {
@@ -107,6 +111,8 @@ void queue_enter(struct app *app);              // it has a new SCHEDULED instan
 void queue_leave(struct app *app);              // it has none any more
 void queue_note_freed_room(struct marathon *m); // an instance is gone
 void queue_wake(struct marathon *m);            // makes a step due if offers are wanted
+// Sends REVIVE or SUPPRESS, as needed. `others_wait`: something outside the queue needs offers.
+void queue_ask_for_offers(struct marathon *m, bool others_wait);
 
 // ---- unused.c ----
 struct offer_text; // an offer as JSON, shared by the apps that could not use it
@@ -116,13 +122,13 @@ void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_te
                  enum why why);
 void unused_clear(struct app *app);
 
-// ---- nodes.c ----
-struct offer;
-void nodes_begin(struct marathon *m);
-void nodes_free(struct marathon *m);
-void nodes_count(struct instance *i);                       // call when its state has changed
-void nodes_release(struct instance *i);                     // its task holds nothing any more
-void nodes_note_offer(struct marathon *m, struct offer *o); // and sets its `has_gpus`
+// ---- tenancy.c ----
+void tenancies_begin(struct marathon *m);
+void tenancies_free(struct marathon *m);
+bool tenancies_exist(const struct marathon *m); // some task holds something
+void tenancy_follow(struct instance *i);        // call when its state has changed
+void tenancy_release(struct instance *i);       // its task holds nothing any more
+struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind);
 
 // ---- age.c ----
 void age_begin(struct marathon *m);
@@ -136,9 +142,6 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
 bool inherit_reconcile(struct marathon *m);
 // Returns false while the app's former persistent volumes may still be offered.
 bool inherit_may_reserve(struct app *app);
-
-// ---- yield.c ----
-void yielding_begin(struct marathon *m);
 
 // ---- events.c ----
 void event_instance_added(struct marathon *m, const struct instance *i, int64_t version);

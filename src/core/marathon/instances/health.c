@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "marathon/agents/nodes.h"
 #include "marathon/definition/check.h"
 #include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
@@ -405,8 +404,8 @@ static void take_failure(struct marathon *m, struct instance *i, size_t at, int 
     struct check_state *state = &i->checks[at];
     char cause[64];
     snprintf(cause, sizeof(cause), "The answer had the status %d", status);
-    if (status == 0 && m->options.roster != NULL)
-        nodes_renew(m); // its node may have moved
+    if (status == 0)
+        m->fleet->listener->on_check_unanswered(m);
     // Until the first success, failures within the grace period do not count.
     if (state->first_success == 0 && marathon_age_ms(m, &i->started_at) < check->grace_ms) {
         mem_free(state->cause);

@@ -7,14 +7,10 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/uuid.h"
-#include "marathon/agents/nodes.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/sticky.h"
-#include "marathon/instances/task.h"
 #include "marathon/recovery/freed.h"
-#include "marathon/volumes/reservation_parts.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
@@ -86,7 +82,7 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
     i->app->scheduled_count--;
     i->app->inactive_count += state == INSTANCE_INACTIVE;
     i->state = state;
-    nodes_count(i);
+    tenancy_follow(i);
     if (i->has_check)
         health_recover(i);
     instance_set_timer(m, i);
@@ -96,7 +92,7 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
 void instance_clear_task(struct instance *i)
 {
     freed_add_tasks(i);
-    nodes_release(i);
+    tenancy_release(i);
     i->has_ended = i->is_torn_down = false;
     doc_free_texts(i->values, i->value_count);
     doc_free_texts(i->addresses, i->address_count);
@@ -124,6 +120,16 @@ void instance_clear_task(struct instance *i)
     i->staged_at = i->started_at = i->told_start = i->unreachable_at = i->unknown_since = 0;
 }
 
+struct wish *wish_free(struct wish *wish)
+{
+    if (wish == NULL)
+        return NULL;
+    mem_free(wish->agent_id);
+    mem_free(wish->host);
+    mem_free(wish);
+    return NULL;
+}
+
 void instance_remove(struct marathon *m, struct instance *i)
 {
     struct app *app = i->app;
@@ -140,7 +146,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     instance_keep(i);
     app_touch(app);
     queue_note_freed_room(m);
-    reservation_leave(i);
+    m->fleet->listener->on_instance_removed(i);
     instance_clear_task(i);
     mem_free(i->failed_on);
     wish_free(i->wish);
@@ -186,7 +192,7 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
         put_last(i);
     app->inactive_count += (state == INSTANCE_INACTIVE) - (i->state == INSTANCE_INACTIVE);
     i->state = state;
-    nodes_count(i);
+    tenancy_follow(i);
     if (state == INSTANCE_SCHEDULED) {
         list_remove(&i->in_app);
         list_prepend(&app->instances, &i->in_app);
@@ -462,22 +468,4 @@ static void on_timer(struct timer *timer, struct instant now)
                  i->id, i->host);
         instance_kill(m, i, false);
     }
-}
-
-// ---- its node ----
-
-// A task that an earlier release launched has no stored name.
-const char *instance_node_name(const struct instance *i)
-{
-    if (i->node_name != NULL)
-        return i->node_name;
-    const struct node *node = i->agent_id != NULL ? nodes_find(i->marathon, i->agent_id) : NULL;
-    return node != NULL && strcmp(node->name, node->host) != 0 ? node->name : i->host;
-}
-
-void instance_put_node_name(const struct instance *i, struct json_writer *w)
-{
-    const char *name = instance_node_name(i);
-    if (name != i->host)
-        JSON_KEY_STRING(w, "nodeName", name);
 }

@@ -13,8 +13,8 @@
 
 #pragma once
 
+#include "marathon/instances/amounts.h"
 #include "marathon/instances/app.h"
-#include "marathon/instances/room.h"
 #include "model/task_state.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -36,6 +36,16 @@ enum readiness { READINESS_NOT_ASKED, READINESS_PENDING, READINESS_SHOWN };
 
 // Whose an instance is, for what it holds of a node. The last kind has a reservation of its own.
 enum tenant { TENANT_RUN, TENANT_APP, TENANT_RESERVED, TENANT_KINDS };
+
+// For the agent of an instance's predecessor (scheduler/sticky.h). The instance keeps its wish
+// while it runs there. Only the first two members are stored, so a new leader begins the wait anew.
+struct wish {
+    char *agent_id, *host;
+    int64_t since; // monotonic: when the wait began; 0: not yet, as during a back-off
+    bool is_over;  // the wait has ended
+};
+
+struct wish *wish_free(struct wish *wish); // NULL is fine; returns NULL
 
 struct instance {
     char *id; // "shop_web.instance-<uuid>"
@@ -88,7 +98,7 @@ struct instance {
     struct pod_task *tasks;
     uint32_t position, rank; // for instances that start together: which set, and its place there
     struct list ranks;       // a ring of that set's instances, in the order of their ranks
-    struct tenancy *tenancy; // where nodes.c has counted the next two; NULL: nowhere
+    struct tenancy *tenancy; // where tenancy.c has counted the next two; NULL: nowhere
     enum tenant tenant;
     struct amounts held;
     struct task_use used; // by the last of its tasks that was measured
@@ -149,8 +159,3 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
 // ---- events.c: each writes a key and its value ----
 void show_ports(const struct instance *i, struct json_writer *w);
 void show_addresses(const struct instance *i, struct json_writer *w);
-
-// The name of its task's node, for people (model/node_name.h). NULL while it is SCHEDULED.
-const char *instance_node_name(const struct instance *i);
-// Writes that name as the member "nodeName", if it differs from the host.
-void instance_put_node_name(const struct instance *i, struct json_writer *w);

@@ -7,7 +7,6 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/sticky.h"
 
 // ---- writing ----
 

@@ -2,59 +2,31 @@
 
 #include "marathon/instances/instances.h"
 
-#include "marathon/agents/blame_parts.h"
-#include "marathon/agents/closing.h"
-#include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/offer_parts.h"
 #include "marathon/instances/queue.h"
-#include "marathon/volumes/reservation_parts.h"
 
 enum { ADDS_MAX = 2000 }; // the most new instances in one step
 
-void instances_begin(struct marathon *m, const struct owner *const *owners)
+void instances_begin(struct marathon *m, const struct owner *const *owners,
+                     const struct instance_listener *listener)
 {
     m->fleet = arena_zalloc(m->arena, sizeof(*m->fleet));
     m->fleet->owners = owners;
+    m->fleet->listener = listener;
     list_init(&m->fleet->touched);
     list_init(&m->fleet->later);
     queue_begin(m);
-    closings_begin(m);
-    presence_begin(m);
-    nodes_begin(m);
-    offers_begin(m);
-    refusals_begin(m);
-    reconciler_begin(m);
-    reservations_begin(m);
-    yielding_begin(m);
-    blame_begin(m);
-    inherit_init(m);
-    age_begin(m);
+    tenancies_begin(m);
 }
 
 void instances_free(struct marathon *m)
 {
     LIST_FOREACH (&m->fleet->touched, struct app, touched, app)
         app_free(app); // its owner has let it go since the last step
-    reservations_free(m);
-    closings_free(m);
-    presence_free(m);
-    nodes_free(m);
-    inherit_free(m);
-    blame_free(m);
+    tenancies_free(m);
     map_free(&m->fleet->instances);
     map_free(&m->fleet->given_up);
     map_free(&m->fleet->silent_agents);
-}
-
-struct app *fleet_find_app(const struct marathon *m, const char *id)
-{
-    OWNERS_FOREACH (m, owner) {
-        struct app *app = owner->find != NULL ? owner->find(m, id) : NULL;
-        if (app != NULL)
-            return app;
-    }
-    return NULL;
 }
 
 // ---- a step ----
@@ -97,12 +69,6 @@ void instances_end_step(struct marathon *m)
 }
 
 // ---- other inputs ----
-
-void instances_want_offers(struct marathon *m)
-{
-    queue_want_offers(m);
-    queue_wake(m);
-}
 
 void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait)
 {

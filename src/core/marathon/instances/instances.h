@@ -6,8 +6,16 @@
 
 #include "marathon/instances/owner.h"
 
-// `owners` ends with NULL, and must outlive the core.
-void instances_begin(struct marathon *m, const struct owner *const *owners);
+// What this directory tells those above it that own no app. All members are required.
+struct instance_listener {
+    void (*on_instance_removed)(struct instance *i); // it still has its task's members
+    void (*on_app_freed)(struct app *app);           // before its owner hears of that
+    void (*on_check_unanswered)(struct marathon *m); // a task has not responded to a health check
+};
+
+// `owners` ends with NULL. Both tables must outlive the core.
+void instances_begin(struct marathon *m, const struct owner *const *owners,
+                     const struct instance_listener *listener);
 void instances_free(struct marathon *m); // after the owners have freed their apps
 
 // ---- a step ----

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/instances/outcome.h"
 #include "marathon/instances/owner.h"
-#include "marathon/instances/status.h"
 #include "model/end_texts.h"
 #include "model/task_message.h"
 #include "model/task_start.h"

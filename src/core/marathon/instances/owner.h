@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Who decides about an app's instances. There are three owners: users' apps and pods, jobs, and
-// submitted runs. Each fills in one table. This room calls into the rooms above it only through
-// that table, and never asks which owner it is dealing with.
+// submitted runs. Each fills in one table. The rooms below them call them only through
+// that table, and never ask which owner they are dealing with.
 
 #pragma once
 

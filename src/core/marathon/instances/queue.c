@@ -3,9 +3,7 @@
 #include "marathon/instances/queue.h"
 
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/member.h"
-#include "marathon/instances/offer_parts.h"
-#include "marathon/volumes/reservation_parts.h"
+#include "marathon/instances/instances.h"
 
 #define REVIVE_MIN_NS (20 * NS_PER_MS) // the least time between two REVIVEs
 
@@ -87,6 +85,12 @@ void queue_wake(struct marathon *m)
         timer_set(&m->timers, &m->queue->timer, m->now.mono);
 }
 
+void instances_want_offers(struct marathon *m)
+{
+    queue_want_offers(m);
+    queue_wake(m);
+}
+
 void queue_note_unsuppressed(struct marathon *m)
 {
     m->queue->is_suppressed = false;
@@ -118,8 +122,6 @@ void queue_note_freed_room(struct marathon *m)
 
 static bool needs_offers(const struct marathon *m)
 {
-    if (reservations_wait(m))
-        return true;
     LIST_FOREACH (&m->queue->apps, struct app, waiting, app)
         if (!app_is_delayed(app) && !app_is_barred(app))
             return true;
@@ -130,7 +132,7 @@ void queue_ask_for_offers(struct marathon *m, bool others_wait)
 {
     struct queue *q = m->queue;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    if (!m->is_subscribed || offers_are_in_round(m)) // REVIVE must follow the round's DECLINE
+    if (!m->is_subscribed)
         return;
     if (!others_wait && !needs_offers(m)) {
         q->wants_revival = false;

@@ -15,8 +15,6 @@ bool queue_has_only_spare(const struct app *app);
 void queue_want_offers(struct marathon *m);       // something new is to be placed
 void queue_note_unsuppressed(struct marathon *m); // the master has forgotten the last SUPPRESS
 void queue_repeat(struct marathon *m);            // it has refused a REVIVE or a SUPPRESS
-// Sends REVIVE or SUPPRESS, as needed. `others_wait`: an owner has work outside the queue.
-void queue_ask_for_offers(struct marathon *m, bool others_wait);
 
 // ---- unused.c ----
 const char *why_name(enum why why);                             // its name in the API

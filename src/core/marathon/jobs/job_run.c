@@ -9,13 +9,13 @@
 #include "base/check.h"
 #include "marathon/agents/blame.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/launch.h"
-#include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/status.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/recovery/age.h"
+#include "marathon/scheduler/launch.h"
+#include "marathon/scheduler/placing.h"
+#include "marathon/scheduler/status.h"
 #include "model/task_state.h"
 
 enum {

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "marathon/definition/maker.h"
-#include "marathon/instances/member.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 

@@ -10,8 +10,8 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/instances/silent.h"
 #include "marathon/names/names_text.h"
+#include "marathon/scheduler/silent.h"
 
 enum {
     SUFFIX_MAX = 150, // of "marathon.mesos", so that a task's name always fits before it

@@ -6,7 +6,6 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/member.h"
 #include "marathon/instances/queue.h"
 #include "marathon/recovery/age.h"
 #include "marathon/recovery/freed.h"

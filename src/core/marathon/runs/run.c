@@ -4,10 +4,13 @@
 
 #include "marathon/runs/run.h"
 
-#include "marathon/agents/blame.h"
-#include "marathon/instances/yield.h"
+#include <math.h>
 
-#define EXPIRY_NS (60 * NS_PER_S) // the interval of the search for expired runs
+#include "marathon/agents/blame.h"
+#include "marathon/scheduler/yield.h"
+
+#define LENGTH_MAX_S (INT64_C(100) * 365 * 24 * 3600) // longer limits would overflow sums of times
+#define EXPIRY_NS (60 * NS_PER_S)                     // the interval of the search for expired runs
 
 enum { KEPT_MIN_MS = 5 * 60 * 1000 }; // clients that poll must see the end
 
@@ -81,6 +84,19 @@ struct run *run_find(const struct marathon *m, uint64_t number)
     struct tree_node *node = runs_seek(m->runs, false, number);
     struct run *run = node != NULL ? CONTAINER_OF(node, struct run, in_all) : NULL;
     return run != NULL && run->number <= number ? run : NULL;
+}
+
+int64_t run_length_ms(const struct run *run)
+{
+    if (run->time_limit_s == 0)
+        return 0;
+    int64_t seconds = time_add(run->time_limit_s, run->overtime_s);
+    return 1000 * (seconds < LENGTH_MAX_S ? seconds : LENGTH_MAX_S);
+}
+
+double run_show_megabytes(int64_t kib)
+{
+    return round((double)kib / 1024 * 1000) / 1000;
 }
 
 // ---- elements ----
@@ -375,7 +391,8 @@ void run_begin(struct run *run)
 void run_replace_record(struct run *run, const char *record, bool has_new_conditions)
 {
     bool is_active = run->in_active.is_in, had_each = run->each_count > 0;
-    const struct run_standing standing = run_step_aside(run);
+    const struct run_listener *listener = run->marathon->runs->listener;
+    const struct run_standing standing = listener->before_update(run);
     run_count_backlog(run, -1);
     if (is_active)
         run_unlink(run);
@@ -394,7 +411,7 @@ void run_replace_record(struct run *run, const char *record, bool has_new_condit
         run_fold_page(run, at);
     }
     run_review(run);
-    run_step_back(run, standing);
+    listener->after_update(run, standing);
 }
 
 void run_free(struct run *run)
@@ -456,16 +473,15 @@ static void on_expiry(struct timer *timer, struct instant now)
         timer_set(&m->timers, timer, time_add(now.mono, EXPIRY_NS));
 }
 
-void runs_begin(struct marathon *m)
+void runs_begin(struct marathon *m, const struct run_listener *listener)
 {
     struct runs *all = m->runs = arena_calloc(m->arena, 1, sizeof(*all));
     all->marathon = m;
+    all->listener = listener;
     all->all = TREE_INIT(compare_all);
     all->active = TREE_INIT(compare_active);
     all->ended = TREE_INIT(compare_ended);
-    all->heads = TREE_INIT(run_compare_heads);
     all->expiry_timer.run = on_expiry;
-    order_begin(m);
     list_init(&all->touched);
 }
 
@@ -486,7 +502,6 @@ void runs_free(struct marathon *m)
         run_free(CONTAINER_OF(all->all.last, struct run, in_all));
     timer_cancel(&m->timers, &all->expiry_timer);
     timer_cancel(&m->timers, &all->keep_timer);
-    order_free(m);
     struct map *maps[] = {&all->namesakes, &all->roles, &all->notes, &all->yielding,
                           &all->backlogs};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of submitted runs, and what this room's files call in each other.
+// The records of submitted runs, and what this room, queue/ and runs_api/ call on them.
 //
 // A run is one definition, a bitmap of the elements that may start, and pages of small records
 // for those that have. Only a running element has instances, one per node, in an app of the run. So
@@ -17,9 +17,9 @@
 
 #include "base/check.h"
 #include "base/tree.h"
-#include "marathon/instances/launch.h"
 #include "marathon/runs/indices.h"
 #include "marathon/runs/runs.h"
+#include "marathon/scheduler/launch.h"
 
 #define RUN_LOGIN_VARIABLE "MARATHON_HTTP_CREDENTIALS"
 
@@ -167,7 +167,7 @@ struct run {
     int64_t stuck_since;                      // monotonic: no offer has fitted since; 0: one has
     struct timer pause_timer;                 // while it is set, nothing is launched
     struct timer delay_timer, start_timer, begin_timer;
-    // Its part in the queue (queue_parts.h).
+    // Its part in the queue (queue/queue_parts.h).
     struct share *share;                                      // while it is active
     struct line *line;                                        // while it is queued
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
@@ -189,10 +189,10 @@ struct backlog {
 
 struct runs {
     struct marathon *marathon;
+    const struct run_listener *listener;
     uint64_t last_number;
     struct tree all, active; // by number
     struct tree ended;       // by the time of the end
-    struct order *order;     // the runs that have an element to start (queue_parts.h)
     struct tree heads;       // the first run of each line, by priority and number
     struct map namesakes;    // user and name -> struct tree of the active runs
     struct map roles;        // role -> how many active runs have it
@@ -261,6 +261,8 @@ void runs_leave(struct map *groups, const char *key, struct tree_node *node);
 // Returns the first run in `all` or `active` with an element of at least that number, or NULL.
 struct tree_node *runs_seek(const struct runs *all, bool is_active, uint64_t number);
 struct run *run_find(const struct marathon *m, uint64_t number); // by any element's number
+int64_t run_length_ms(const struct run *run); // the most that an element can take; 0: no limit
+double run_show_megabytes(int64_t kib);       // rounded to thousandths
 const struct element *run_element(const struct run *run, uint32_t position);
 // These return the element to be changed. The first also has its page written.
 struct element *run_change(struct run *run, uint32_t position);
@@ -312,45 +314,12 @@ void run_note_lingering(struct run *run, uint32_t position); // one of its tasks
 void run_pause(struct run *run);
 // Returns the first ready element after that one, or UINT32_MAX.
 uint32_t run_ready_after(const struct run *run, uint32_t position);
-uint32_t run_next_ready(struct run *run);                         // there must be one
-const char *run_reason(const struct run *run, uint32_t position); // why the element waits
+uint32_t run_next_ready(struct run *run); // there must be one
+// Returns why the element waits, or NULL if only the queue can tell.
+const char *run_reason(const struct run *run, uint32_t position);
 // Returns whether pending elements need a run that has failed. One that waits for a failure that
 // has not come does not count.
 bool run_is_let_down(const struct run *run);
-
-// ---- run_queue.c ----
-void order_begin(struct marathon *m);
-void order_free(struct marathon *m); // after all runs
-// Also call it whenever the run's counts have changed. Its priority, limit and kind may change only
-// while it is not queued.
-void run_set_queued(struct run *run, bool is_queued);
-// Take a run out of the queue for a change, and end that after run_review, in the same turn. If it
-// is queued again by then, its user has lost no waiting time.
-struct run_standing {
-    struct share *share; // NULL: the run was not queued
-    bool is_promised;
-};
-struct run_standing run_step_aside(struct run *run);
-void run_step_back(struct run *run, struct run_standing standing);
-void order_note_new_ends(struct marathon *m); // running elements have got another limit
-int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
-// Returns the first head whose turn comes after the run's, or NULL. The run need not be a head.
-struct tree_node *run_next_head(const struct run *run);
-// The master offers what a task has freed, and that is enough for most runs. Returns whether one
-// that waits needs to see the other agents, too.
-bool runs_need_all_offers(const struct marathon *m);
-
-// ---- queue_forecast.c: for an element of a queued run ----
-const char *forecast_reason(const struct run *run);
-void forecast_show(const struct run *run, uint32_t position, struct json_writer *w); // members
-void forecast_show_first(const struct run *run, struct json_writer *w); // "firstWaiting", if any
-
-// ---- rest_shares.c ----
-// Reports an account or a reservation that the user may not name. Either may be NULL.
-void queue_check_names(const struct marathon *m, struct problems *p, const char *user,
-                       const char *account, const char *reservation);
-// Returns why the run cannot start as things are, in the arena; or NULL.
-const char *queue_find_warning(struct run *run, struct arena *arena);
 
 // ---- run_element.c ----
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
@@ -388,18 +357,6 @@ void run_spread_limit(struct run *run);             // to the tasks that began w
 void run_measure(struct rest_call *c, struct run *run, const uint32_t *positions, size_t count);
 void run_drop_reports(struct run *run);
 
-// ---- run_update.c ----
-void run_update(struct rest_call *c, struct run *run); // for one who may change the run
-bool run_forbids_requeue(const Marathon__Submission *given);
-
-// ---- rest_runs.c: each returns false after it has answered with an error ----
-bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given); // it has its user
-// The same for a stored run that is requeued or updated.
-bool run_may_ask_again(struct rest_call *c, const struct run *run,
-                       const Marathon__Submission *given);
-bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priority_max);
-bool run_fits_definition(struct rest_call *c, size_t size);
-
 // ---- run_restore.c ----
 bool element_is_held_by_restore(const struct element *e);
 const char *element_tell_doubt(const struct element *e); // the message of a doubted one that waits
@@ -426,11 +383,3 @@ struct run_origin {
 char *run_store(const struct run_origin *origin, const Marathon__Submission *given);
 void run_keep(const struct run *run);
 void run_keep_page(const struct run *run, uint32_t page);
-
-// ---- run_show.c ----
-extern const char *const element_state_names[ELEMENT_STATES];
-char *run_show_fixed(const struct run *run, const Marathon__Submission *given); // for `shown`
-double run_show_megabytes(int64_t kib); // rounded to thousandths
-// Writes the members into an open object.
-void show_run(const struct run *run, bool with_definition, struct json_writer *w);
-void show_element(const struct run *run, uint32_t position, struct json_writer *w);

@@ -6,8 +6,8 @@
 #include "base/base64.h"
 #include "marathon/agents/node_list.h"
 #include "marathon/definition/job_app.h"
-#include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
+#include "marathon/scheduler/status.h"
 #include "model/gpu_variables.h"
 #include "model/validate.h"
 #include "model/value.h"
@@ -334,6 +334,58 @@ static void add_conditions(struct run *run, const Marathon__Submission *given, b
     }
 }
 
+// Returns the members that queries show of the definition, for `shown`.
+static char *show_fixed(const struct run *run, const Marathon__Submission *given)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    const Marathon__Run *work = given->run;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_STRING(&w, "name", run->name);
+    JSON_KEY_STRING(&w, "user", run->user);
+    DOC_KEY_OPTIONAL(&w, "owner", run->owner);
+    JSON_KEY_STRING(&w, "role", run->role);
+    DOC_KEY_OPTIONAL(&w, "account", run->account);
+    DOC_KEY_OPTIONAL(&w, "reservation", run->reservation);
+    JSON_KEY_I64(&w, "priority", run->priority);
+    if (run->begin_at != 0)
+        JSON_KEY_I64(&w, "begin", run->begin_at);
+    if (run->requeues)
+        JSON_KEY_BOOL(&w, "requeue", true);
+    DOC_OPEN_OBJECT(&w, "labels");
+    WIRE_FOREACH (given, labels, one)
+        json_key_string(&w, one->key, one->value);
+    json_object_close(&w);
+    JSON_KEY_DOUBLE(&w, "cpus", work->cpus);
+    JSON_KEY_DOUBLE(&w, "mem", work->mem);
+    JSON_KEY_DOUBLE(&w, "disk", work->disk);
+    JSON_KEY_I64(&w, "gpus", work->gpus);
+    DOC_KEY_OPTIONAL(&w, "gpuType", run->gpu_type);
+    JSON_KEY_I64(&w, "nodes", given->nodes);
+    if (work->has_max_completion_time)
+        JSON_KEY_I64(&w, "timeLimit", work->max_completion_time);
+    DOC_KEY_OPTIONAL(&w, "workDir", given->work_dir);
+    DOC_KEY_OPTIONAL(&w, "stdout", given->stdout_path);
+    DOC_KEY_OPTIONAL(&w, "stderr", given->stderr_path);
+    DOC_KEY_OPTIONAL(&w, "array", given->array);
+    if (given->has_max_running)
+        JSON_KEY_I64(&w, "maxRunning", given->max_running);
+    if (given->n_after > 0) {
+        DOC_OPEN_ARRAY(&w, "after");
+        WIRE_FOREACH (given, after, one)
+            shape_put(&w, &shape_condition, one, SHAPE_SHOWN);
+        json_array_close(&w);
+    }
+    if (given->after_any)
+        JSON_KEY_BOOL(&w, "afterAny", true);
+    if (given->singleton)
+        JSON_KEY_BOOL(&w, "singleton", true);
+    JSON_KEY_U64(&w, "count", run->indices.count);
+    JSON_KEY_I64(&w, "submitted", run->submitted_at);
+    json_object_close(&w);
+    return mem_strndup(text.data + 1, text.size - 2); // without the braces
+}
+
 // Sets what an update can change, and what follows from that.
 static void take_settings(struct run *run, const Marathon__Submission *given,
                           const struct json_tree *record)
@@ -356,7 +408,7 @@ static void take_settings(struct run *run, const Marathon__Submission *given,
     add_conditions(run, given, true);
     add_conditions(run, given, false);
     set_kind(run, given);
-    run->shown = run_show_fixed(run, given);
+    run->shown = show_fixed(run, given);
 }
 
 struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,

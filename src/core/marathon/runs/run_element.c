@@ -10,8 +10,9 @@
 
 #include "base/utf8.h"
 #include "marathon/agents/blame.h"
-#include "marathon/instances/status.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/runs/run_fate.h"
+#include "marathon/scheduler/status.h"
 #include "model/end_texts.h"
 #include "model/task_message.h"
 #include "model/task_start.h"

@@ -7,6 +7,7 @@
 // that lacks one gets a provisional reply, and the shell repeats the request for a while. A new
 // limit is sent until the executor has named it, also after a restart. Answers are not stored.
 
+#include "marathon/agents/nodes.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/rest.h"
 #include "model/task_message.h"

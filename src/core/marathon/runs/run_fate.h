@@ -4,8 +4,8 @@
 
 #pragma once
 
-#include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
+#include "marathon/scheduler/status.h"
 
 // What the end or the absence of one task would make of its element.
 struct cause {

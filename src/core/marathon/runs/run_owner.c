@@ -3,9 +3,9 @@
 // Runs as the owner of their instances, and what the core's top asks about them.
 
 #include "marathon/agents/nodes.h"
-#include "marathon/instances/status.h"
-#include "marathon/instances/yield.h"
-#include "marathon/runs/queue_parts.h"
+#include "marathon/runs/run.h"
+#include "marathon/scheduler/status.h"
+#include "marathon/scheduler/yield.h"
 
 // ---- making room for other roles: runs with `yields` ----
 
@@ -78,7 +78,7 @@ static int64_t find_deadline(const struct instance *i)
 {
     const struct run *run = run_of(i->app);
     int64_t start = i->started_at != 0 ? i->started_at : i->killed_at;
-    int64_t length_ms = run_want(run).length_ms;
+    int64_t length_ms = run_length_ms(run);
     if (length_ms == 0)
         return INT64_MAX;
     if (run->overtime_s > 0 && (i->killed_at - start) / 1000 >= run->time_limit_s)
@@ -91,6 +91,13 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     if (i->start_marks != 0 && outcome_of(i, status).is_unstartable)
         i->started_at = i->told_start = 0; // only what prepares its program has run
     run_take_end(i, status);
+}
+
+// The master offers what a task has freed, and that is enough for most runs. Returns whether a
+// waiting run needs to see the other agents, too.
+static bool needs_all_offers(const struct marathon *m)
+{
+    return m->runs->picky_count > 0 || m->runs->has_claim;
 }
 
 // It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
@@ -107,7 +114,7 @@ const struct owner runs_owner = {
     .take_end = take_end,
     .name_program = name_program,
     .lose_task = instance_set_inactive, // run_examine takes it from there
-    .needs_all_offers = runs_need_all_offers,
+    .needs_all_offers = needs_all_offers,
     .yielder = &yielder,
     .task_prefix = RUN_TASK_PREFIX,
     .name = "Submitted runs",

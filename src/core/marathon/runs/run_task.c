@@ -8,8 +8,9 @@
 
 #include "base/utf8.h"
 #include "marathon/agents/blame.h"
-#include "marathon/instances/status.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/runs/run.h"
+#include "marathon/scheduler/status.h"
 #include "marathon/state/state.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"

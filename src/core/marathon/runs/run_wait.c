@@ -62,7 +62,7 @@ void run_link(struct run *run)
 void run_unlink(struct run *run)
 {
     AUTO_FREE char *key = name_key(run->user, run->name);
-    run_set_queued(run, false);
+    run->marathon->runs->listener->on_review(run, false);
     if (run->in_namesakes.next != NULL)
         run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
     runs_leave(&run->marathon->runs->namesakes, key, &run->in_namesakes);
@@ -240,7 +240,8 @@ void run_review(struct run *run)
     bool is_ready = run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
                     run_running(run) < run->max_running && !timer_is_set(&run->pause_timer) &&
                     !timer_is_set(&run->begin_timer);
-    run_set_queued(run, is_ready && !run->is_unconfirmed && !is_barred(run));
+    run->marathon->runs->listener->on_review(run,
+                                             is_ready && !run->is_unconfirmed && !is_barred(run));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
     if (run->outline == outline_run(run))
@@ -277,7 +278,7 @@ const char *run_reason(const struct run *run, uint32_t position)
         return "RetryDelay";
     if (run_running(run) >= run->max_running)
         return "MaxRunning";
-    return run->in_queue.is_in ? forecast_reason(run) : "Resources";
+    return run->in_queue.is_in ? NULL : "Resources";
 }
 
 // Until then, more elements may become ready at any time.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Submitted runs and arrays (docs/reference/runs-api.md). This is all that the core's top sees of
+// Submitted runs and arrays (docs/reference/runs-api.md). This is what the core's top needs of
 // them.
 
 #pragma once
@@ -8,14 +8,33 @@
 #include "marathon/instances/owner.h"
 #include "marathon/recovery/inherit.h"
 
-struct findings;
 struct rest_call;
 struct room;
 
 extern const struct owner runs_owner;
 
+struct run;
+struct share;
+
+// What a run would lose by leaving the queue for an update.
+struct run_standing {
+    struct share *share; // NULL: the run was not queued
+    bool is_promised;
+};
+
+// What runs tell the queue. All members are required.
+struct run_listener {
+    // Whether the run has an element that may start. Is also called whenever its counts have
+    // changed. Its priority, limit and kind change only while it has none, or during an update.
+    void (*on_review)(struct run *run, bool may_start);
+    // These enclose an update of its definition. If it may start again by the second call, its user
+    // has lost no waiting time.
+    struct run_standing (*before_update)(struct run *run);
+    void (*after_update)(struct run *run, struct run_standing standing);
+};
+
 // ---- life cycle ----
-void runs_begin(struct marathon *m);
+void runs_begin(struct marathon *m, const struct run_listener *listener);
 void runs_resume(struct marathon *m); // call when the stored state is loaded
 void runs_free(struct marathon *m);
 
@@ -42,25 +61,15 @@ void runs_note_running(struct instance *i); // the master has that very task
 bool runs_have_work(const struct marathon *m);
 void runs_review_owners(struct marathon *m); // call when the roster has changed
 void runs_settle(struct marathon *m);
-bool runs_wait(const struct marathon *m);   // whether an element waits for offers
-void runs_place(struct marathon *m);        // on what the apps have left of the round's offers
-void runs_follow_queue(struct marathon *m); // in each step, after any round
 
 // ---- questions ----
 void runs_add_roles(const struct marathon *m, struct map *roles);   // as keys
 void runs_note_asking(const struct marathon *m, struct room *room); // the roles in which they wait
 void runs_count(const struct marathon *m, struct marathon_counts *counts);
-bool runs_find_troubles(struct findings *f); // a findings_fn
 
 // ---- the API ----
-void rest_runs(struct rest_call *c);
 void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted); // marathon_confirm_run
 void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Message *message);
-void rest_shares(struct rest_call *c);
-void rest_queue_users(struct rest_call *c);
-void rest_accounts(struct rest_call *c);
-void rest_bookings(struct rest_call *c);
 
 // ---- what it stores ----
 extern const struct stored_kind stored_last_number, stored_run, stored_page, stored_run_task;
-extern const struct stored_kind stored_share, stored_account, stored_booking;

@@ -40,15 +40,15 @@ struct marathon {
     // The parts.
     struct fleet *fleet;               // instances/
     struct queue *queue;               // instances/queue.c
-    struct offers *offers;             // instances/offers.c
-    struct refusals *refusals;         // instances/refusal.c
-    struct reconciler *reconciler;     // instances/status.c
-    struct reservations *reservations; // instances/reservation*.c
+    struct offers *offers;             // scheduler/offers.c
+    struct refusals *refusals;         // scheduler/refusal.c
+    struct reconciler *reconciler;     // scheduler/status.c
+    struct reservations *reservations; // volumes/reservation*.c
     struct inheritance *inheritance;   // recovery/inherit.c; NULL: no framework was taken over
-    struct blame *blame;               // instances/blame*.c
+    struct blame *blame;               // agents/blame*.c
     struct unlisted *unlisted;         // recovery/inherit.c
     struct age *age;                   // recovery/age.c
-    struct yielding *yielding;         // instances/yield.c
+    struct yielding *yielding;         // scheduler/yield.c
     struct closings *closings;         // agents/closing.c
     struct presence *presence;         // agents/presence.c
     struct nodes *nodes;               // agents/nodes.c
@@ -57,6 +57,7 @@ struct marathon {
     struct history *history;           // apps/history.c
     struct jobs *jobs;                 // jobs/
     struct runs *runs;                 // runs/
+    struct order *order;               // queue/
     struct formers *formers;           // state/former.c; NULL: there are none
     struct roles *roles;               // roles.c
 };

@@ -10,7 +10,6 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/instances/task.h"
 #include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
 

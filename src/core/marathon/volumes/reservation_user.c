@@ -12,7 +12,6 @@
 #include "marathon/definition/maker.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/instances/member.h"
 #include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
 

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sums up what the service's own tasks hold on each agent.
+
+#include <string.h>
+
+#include "marathon/instances/fleet.h"
+
+// What the service's own tasks hold on one agent. It exists while there are any.
+struct tenancy {
+    size_t count;
+    struct amounts of[TENANT_KINDS];
+    char agent_id[];
+};
+
+// What an instance holds by its definition.
+struct footprint {
+    struct amounts amounts;
+    bool has_volumes;
+};
+
+struct tenancies {
+    struct map by_agent; // id -> struct tenancy
+    // The earlier version of an app that was parsed last. An app's instances are read in a row.
+    char *parsed_app; // NULL: none
+    int64_t parsed_time;
+    struct footprint parsed;
+};
+
+void tenancies_begin(struct marathon *m)
+{
+    m->fleet->tenancies = arena_zalloc(m->arena, sizeof(*m->fleet->tenancies));
+}
+
+void tenancies_free(struct marathon *m)
+{
+    struct tenancies *all = m->fleet->tenancies;
+    MAP_FOREACH (&all->by_agent, entry)
+        mem_free(entry->value);
+    map_free(&all->by_agent);
+    mem_free(all->parsed_app);
+}
+
+bool tenancies_exist(const struct marathon *m)
+{
+    return m->fleet->tenancies->by_agent.count > 0;
+}
+
+struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind)
+{
+    const struct tenancy *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
+    return t != NULL ? t->of[kind] : (struct amounts){0};
+}
+
+void tenancy_release(struct instance *i)
+{
+    struct tenancy *t = TAKE_PTR(i->tenancy);
+    if (t == NULL)
+        return;
+    t->of[i->tenant] = amounts_rest(t->of[i->tenant], i->held);
+    if (--t->count == 0)
+        mem_free(map_remove(&i->marathon->fleet->tenancies->by_agent, t->agent_id));
+}
+
+static struct footprint footprint_of(const struct spec *spec)
+{
+    return (struct footprint){amounts_of_spec(spec), spec->volume_count > 0};
+}
+
+// If the instance's own version is no longer kept, the current one has to do.
+static struct footprint find_footprint(const struct instance *i)
+{
+    struct tenancies *all = i->marathon->fleet->tenancies;
+    const struct app *app = i->app;
+    const struct kept_version *own =
+        i->configured_at != app->current.configured_at ? app_version_at(app, i->version) : NULL;
+    if (own == NULL)
+        return footprint_of(&app->current.spec);
+    if (own->time == all->parsed_time && text_is_equal(all->parsed_app, app->id))
+        return all->parsed;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__App *definition = app_parse(own->text, arena);
+    struct spec spec = {0};
+    if (definition == NULL)
+        return footprint_of(&app->current.spec);
+    spec_read(arena, definition, &spec);
+    mem_free(all->parsed_app);
+    all->parsed_app = mem_strdup(app->id);
+    all->parsed_time = own->time;
+    all->parsed = footprint_of(&spec);
+    spec_free(&spec);
+    return all->parsed;
+}
+
+void tenancy_follow(struct instance *i)
+{
+    struct map *all = &i->marathon->fleet->tenancies->by_agent;
+    if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE || i->agent_id == NULL) {
+        tenancy_release(i);
+        return;
+    }
+    if (i->tenancy != NULL)
+        return;
+    struct tenancy *t = map_get(all, i->agent_id);
+    if (t == NULL) {
+        size_t size = strlen(i->agent_id) + 1;
+        t = mem_zalloc(sizeof(*t) + size);
+        memcpy(t->agent_id, i->agent_id, size);
+        map_put(all, i->agent_id, t);
+    }
+    const struct footprint footprint = find_footprint(i);
+    i->tenancy = t;
+    i->tenant = i->app->owner->is_planned ? TENANT_RUN : TENANT_APP;
+    if (footprint.has_volumes)
+        i->tenant = TENANT_RESERVED;
+    i->held = footprint.amounts;
+    t->of[i->tenant] = amounts_sum(t->of[i->tenant], i->held);
+    t->count++;
+}

@@ -1,0 +1,506 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Makes the plans of a round (round.h), and says what they leave to later runs.
+//
+// A plan with a start needs any of the sites that are free then, so it does not choose among them.
+// If runs without a limit are in the way, there is no start. The plan then holds the sites on which
+// least is lacking. No such run starts there any more, so the lack can only shrink. It
+// may never vanish, so the first plan also holds a stand-in for each such site, where tasks do end.
+//
+// No plan may keep the cluster idle for ever. The longer a task has been in the way, the longer are
+// the runs that pass. Runs without a limit pass a plan that is more than a day away.
+//
+// A later plan must be over before an earlier one takes its sites, or lie on other sites.
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "marathon/queue/round.h"
+#include "marathon/scheduler/blame_place.h"
+
+#define BRIEF_MS (10 * MINUTE_MS) // runs with such a limit pass a plan that has no start
+#define WIDEN_MS HOUR_MS          // after each, the first plan holds one more site without a start
+
+// The master may not offer what is free: a quota may forbid it, or another framework sits on it.
+#define STALL_NS (30 * NS_PER_S)
+#define STALL_GAP_NS (300 * NS_PER_S) // a longer time between two plans ends a stall
+
+enum { SEARCHES_MAX = 16 }; // for a start that all closures allow
+
+struct candidate {
+    struct site *site;
+    size_t id_place; // the site's
+    struct amounts room;
+    int64_t ready; // by its stays
+    int64_t start; // also by its closures
+    double lack;   // the part of a task that runs without a limit hold; INFINITY: it is of no use
+    // Of the runs without a limit that are in the way.
+    int64_t age_ms;
+    bool is_stuck; // they seem never to end
+    bool is_own;   // her own are enough for that
+    bool is_chosen;
+};
+
+struct draft {
+    struct round *round;
+    struct line *line;
+    const char *role;
+    struct candidate *candidates;
+    size_t count;
+    int64_t start;       // or NO_END
+    bool has_intruders;  // only apps or other frameworks rule some site out
+    bool is_interrupted; // it holds what it can, until those have gone or lost agents are back
+};
+
+// ---- drafting ----
+
+static double find_lack(const struct draft *d, const struct candidate *c)
+{
+    const struct amounts *size = &d->line->want.size;
+    struct amounts left = site_left_at(c->site, d->role, c->room, NO_END - 1);
+    double most = 0;
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (size->of[i] > 0)
+            most = fmax(most, (double)(size->of[i] - left.of[i]) / (double)size->of[i]);
+    return most;
+}
+
+// The stays are sorted. A run that has waited long needs older tasks to call them stuck. Or else
+// tasks that last some days would keep it out for ever.
+static void judge_endless(const struct draft *d, struct candidate *c)
+{
+    const struct want *want = &d->line->want;
+    int64_t now = d->round->survey.now;
+    struct amounts left = c->room, beside_own = c->room;
+    for (const struct stay *at = c->site->stays; at != site_stays_end(c->site); at++) {
+        if (at->end != NO_END || site_keeps_apart(c->site, at->run->role, d->role))
+            continue;
+        if (amounts_hold(&left, &want->size))
+            c->age_ms = at->started_at != 0 ? now - at->started_at : 0;
+        amounts_change(&left, &at->size, -1);
+        if (at->run->share == d->line->share)
+            amounts_change(&beside_own, &at->size, -1);
+    }
+    c->is_own = !amounts_hold(&beside_own, &want->size);
+    c->is_stuck = c->age_ms >= DAY_MS && c->age_ms > (now - want->since) / 2;
+    c->lack = find_lack(d, c) + (c->is_own || c->is_stuck ? 1 : 0); // such sites come last
+}
+
+// Returns NO_END if an earlier plan or a closure leaves no time.
+static int64_t find_opening(const struct draft *d, const struct site *site, int64_t from)
+{
+    int64_t start = site_open_at(&d->round->survey, site, d->line, from, NULL);
+    return want_end(&d->line->want, start) <= site->promised_at ? start : NO_END;
+}
+
+static void find_candidates(struct draft *d, bool by_offers)
+{
+    struct survey *s = &d->round->survey;
+    struct picker p;
+    d->count = 0;
+    d->round->looks -= (int64_t)s->sites.count;
+    picker_begin(&p, line_head(d->line));
+    MAP_FOREACH (&s->sites, entry) {
+        struct candidate c = {.site = entry->value};
+        if (find_opening(d, c.site, s->now) == NO_END)
+            continue;
+        if (blame_shuns(line_head(d->line)->app, c.site->node->id))
+            continue;
+        c.room = site_room(s, c.site, d->role, by_offers);
+        bool is_invaded = !amounts_hold(&c.room, &d->line->want.size);
+        if (is_invaded)
+            c.room = node_most(c.site->node, d->role);
+        if (!amounts_hold(&c.room, &d->line->want.size) || !picker_suits(&p, c.site->node))
+            continue;
+        d->has_intruders = d->has_intruders || is_invaded;
+        if (is_invaded && !d->is_interrupted)
+            continue;
+        c.ready = site_ready_at(s, c.site, d->role, c.room, &d->line->want.size);
+        if (c.ready == NO_END)
+            judge_endless(d, &c);
+        if (is_invaded)
+            c.ready = NO_END;
+        if (c.ready == NO_END && c.site->promised_at != NO_END)
+            continue;
+        if (c.ready != NO_END && find_opening(d, c.site, c.ready) == NO_END)
+            continue;
+        c.id_place = c.site->id_place;
+        d->candidates[d->count++] = c;
+    }
+    picker_end(&p);
+}
+
+// The order must not depend on the offers, or the chosen sites would change from round to round.
+static int compare_candidates(const void *left, const void *right)
+{
+    const struct candidate *a = left, *b = right;
+    if (a->start != b->start)
+        return a->start < b->start ? -1 : 1;
+    if (a->lack != b->lack)
+        return a->lack < b->lack ? -1 : 1;
+    return (a->id_place > b->id_place) - (a->id_place < b->id_place);
+}
+
+static bool is_sorted(const struct draft *d)
+{
+    for (size_t i = 1; i < d->count; i++)
+        if (compare_candidates(&d->candidates[i - 1], &d->candidates[i]) > 0)
+            return false;
+    return true;
+}
+
+// Chooses the sites that are ready first, from that time on. Returns false if there are too few.
+static bool choose(struct draft *d, int64_t from)
+{
+    struct picker p;
+    size_t count = 0;
+    for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
+        c->is_chosen = false;
+        c->start = find_opening(d, c->site, c->ready > from ? c->ready : from);
+        if (c->start == NO_END && c->ready != NO_END)
+            c->lack = INFINITY;
+    }
+    if (!is_sorted(d))
+        qsort(d->candidates, d->count, sizeof(*d->candidates), compare_candidates);
+    picker_begin(&p, line_head(d->line));
+    for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
+        if (count == d->line->want.nodes || isinf(c->lack))
+            break;
+        if (!picker_take(&p, c->site->node))
+            continue;
+        c->is_chosen = true;
+        d->start = c->start;
+        count++;
+    }
+    picker_end(&p);
+    return count == d->line->want.nodes;
+}
+
+// A site that is open early may be closed again when the last one is ready.
+static bool find_start(struct draft *d, bool by_offers)
+{
+    const struct round *r = d->round;
+    int64_t from = r->survey.now;
+    find_candidates(d, by_offers);
+    if (d->count < d->line->want.nodes)
+        return false;
+    for (unsigned searches = 0; searches < SEARCHES_MAX; searches++) {
+        if (!choose(d, from))
+            return false;
+        if (d->start == from || d->start == NO_END)
+            return true;
+        if (!r->survey.has_closures && r->plan_count == 0)
+            return true;
+        from = d->start;
+    }
+    return false;
+}
+
+// A short task of an app, or an agent that restarts, must not undo what has drained for hours.
+static bool hold_on(struct draft *d)
+{
+    struct round *r = d->round;
+    struct kind *kind = d->line->kind;
+    if (d->has_intruders && kind->fit == FIT_IN_TIME)
+        line_renew_fit(d->line);
+    if (!kind_is_interrupted(kind, r->marathon->now.mono))
+        return false;
+    order_wake(r->order, kind->interrupted_at + INTERRUPTION_NS);
+    d->is_interrupted = true;
+    find_candidates(d, false);
+    choose(d, r->survey.now);
+    d->start = NO_END;
+    return true;
+}
+
+// Call when the run could start now by the list of nodes, but has not.
+static bool has_stalled(struct kind *kind, int64_t now)
+{
+    if (kind->stalled_since == 0 || now - kind->stalled_at > STALL_GAP_NS)
+        kind->stalled_since = now;
+    kind->stalled_at = now;
+    return now - kind->stalled_since >= STALL_NS;
+}
+
+// Under a quota, the end of any task of the role makes room, on whatever node. Returns whether the
+// run needs such ends, and has got a plan for them.
+static bool plan_within_role(const struct draft *d)
+{
+    static const struct node nowhere;
+    struct round *r = d->round;
+    struct survey *s = &r->survey;
+    struct site all = {.node = &nowhere};
+    struct amounts size = {0};
+    amounts_change(&size, &d->line->want.size, d->line->want.nodes);
+    MAP_FOREACH (&s->sites, entry) {
+        const struct site *site = entry->value;
+        if (text_is_equal(site->offered_role, d->role))
+            amounts_change(&all.offered, &site->offered, 1);
+        for (const struct stay *at = site->stays; at != site_stays_end(site); at++)
+            if (strcmp(at->run->role, d->role) == 0)
+                site_add_stay(s, &all, at);
+    }
+    const struct amounts room =
+        amounts_rest(all.offered, site_left_at(&all, d->role, (struct amounts){0}, s->now));
+    if (!amounts_hold(&room, &size) || amounts_hold(&all.offered, &size))
+        return false;
+    int64_t start = site_ready_at(s, &all, d->role, room, &size);
+    struct plan *plan = &r->plans[r->plan_count++];
+    *plan = (struct plan){.role = d->role, .is_of_role = true};
+    plan->horizon = start != NO_END ? start : s->now + BRIEF_MS;
+    plan->spare = site_left_at(&all, d->role, room, plan->horizon);
+    amounts_change(&plan->spare, &size, -1);
+    return true;
+}
+
+// Returns whether there is a draft to adopt.
+static bool make_draft(struct draft *d)
+{
+    struct marathon *m = d->round->marathon;
+    struct kind *kind = d->line->kind;
+    bool is_found = find_start(d, false);
+    if (!is_found || d->start != d->round->survey.now) {
+        kind->stalled_since = 0;
+        return is_found || hold_on(d);
+    }
+    if (!has_stalled(kind, m->now.mono)) {
+        runs_keep_offers(m, NULL, 0); // its offers may have been declined
+        order_wake(d->round->order, kind->stalled_since + STALL_NS);
+        return true;
+    }
+    if (nodes_are_known(m) && plan_within_role(d))
+        return false;
+    // If the offers suffice, too, it lacks something that the end of no run gives.
+    return find_start(d, true) && d->start != d->round->survey.now;
+}
+
+// ---- adopting a draft ----
+
+// Returns when the run could start there if all runs without a limit ended now, or NO_END.
+static int64_t find_earliest(const struct draft *d, const struct candidate *c)
+{
+    const struct survey *s = &d->round->survey;
+    if (c->start != NO_END)
+        return c->start;
+    const struct amounts endless = site_left_at(c->site, d->role, (struct amounts){0}, NO_END - 1);
+    struct amounts room = c->room;
+    amounts_change(&room, &endless, -1);
+    int64_t ready = site_ready_at(s, c->site, d->role, room, &d->line->want.size);
+    return site_open_at(s, c->site, d->line, ready, NULL);
+}
+
+// A task without a limit is expected to last as long again as it has run.
+static struct plan find_horizon(const struct draft *d)
+{
+    int64_t now = d->round->survey.now;
+    struct plan plan = {.role = d->role, .horizon = d->start != NO_END ? d->start : now + BRIEF_MS};
+    for (const struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
+        if (!c->is_chosen || d->start != NO_END)
+            continue;
+        int64_t expected = now + (c->is_stuck || c->age_ms < DAY_MS ? c->age_ms : DAY_MS);
+        int64_t earliest = find_earliest(d, c);
+        plan.horizon = expected > plan.horizon ? expected : plan.horizon;
+        plan.horizon = earliest != NO_END && earliest > plan.horizon ? earliest : plan.horizon;
+        if (c->is_own)
+            plan.only_for = d->line->share; // or she could stop all others at no cost
+    }
+    plan.is_far = plan.horizon - now > DAY_MS;
+    return plan;
+}
+
+static int64_t find_wait(const struct draft *d)
+{
+    int64_t since = d->line->share->moved_at;
+    since = d->line->want.since > since ? d->line->want.since : since;
+    return d->round->survey.now > since ? d->round->survey.now - since : 0;
+}
+
+// Returns whether the runs without a limit that are in the way began in the second half of the
+// wait. Their site has then shown that its tasks end.
+static bool turns_over(const struct candidate *c, int64_t wait_ms)
+{
+    return c->ready == NO_END && !c->is_own && c->age_ms < wait_ms / 2;
+}
+
+// A site that has drained gives the plan its start. If that is late, the chosen sites are lost.
+static bool can_stand_in(const struct draft *d, const struct candidate *c, int64_t wait_ms)
+{
+    return turns_over(c, wait_ms) && find_earliest(d, c) <= d->round->survey.now + BRIEF_MS;
+}
+
+// The chosen sites stay held beside their stand-ins, or the run would lose what has drained there.
+static size_t count_stand_ins(const struct draft *d, int64_t wait_ms)
+{
+    size_t count = 0;
+    if (d->round->plan_count > 0 || d->start != NO_END)
+        return 0;
+    for (const struct candidate *c = d->candidates; c < d->candidates + d->count; c++)
+        count += c->is_chosen && c->ready == NO_END && !turns_over(c, wait_ms);
+    return count;
+}
+
+// A run without a limit may never end, or end long before the plan's start. So the longer the first
+// run waits, the more of their sites it holds.
+static size_t count_extra_sites(const struct draft *d, int64_t wait_ms)
+{
+    const struct round *r = d->round;
+    if (r->plan_count > 0 || d->start - r->survey.now < WIDEN_MS)
+        return 0;
+    return (size_t)(wait_ms / WIDEN_MS);
+}
+
+static void adopt(const struct draft *d)
+{
+    struct round *r = d->round;
+    struct plan plan = find_horizon(d);
+    bool takes_any = d->start != NO_END && !line_head(d->line)->counts_tasks;
+    int64_t wait_ms = find_wait(d);
+    size_t stand_ins = count_stand_ins(d, wait_ms), extra = count_extra_sites(d, wait_ms);
+    for (struct candidate *c = d->candidates; c < d->candidates + d->count; c++) {
+        struct stake *stake = &c->site->stakes[r->plan_count];
+        if (takes_any && c->start <= d->start) {
+            stake->is = STAKE_ANY;
+            plan.slack += !c->is_chosen;
+        } else if (c->is_chosen) {
+            stake->is = STAKE_THIS;
+        } else if (stand_ins > 0 && can_stand_in(d, c, wait_ms)) {
+            stake->is = STAKE_THIS;
+            stand_ins--;
+        } else if (extra > 0 && c->ready == NO_END) {
+            stake->is = STAKE_THIS;
+            extra--;
+        } else {
+            continue;
+        }
+        stake->spare = site_left_at(c->site, d->role, c->room, plan.horizon);
+        amounts_change(&stake->spare, &d->line->want.size, -1);
+        if (c->is_chosen && plan.only_for == NULL)
+            c->site->promised_at = d->start != NO_END ? d->start : r->survey.now;
+    }
+    if (d->start == NO_END) // its horizon grows
+        order_wake(r->order, r->marathon->now.mono + BRIEF_MS * NS_PER_MS);
+    r->plans[r->plan_count++] = plan;
+    r->is_summed = false;
+}
+
+// Declined offers must come back if a task does not end as the plans expect.
+static void await_lapse(const struct round *r)
+{
+    int64_t now = r->survey.now, lapse = r->survey.lapse;
+    for (const struct plan *plan = r->plans; plan < r->plans + r->plan_count; plan++)
+        if (time_add(plan->horizon, LAPSE_MS) < lapse)
+            lapse = time_add(plan->horizon, LAPSE_MS);
+    if (r->plan_count > 0 && lapse - now <= DAY_MS) // or another round comes before
+        order_wake(r->order, r->marathon->now.mono + (lapse - now) * NS_PER_MS);
+}
+
+void plans_make(struct round *r)
+{
+    if (r->planned_count == r->waiting_count || r->plan_count == PLANS_MAX)
+        return;
+    survey_order_ids(&r->survey);
+    AUTO_FREE struct candidate *candidates =
+        mem_calloc(r->survey.sites.count + 1, sizeof(*candidates));
+    while (r->planned_count < r->waiting_count && r->plan_count < PLANS_MAX) {
+        struct line *line = r->waiting[r->planned_count++];
+        struct draft d = {
+            .round = r, .line = line, .role = line_head(line)->role, .candidates = candidates};
+        if (make_draft(&d))
+            adopt(&d);
+    }
+    await_lapse(r);
+}
+
+// ---- what the plans leave ----
+
+bool plan_has_gap(const struct plan *plan, const struct want *want, int64_t now)
+{
+    return want->length_ms > 0 ? want_end(want, now) <= plan->horizon : plan->is_far;
+}
+
+bool plan_holds_back(const struct plan *plan, const struct line *line, int64_t now,
+                     bool heeds_length)
+{
+    if (heeds_length && plan_has_gap(plan, &line->want, now))
+        return false;
+    return plan->only_for == NULL || plan->only_for == line->share;
+}
+
+// Returns whether a task of the line takes from what the plan counts on.
+static bool is_in_way(const struct round *r, size_t plan, const struct line *line,
+                      const struct site *site, bool heeds_length)
+{
+    if (!plan_holds_back(&r->plans[plan], line, r->survey.now, heeds_length))
+        return false;
+    if (r->plans[plan].is_of_role)
+        return strcmp(line_head(line)->role, r->plans[plan].role) == 0;
+    if (site->stakes[plan].is == STAKE_NONE)
+        return false;
+    return site->node->pool_count < 2 ||
+           !site_keeps_apart(site, line_head(line)->role, r->plans[plan].role);
+}
+
+bool plans_allow(const struct round *r, const struct line *line, const struct site *site,
+                 struct toll *toll)
+{
+    struct toll after = *toll;
+    for (size_t i = 0; i < r->plan_count; i++) {
+        const struct stake *stake = &site->stakes[i];
+        if (!is_in_way(r, i, line, site, r->fills_gaps))
+            continue;
+        if (r->plans[i].is_of_role) {
+            struct amounts size = {0};
+            amounts_change(&size, &line->want.size, (int64_t)++after.of[i]);
+            if (!amounts_hold(&r->plans[i].spare, &size))
+                return false;
+            continue;
+        }
+        if (amounts_hold(&stake->spare, &line->want.size))
+            continue;
+        if (stake->is == STAKE_THIS || ++after.of[i] > r->plans[i].slack)
+            return false;
+    }
+    *toll = after;
+    return true;
+}
+
+void plans_note_launch(struct round *r, const struct line *line, struct site *site)
+{
+    for (size_t i = 0; i < r->plan_count; i++) {
+        struct stake *stake = &site->stakes[i];
+        if (!is_in_way(r, i, line, site, true))
+            continue;
+        if (r->plans[i].is_of_role) {
+            amounts_change(&r->plans[i].spare, &line->want.size, -1);
+        } else if (amounts_hold(&stake->spare, &line->want.size)) {
+            amounts_change(&stake->spare, &line->want.size, -1);
+        } else {
+            stake->is = STAKE_NONE;
+            r->plans[i].slack--;
+        }
+    }
+}
+
+struct amounts plans_leave(const struct round *r, const struct site *site, struct amounts left)
+{
+    for (size_t i = 0; i < r->plan_count && site->node->pool_count < 2; i++) {
+        const struct stake *stake = &site->stakes[i];
+        if (r->plans[i].only_for != NULL)
+            continue;
+        if (stake->is == STAKE_THIS || (stake->is == STAKE_ANY && r->plans[i].slack == 0))
+            left = amounts_least(left, stake->spare);
+    }
+    return left;
+}
+
+struct amounts plans_leave_to(const struct round *r, unsigned plans, const char *role,
+                              const struct site *site, struct amounts left)
+{
+    for (size_t i = 0; i < r->plan_count; i++) {
+        if ((plans & 1U << i) == 0 || site->stakes[i].is == STAKE_NONE)
+            continue;
+        if (!site_keeps_apart(site, role, r->plans[i].role))
+            left = amounts_least(left, site->stakes[i].spare);
+    }
+    return left;
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A definition is judged by the task that it would launch, and by what the service does for it in
+// its own name.
+
+#include "marathon/scheduler/member.h"
+
+#include <math.h>
+#include <strings.h>
+
+#include "auth/privileges.h"
+#include "auth/roster.h"
+#include "marathon/definition/check.h"
+#include "marathon/definition/maker.h"
+#include "marathon/instances/owner.h"
+#include "marathon/scheduler/task.h"
+#include "marathon/state/asker.h"
+
+bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
+                       const char *next)
+{
+    const struct roster *roster = c->marathon->options.roster;
+    if (roster == NULL || asker_is_member(c)) // member_check keeps her to her own user
+        return false;
+    if (user == NULL || text_is_equal(user, next))
+        return false;
+    if (maker != NULL)
+        return true;
+    if (text_is_equal(roster_find_standing(roster, c->request->login).user, user))
+        return false; // it is the admin's own
+    return roster_find_member_by_user(roster, user) != NULL;
+}
+
+bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
+                          const char *user)
+{
+    const char *usual = c->marathon->options.user;
+    if (c->marathon->options.roster == NULL || user == NULL || text_is_equal(user, usual))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' %s '%s'. This definition names no user, so it would run as "
+                          "'%s'. Put the one that you mean into it as `user`",
+                          id, relation, user, usual);
+    return false;
+}
+
+void member_warn_unnamed(struct rest_call *c, const char *ids)
+{
+    if (c->marathon->options.roster != NULL)
+        rest_warn(c, "%s: without a `user`, this runs as '%s'", ids, c->marathon->options.user);
+}
+
+void member_warn_of_takeover(struct rest_call *c, const char *id, const char *maker,
+                             const char *next)
+{
+    if (c->marathon->options.roster == NULL || asker_is_member(c) || maker == NULL || next != NULL)
+        return;
+    rest_warn(c,
+              "%s: without the label " MAKER_LABEL "=%s, the admins take it over. So it goes on "
+              "starting when that member is removed, as the admins' own",
+              id, maker);
+}
+
+void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
+                 size_t *label_count)
+{
+    if (!asker_is_member(c))
+        return;
+    if (doc_filled(*user) == NULL)
+        *user = arena_strdup(c->arena, c->request->user);
+    maker_set(c->arena, labels, label_count, c->request->login);
+}
+
+// ---- the task ----
+
+// Owners add only variables of the service, and a shell that runs as the task's user.
+static void add_nothing(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    (void)launch;
+    (void)task;
+    (void)arena;
+}
+
+static const Mesos__V1__TaskInfo *make_sample(struct rest_call *c, const struct version *version)
+{
+    static const struct owner owner = {.complete_task = add_nothing};
+    struct app app = {.id = version->definition->id, .marathon = c->marathon, .owner = &owner};
+    struct instance instance = {
+        .id = TEXT("sample"),
+        .app = &app,
+        .host = TEXT("host"),
+        .port_count = version->spec.port_count,
+        .ports = arena_calloc(c->arena, version->spec.port_count + 1, sizeof(int32_t)),
+        .marathon = c->marathon,
+    };
+    for (size_t at = 0; at < instance.port_count; at++)
+        instance.ports[at] = version->spec.ports[at].host_port >= 0 ? 1 : 0;
+    return task_make(&(struct launch){.instance = &instance, .version = version}, NULL, c->arena);
+}
+
+static bool starts_nocase(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+// A package's task gets a token, and a load balancer obeys its labels in everybody's name.
+static const char *find_label(const Mesos__V1__TaskInfo *task)
+{
+    WIRE_FOREACH (task->labels, labels, one) {
+        if (starts_nocase(one->key, "HAPROXY_") || starts_nocase(one->key, "traefik."))
+            return "a load balancer's labels";
+        if (starts_nocase(one->key, "MESOS_PACKAGE"))
+            return "a package";
+    }
+    WIRE_FOREACH (task->command->environment, variables, one)
+        if (text_starts_with(one->name, "MARATHON_APP_LABEL_MESOS_PACKAGE"))
+            return "a package";
+    return NULL;
+}
+
+// ---- the definition ----
+
+// A stored app keeps a finite limit above `mem`, as long as both figures stay as they are.
+static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App *app,
+                                 const Marathon__App *stored)
+{
+    if (!WIRE_GET(app->resource_limits, has_mem) || app->resource_limits->mem <= app->mem)
+        return false;
+    if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
+        !text_is_equal(definition_user(stored), c->request->user))
+        return true;
+    return !isfinite(app->resource_limits->mem) || app->mem != stored->mem ||
+           app->resource_limits->mem != stored->resource_limits->mem;
+}
+
+// Returns what the member may not ask for, or NULL.
+static const char *find_forbidden(struct rest_call *c, const struct version *version,
+                                  const Marathon__App *stored, bool allows_volumes)
+{
+    const Marathon__App *app = version->definition;
+    if (version->spec.is_pod)
+        return "a pod, whose executor runs as the service's user";
+    const Mesos__V1__TaskInfo *task = make_sample(c, version);
+    const char *found = find_label(task);
+    if (found != NULL)
+        return found;
+    if (!text_is_equal(definition_user(app), c->request->user))
+        return "another user's account";
+    if (strcmp(version->spec.role, c->marathon->options.role) != 0)
+        return "another role than the service's (deploy its file again without `role`; that does "
+               "not change an app with volumes)";
+    if (version->spec.volume_count > 0 && !allows_volumes)
+        return MEMBER_VOLUME;
+    if (has_new_memory_limit(c, app, stored))
+        return PRIVILEGE_OF_MEMORY;
+    WIRE_FOREACH (app, health_checks, one)
+        if (app_health_kind(one) == NULL && one->has_port)
+            return "a health check by the service at a 'port' (a 'portIndex' is fine)";
+    return privileges_find_in_task(task, c->request->user);
+}
+
+const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
+                                  const Marathon__App *stored, bool allows_volumes)
+{
+    struct version version = {0};
+    if (!asker_is_member(c))
+        return NULL;
+    version_define(&version, definition);
+    const char *found = find_forbidden(c, &version, stored, allows_volumes);
+    version_clear(&version);
+    return found;
+}
+
+bool member_check(struct rest_call *c, const Marathon__App *definition)
+{
+    const char *found = member_find_forbidden(c, definition, NULL, false);
+    return found == NULL || asker_refuse(c, "ask for %s", found);
+}
+
+bool member_may_pass_queue(struct rest_call *c)
+{
+    if (!asker_is_member(c) || !c->marathon->options.keeps_members_to_queue)
+        return true;
+    return asker_refuse(c,
+                        "start apps or defined jobs, since the service has --members_queue_only. "
+                        "Use `mesos job submit` or sbatch");
+}

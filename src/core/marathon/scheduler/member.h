@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a member of a secure cluster may run. The service is an admin at the master, so nothing
+// checks her work after this.
+
+#pragma once
+
+#include "marathon/instances/app.h"
+#include "marathon/state/rest.h"
+
+#define MEMBER_VOLUME "a persistent volume, which the service reserves in its own name"
+
+// Whether an admin's definition for the user `next` would take work from a member, or from one who
+// was. `maker` and `user` are those of the present definition. All three may be NULL.
+bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
+                       const char *next);
+// For an admin's definition without a user. `id` has that `relation` to `user`, such as "runs as".
+// `user` may be NULL, or a member who has left no trace. Returns false after it has answered 409.
+bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
+                          const char *user);
+void member_warn_unnamed(struct rest_call *c, const char *ids); // tells an admin whom they run as
+// For an admin's definition for the same user, with the maker `next` in place of `maker`.
+void member_warn_of_takeover(struct rest_call *c, const char *id, const char *maker,
+                             const char *next);
+
+// These do nothing unless a member asks.
+// Makes her the user of a definition that names none, and names her in its labels.
+void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
+                 size_t *label_count);
+// Returns false after it has answered 403. `definition` is normalized.
+bool member_check(struct rest_call *c, const Marathon__App *definition);
+// For work that the queue does not count. Returns false after it has answered 403.
+bool member_may_pass_queue(struct rest_call *c);
+// Returns what member_check would refuse, or NULL. It does not answer. `allows_volumes` lets
+// persistent volumes pass. `stored` is the definition that would be replaced, or NULL.
+const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
+                                  const Marathon__App *stored, bool allows_volumes);

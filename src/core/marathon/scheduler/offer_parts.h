@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this room: what offers.c, fit.c, placing.c and refusal.c share.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+#include "marathon/scheduler/offers.h"
+
+// ---- offers.c ----
+void offer_add_range(struct offer *o, struct port_range range); // ignores an empty one
+void offer_add_operation(struct offer *o, Mesos__V1__Offer__Operation *operation);
+
+// ---- fit.c ----
+// Returns the agent's value for a constraint's field, in the offer's arena, or NULL.
+const char *offer_value_of(const struct offer *o, const char *field);
+// Whether the agent has a broken part that the spec needs.
+bool offer_lacks_part(const struct offer *o, const struct spec *spec);
+// Returns what is left of the offer in the roles that the spec accepts. The caller frees it.
+struct resources *offer_usable(const struct spec *spec, const struct offer *o);
+bool port_range_is_usable(const struct spec *spec, const struct port_range *range);
+
+// ---- refusal.c ----
+void refusals_begin(struct marathon *m);
+void refusals_begin_round(struct marathon *m);
+// Each returns whether the launch may be sent. If not, refusals_report fails the instance.
+bool refusal_check_task(struct marathon *m, const struct instance *i,
+                        const Mesos__V1__TaskInfo *task);
+bool refusal_check_pod(struct marathon *m, const struct instance *i,
+                       const Mesos__V1__Offer__Operation *operation);
+bool refusal_is_round_full(const struct marathon *m); // by the size of its launches

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The master's offers. One round shows the same offers to all waiting apps, and may take several
+// steps. Owners with a queue of their own then get what is left. At last, each offer is accepted,
+// or declined for a long time; REVIVE brings it back when there is something new to place
+// (queue.h).
+
+#pragma once
+
+#include "marathon/instances/app.h"
+#include "marathon/state/state.h"
+#include "model/resources.h"
+
+struct port_range {
+    int32_t begin, end; // both included
+    bool is_reserved;
+};
+
+struct offer {
+    struct list link;
+    struct arena *arena;
+    Mesos__V1__Offer *offer;
+    struct resources *left; // what no instance has taken yet
+    size_t range_count, range_capacity;
+    struct port_range *ranges; // the ports that are left
+    size_t task_count;
+    Mesos__V1__TaskInfo **tasks;
+    size_t operation_count;
+    Mesos__V1__Offer__Operation **operations; // other than the launch of `tasks`
+    bool is_converted;       // it reserves or unreserves; the result is to be offered at once
+    struct offer_text *text; // made when an app first cannot use it; or NULL
+    bool is_claimed;         // in this round, by a run that has waited long (queue/place.c)
+    bool is_kept;            // after this round it stays unanswered, unless it was used
+    bool has_gpus;           // its agent has, free or not; such offers are the last of a round
+    // For the app that is being placed:
+    size_t here;  // its instances on this agent
+    bool is_seen; // `why` is valid
+    enum why why;
+};
+
+void offers_begin(struct marathon *m);
+
+// ---- the master's events ----
+void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *offers);
+void offers_rescind(struct marathon *m, const char *offer_id);
+void offers_drop(struct marathon *m); // all of them, without an answer
+
+// ---- a round ----
+bool offers_need_step(const struct marathon *m);
+// Begins or continues a round, for the apps in the queue. Returns true once they have all seen the
+// offers. The caller may then place more, and must call offers_end_round.
+bool offers_place_queue(struct marathon *m);
+struct list *offers_of_round(const struct marathon *m); // struct offer
+bool offers_allow_launch(const struct marathon *m);     // false: this round has launched enough
+void offers_count_launches(struct marathon *m, size_t count);
+void offers_end_round(struct marathon *m);    // answers the offers
+void offers_release_kept(struct marathon *m); // they join the next round
+// Sends REVIVE or SUPPRESS, as needed. `others_wait`: an owner has work outside the queue.
+void offers_ask(struct marathon *m, bool others_wait);
+// Fails the launches that were too large to be sent. Call it while no app is being placed.
+void refusals_report(struct marathon *m);

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/scheduler/silent.h"
+
+#include "base/log.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/recovery/age.h"
+#include "marathon/scheduler/status.h"
+
+// ---- which instances get stand-ins ----
+
+// A path of the host may be on a shared file system.
+static bool writes_to_volume(const Marathon__App *definition)
+{
+    WIRE_FOREACH (definition->container, volumes, one)
+        if (one->host_path != NULL && !text_is_equal(one->mode, "RO"))
+            return true;
+    WIRE_FOREACH (definition, volumes, one)
+        if (one->host != NULL)
+            return true;
+    const Marathon__Docker *docker = WIRE_GET(definition->container, docker);
+    WIRE_FOREACH (docker, parameters, one)
+        if (text_starts_with(one->key, "volume") || text_is_equal(one->key, "mount"))
+            return true;
+    return false;
+}
+
+static bool takes_stand_in(const struct instance *i)
+{
+    const struct spec *spec = &i->app->current.spec;
+    if (spec->keeps_unreachable || spec->expunge_ns > 0)
+        return false; // It has an unreachableStrategy of its own.
+    if (spec->is_daemon || spec->sticky_ns > 0)
+        return false; // It belongs to its node.
+    if (spec->instances == 1 && spec->maximum_over == 0)
+        return false; // Even an update must not run it twice.
+    return !spec->ends_first && i->reservation == NULL &&
+           !writes_to_volume(i->app->current.definition);
+}
+
+// May free the instance.
+static void give_way(struct instance *i)
+{
+    if (i->is_stopping) { // The master keeps its kill, and no deployment should wait for that.
+        event_instance_changed(i->marathon, i, "Gone");
+        instance_remove(i->marathon, i);
+        return;
+    }
+    log_info("Instance %s gets a stand-in, since its agent on %s does not answer", i->id, i->host);
+    instance_set_inactive(i);
+}
+
+// ---- the master's list ----
+
+bool silent_has_agent(const struct marathon *m, const char *agent_id)
+{
+    return map_has(&m->fleet->silent_agents, agent_id);
+}
+
+void silent_forget_list(struct marathon *m)
+{
+    map_clear(&m->fleet->silent_agents);
+}
+
+void silent_take_list(struct marathon *m, const Mesos__V1__Scheduler__Event__SilentAgents *list)
+{
+    struct map dead = MAP_INIT;
+    bool has_questions = false;
+    silent_forget_list(m);
+    for (size_t at = 0; at < list->n_awaited; at++)
+        map_put(&m->fleet->silent_agents, list->awaited[at], m);
+    for (size_t at = 0; at < list->n_presumed_dead; at++) {
+        map_put(&m->fleet->silent_agents, list->presumed_dead[at], m);
+        map_put(&dead, list->presumed_dead[at], m);
+    }
+    MAP_FOREACH (&m->fleet->instances, entry) {
+        struct instance *i = entry->value;
+        if (i->state == INSTANCE_SCHEDULED || !i->app->owner->has_replicas)
+            continue;
+        bool is_listed = silent_has_agent(m, i->agent_id);
+        if (i->is_silent && !is_listed) { // The agent has returned, or the master has given it up.
+            status_mark_unanswered(i);
+            has_questions = true;
+        }
+        if (!is_listed || i->state >= INSTANCE_UNREACHABLE)
+            continue;
+        if (!i->is_silent)
+            app_touch(i->app);
+        i->is_silent = true;
+        if (map_has(&dead, i->agent_id) && takes_stand_in(i))
+            give_way(i);
+    }
+    map_free(&dead);
+    if (has_questions && !m->age->awaits_list)
+        status_ask_unanswered(m);
+}
+
+void silent_note_status(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct marathon *m = i->marathon;
+    if (!i->is_silent)
+        return;
+    // The master answers a reconciliation with the last state that it has heard.
+    if (silent_has_agent(m, i->agent_id) && status->state != TASK(UNREACHABLE))
+        return;
+    i->is_silent = false;
+    instance_keep(i);
+    app_touch(i->app);
+    if (i->state == INSTANCE_INACTIVE)
+        instance_set_timer(m, i);
+}
+
+// ---- load balancers and DNS ----
+
+bool silent_may_serve(const struct instance *i)
+{
+    return i->is_silent && i->state == INSTANCE_INACTIVE && i->started_at != 0 && !i->is_killing &&
+           i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
+}
+
+bool silent_are_last_resort(const struct app *app)
+{
+    if (app->inactive_count == 0)
+        return false;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (instance_seems_ready(i))
+            return false;
+    return true;
+}

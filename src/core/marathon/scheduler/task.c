@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Builds the TaskInfo for an app's instance.
+
+#include "marathon/scheduler/task.h"
+
+#include <string.h>
+
+#include "marathon/definition/id.h"
+#include "marathon/definition/secret.h"
+#include "marathon/definition/volume.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/owner.h"
+
+#define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
+
+Mesos__V1__Labels *task_labels(Marathon__TextEntry *const *from, size_t count, size_t room,
+                               struct arena *arena)
+{
+    Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    WIRE_RESERVE(arena, labels, labels, count + room);
+    for (size_t i = 0; i < count; i++)
+        task_add_label(labels, from[i]->key, from[i]->value, arena);
+    return labels;
+}
+
+// ---- ports ----
+
+int32_t task_inner_port(const struct launch *l, size_t at)
+{
+    const struct spec_port *port = &l->version->spec.ports[at];
+    return l->version->spec.mode != NETWORK_HOST && port->container_port > 0
+               ? port->container_port
+               : l->instance->ports[at];
+}
+
+// Splits "udp,tcp" into two protocols.
+static size_t protocols_of(const struct spec_port *port, const char *ret_protocols[2])
+{
+    bool has_tcp = strstr(port->protocol, "tcp") != NULL;
+    bool has_udp = strstr(port->protocol, "udp") != NULL;
+    size_t count = 0;
+    if (has_tcp)
+        ret_protocols[count++] = "tcp";
+    if (has_udp)
+        ret_protocols[count++] = "udp";
+    return count;
+}
+
+Mesos__V1__DiscoveryInfo *task_discovery(const struct launch *l, size_t first, size_t count,
+                                         struct arena *arena)
+{
+    const struct spec *spec = &l->version->spec;
+    Mesos__V1__DiscoveryInfo *discovery =
+        WIRE_NEW(arena, Mesos__V1__DiscoveryInfo, mesos__v1__discovery_info);
+    discovery->visibility = MESOS__V1__DISCOVERY_INFO__VISIBILITY__FRAMEWORK;
+    discovery->name = id_reverse(arena, l->instance->app->id);
+    discovery->ports = WIRE_NEW(arena, Mesos__V1__Ports, mesos__v1__ports);
+    discovery->ports->ports = arena_calloc(arena, 2 * count + 1, sizeof(*discovery->ports->ports));
+    for (size_t at = first; at < first + count; at++) {
+        const char *protocols[2];
+        size_t protocol_count = protocols_of(&spec->ports[at], protocols);
+        bool is_host = l->instance->ports[at] > 0;
+        for (size_t p = 0; p < protocol_count; p++) {
+            Mesos__V1__Port *port = WIRE_NEW(arena, Mesos__V1__Port, mesos__v1__port);
+            port->number =
+                (uint32_t)(is_host ? l->instance->ports[at] : spec->ports[at].container_port);
+            port->name = TEXT(spec->ports[at].name);
+            port->protocol = TEXT(protocols[p]);
+            port->labels = task_labels(spec->ports[at].labels, spec->ports[at].n_labels, 2, arena);
+            task_add_label(port->labels, "network-scope", is_host ? "host" : "container", arena);
+            if (!is_host && spec->ports[at].n_network_names > 0)
+                task_add_label(port->labels, "network-name", spec->ports[at].network_names[0],
+                               arena);
+            discovery->ports->ports[discovery->ports->n_ports++] = port;
+        }
+    }
+    return discovery;
+}
+
+// ---- the command ----
+
+void task_add_uris(Mesos__V1__CommandInfo *command, Marathon__Artifact *const *from, size_t count,
+                   struct arena *arena)
+{
+    WIRE_RESERVE(arena, command, uris, count);
+    for (size_t i = 0; i < count; i++) {
+        Mesos__V1__CommandInfo__URI *uri =
+            WIRE_NEW(arena, Mesos__V1__CommandInfo__URI, mesos__v1__command_info__uri);
+        uri->value = from[i]->uri;
+        WIRE_SET(uri, extract, from[i]->extract);
+        WIRE_SET(uri, executable, from[i]->executable);
+        WIRE_SET(uri, cache, from[i]->cache);
+        uri->output_file = doc_filled(from[i]->dest_path);
+        WIRE_PUSH(command, uris, uri);
+    }
+}
+
+Mesos__V1__CommandInfo *task_command(const Marathon__Command *from, struct arena *arena)
+{
+    Mesos__V1__CommandInfo *command =
+        WIRE_NEW(arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
+    if (from != NULL) {
+        WIRE_SHARE(command, arguments, from, argv);
+        command->value = from->n_argv > 0 ? from->argv[0] : from->shell;
+    }
+    WIRE_SET(command, shell, command->n_arguments == 0 && command->value != NULL);
+    return command;
+}
+
+static Mesos__V1__CommandInfo *make_command(const Marathon__App *app, struct arena *arena)
+{
+    Marathon__Command from = {
+        .shell = doc_filled(app->cmd), .argv = app->args, .n_argv = app->n_args};
+    Mesos__V1__CommandInfo *command = task_command(&from, arena);
+    if (!command->shell && WIRE_GET(app->container, docker) != NULL)
+        command->value = NULL; // the image's entrypoint runs
+    command->user = doc_filled(app->user);
+    task_add_uris(command, app->fetch, app->n_fetch, arena);
+    return command;
+}
+
+// ---- the container ----
+
+static void add_limit(Mesos__V1__TaskInfo *task, const char *name, double value,
+                      struct arena *arena)
+{
+    Mesos__V1__TaskInfo__LimitsEntry *entry =
+        WIRE_NEW(arena, Mesos__V1__TaskInfo__LimitsEntry, mesos__v1__task_info__limits_entry);
+    entry->key = TEXT(name);
+    entry->value = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
+    entry->value->value = value;
+    WIRE_RESERVE(arena, task, limits, 1);
+    WIRE_PUSH(task, limits, entry);
+}
+
+void task_add_limits(Mesos__V1__TaskInfo *task, const Marathon__Limits *limits, struct arena *arena)
+{
+    if (WIRE_GET(limits, has_cpus))
+        add_limit(task, "cpus", limits->cpus, arena);
+    if (WIRE_GET(limits, has_mem))
+        add_limit(task, "mem", limits->mem, arena);
+}
+
+Mesos__V1__LinuxInfo *task_linux_info(const Marathon__LinuxInfo *given, struct arena *arena)
+{
+    if (given == NULL)
+        return NULL;
+    Mesos__V1__LinuxInfo *info = WIRE_NEW(arena, Mesos__V1__LinuxInfo, mesos__v1__linux_info);
+    if (given->ipc_info != NULL) {
+        WIRE_SET(info, ipc_mode,
+                 strcmp(given->ipc_info->mode, "PRIVATE") == 0
+                     ? MESOS__V1__LINUX_INFO__IPC_MODE__PRIVATE
+                     : MESOS__V1__LINUX_INFO__IPC_MODE__SHARE_PARENT);
+        info->has_shm_size = given->ipc_info->has_shm_size;
+        info->shm_size = (uint32_t)given->ipc_info->shm_size;
+    }
+    if (given->seccomp != NULL) {
+        info->seccomp = WIRE_NEW(arena, Mesos__V1__SeccompInfo, mesos__v1__seccomp_info);
+        info->seccomp->profile_name = doc_filled(given->seccomp->profile_name);
+        info->seccomp->has_unconfined = info->seccomp->unconfined = given->seccomp->unconfined;
+    }
+    return info;
+}
+
+// A port without `networkNames` belongs to all networks.
+static bool is_in_network(const struct spec_port *port, const Marathon__Network *network)
+{
+    bool is_in = port->n_network_names == 0;
+    WIRE_FOREACH (port, network_names, name)
+        is_in = is_in || text_is_equal(name, network->name);
+    return is_in;
+}
+
+static Mesos__V1__NetworkInfo *make_network(const struct launch *l,
+                                            const Marathon__Network *network, bool is_docker,
+                                            struct arena *arena)
+{
+    const struct spec *spec = &l->version->spec;
+    Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
+    info->name = spec->mode == NETWORK_BRIDGE ? TEXT("mesos-bridge") : network->name;
+    info->labels = task_labels(network->labels, network->n_labels, 0, arena);
+    WIRE_RESERVE(arena, info, port_mappings, 2 * spec->port_count);
+    for (size_t at = 0; !is_docker && at < spec->port_count; at++) {
+        const char *protocols[2];
+        bool is_here = l->instance->ports[at] > 0 && is_in_network(&spec->ports[at], network);
+        size_t count = is_here ? protocols_of(&spec->ports[at], protocols) : 0;
+        for (size_t p = 0; p < count; p++) {
+            Mesos__V1__NetworkInfo__PortMapping *mapping = WIRE_NEW(
+                arena, Mesos__V1__NetworkInfo__PortMapping, mesos__v1__network_info__port_mapping);
+            mapping->host_port = (uint32_t)l->instance->ports[at];
+            mapping->container_port = (uint32_t)task_inner_port(l, at);
+            mapping->protocol = TEXT(protocols[p]);
+            info->port_mappings[info->n_port_mappings++] = mapping;
+        }
+    }
+    return info;
+}
+
+void task_add_networks(const struct launch *l, Mesos__V1__ContainerInfo *container,
+                       struct arena *arena)
+{
+    bool is_docker = container->type == CONTAINER(TYPE__DOCKER);
+    WIRE_RESERVE(arena, container, network_infos, l->version->definition->n_networks);
+    WIRE_FOREACH (l->version->definition, networks, one)
+        WIRE_PUSH(container, network_infos, make_network(l, one, is_docker, arena));
+}
+
+static void add_parameter(Mesos__V1__ContainerInfo__DockerInfo *docker, const char *key,
+                          const char *value, struct arena *arena)
+{
+    Mesos__V1__Parameter *parameter = WIRE_NEW(arena, Mesos__V1__Parameter, mesos__v1__parameter);
+    parameter->key = TEXT(key);
+    parameter->value = TEXT(value);
+    docker->parameters[docker->n_parameters++] = parameter;
+}
+
+static Mesos__V1__ContainerInfo__DockerInfo *make_docker(const struct launch *l,
+                                                         const Marathon__Docker *from,
+                                                         const char *task_id, struct arena *arena)
+{
+    const struct spec *spec = &l->version->spec;
+    Mesos__V1__ContainerInfo__DockerInfo *docker = WIRE_NEW(
+        arena, Mesos__V1__ContainerInfo__DockerInfo, mesos__v1__container_info__docker_info);
+    docker->image = from->image;
+    docker->has_network = docker->has_privileged = docker->has_force_pull_image = true;
+    docker->network = spec->mode == NETWORK_HOST     ? CONTAINER(DOCKER_INFO__NETWORK__HOST)
+                      : spec->mode == NETWORK_BRIDGE ? CONTAINER(DOCKER_INFO__NETWORK__BRIDGE)
+                                                     : CONTAINER(DOCKER_INFO__NETWORK__USER);
+    docker->privileged = from->privileged;
+    docker->force_pull_image = from->force_pull_image;
+    WIRE_RESERVE(arena, docker, parameters, from->n_parameters + 1);
+    WIRE_FOREACH (from, parameters, one)
+        add_parameter(docker, one->key, one->value, arena);
+    add_parameter(docker, "label", arena_printf(arena, "MESOS_TASK_ID=%s", task_id), arena);
+    WIRE_RESERVE(arena, docker, port_mappings, 2 * spec->port_count);
+    for (size_t at = 0; spec->mode != NETWORK_HOST && at < spec->port_count; at++) {
+        const char *protocols[2];
+        size_t count = l->instance->ports[at] > 0 ? protocols_of(&spec->ports[at], protocols) : 0;
+        for (size_t p = 0; p < count; p++) {
+            Mesos__V1__ContainerInfo__DockerInfo__PortMapping *mapping =
+                WIRE_NEW(arena, Mesos__V1__ContainerInfo__DockerInfo__PortMapping,
+                         mesos__v1__container_info__docker_info__port_mapping);
+            mapping->host_port = (uint32_t)l->instance->ports[at];
+            mapping->container_port = (uint32_t)task_inner_port(l, at);
+            mapping->protocol = TEXT(protocols[p]);
+            docker->port_mappings[docker->n_port_mappings++] = mapping;
+        }
+    }
+    return docker;
+}
+
+Mesos__V1__Image *task_image(const Marathon__App *app, const char *name,
+                             const Marathon__SecretReference *config, bool is_pulled,
+                             struct arena *arena)
+{
+    Mesos__V1__Image *image = WIRE_NEW(arena, Mesos__V1__Image, mesos__v1__image);
+    image->type = MESOS__V1__IMAGE__TYPE__DOCKER;
+    image->docker = WIRE_NEW(arena, Mesos__V1__Image__Docker, mesos__v1__image__docker);
+    image->docker->name = TEXT(name);
+    image->docker->config = secret_make(app, WIRE_GET(config, secret), arena);
+    WIRE_SET(image, cached, !is_pulled);
+    return image;
+}
+
+// Returns NULL if the app needs no ContainerInfo.
+static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const char *task_id,
+                                                struct arena *arena)
+{
+    const Marathon__App *app = l->version->definition;
+    const Marathon__Docker *docker = WIRE_GET(app->container, docker);
+    if (app->container == NULL && !app->tty)
+        return NULL;
+    Mesos__V1__ContainerInfo *container =
+        WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
+    bool is_docker = docker != NULL && definition_is_docker(app);
+    container->type = is_docker ? CONTAINER(TYPE__DOCKER) : CONTAINER(TYPE__MESOS);
+    volumes_add(container, app, arena);
+    container->linux_info = task_linux_info(WIRE_GET(app->container, linux_info), arena);
+    if (is_docker) {
+        container->docker = make_docker(l, docker, task_id, arena);
+    } else if (docker != NULL) {
+        container->mesos = WIRE_NEW(arena, Mesos__V1__ContainerInfo__MesosInfo,
+                                    mesos__v1__container_info__mesos_info);
+        container->mesos->image =
+            task_image(app, docker->image, docker->pull_config, docker->force_pull_image, arena);
+    }
+    // Docker's own bridge has no name.
+    if (l->version->spec.mode != NETWORK_HOST &&
+        !(is_docker && l->version->spec.mode == NETWORK_BRIDGE))
+        task_add_networks(l, container, arena);
+    if (app->tty)
+        container->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
+    return container;
+}
+
+// ---- the task ----
+
+void task_add_shell_variables(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                              struct arena *arena)
+{
+    const struct marathon *m = launch->instance->marathon;
+    if (m->effects.add_variables != NULL)
+        m->effects.add_variables(m->ctx, task->command->environment, arena);
+}
+
+void task_set_entrypoint(Mesos__V1__TaskInfo *task, const char *program, struct arena *arena)
+{
+    WIRE_RESERVE(arena, task->container->docker, parameters, 1);
+    add_parameter(task->container->docker, "entrypoint", program, arena);
+    task->command->value = NULL;
+}
+
+void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds, struct arena *arena)
+{
+    if (seconds <= 0)
+        return;
+    task->max_completion_time = WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
+    task->max_completion_time->nanoseconds = time_from_s(seconds);
+}
+
+Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
+                               struct arena *arena)
+{
+    const Marathon__App *app = l->version->definition;
+    AUTO_BUF struct buf id = BUF_INIT;
+    instance_put_task_id(l->instance, &id);
+    Mesos__V1__TaskInfo *task = WIRE_NEW(arena, Mesos__V1__TaskInfo, mesos__v1__task_info);
+    task->name = id_reverse(arena, l->instance->app->id);
+    task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
+    task->task_id->value = arena_strdup(arena, id.data);
+    task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
+    task->command = make_command(app, arena);
+    task->command->environment = task_environment(l, task->task_id->value, arena);
+    task->container = make_container(l, task->task_id->value, arena);
+    task->health_check = app_health_make(l, arena);
+    task->check = task_check_make(l, arena);
+    task_add_limits(task, app->resource_limits, arena);
+    task->labels = task_labels(app->labels, app->n_labels, 0, arena);
+    task->discovery = task_discovery(l, 0, l->version->spec.port_count, arena);
+    if (app->has_task_kill_grace_period_seconds)
+        task->kill_policy =
+            task_kill_policy(time_from_s(app->task_kill_grace_period_seconds), arena);
+    l->instance->app->owner->complete_task(l, task, arena);
+    return task;
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/scheduler/vacancy.h"
+
+#include "marathon/agents/closing.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
+
+#define LOOK_AGAIN_NS (250 * NS_PER_MS) // the list of nodes touches no app when it comes
+
+bool vacancy_is_known(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    nodes_renew(m);
+    bool has_presence = presence_is_fresh(app);
+    if (nodes_are_answered(m))
+        return has_presence;
+    app_wake(app, m->now.mono + LOOK_AGAIN_NS);
+    return false;
+}
+
+// Returns what the node could give to the spec if it were empty.
+static struct amounts find_accepted(const struct node *node, const struct spec *spec)
+{
+    struct amounts unreserved = node_most(node, "*");
+    if (!spec->takes_reserved)
+        return unreserved;
+    struct amounts all = node_most(node, spec->role);
+    return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
+}
+
+static struct amounts find_unused(const struct marathon *m, const struct node *node,
+                                  const struct spec *spec)
+{
+    struct amounts taken = amounts_sum(node_others(m, node, spec->role), node_by_runs(m, node));
+    return amounts_rest(node_most(node, spec->role), taken);
+}
+
+size_t vacancy_count(const struct marathon *m, const struct node *node, const struct spec *spec,
+                     size_t most)
+{
+    struct amounts size = amounts_of_spec(spec);
+    struct amounts usable = amounts_least(find_unused(m, node, spec), find_accepted(node, spec));
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        if (size.of[kind] > 0 && (size_t)(usable.of[kind] / size.of[kind]) < most)
+            most = (size_t)(usable.of[kind] / size.of[kind]);
+    return most;
+}
+
+static bool has_room(const struct node *node, const struct instance *i)
+{
+    const struct marathon *m = i->marathon;
+    const struct spec *spec = &i->app->current.spec;
+    struct amounts size = amounts_of_spec(spec);
+    struct amounts unused = find_unused(m, node, spec);
+    return amounts_are_zero(amounts_rest(size, find_accepted(node, spec))) &&
+           amounts_are_zero(amounts_rest(amounts_rest(size, i->held), unused));
+}
+
+bool vacancy_follows(const struct instance *i)
+{
+    const struct marathon *m = i->marathon;
+    if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)
+        return false;
+    if (!presence_has(m, i->agent_id) || closing_since(m, i->agent_id) != 0)
+        return false;
+    const struct node *node = nodes_find(m, i->agent_id);
+    if (node == NULL)
+        return true;
+    if (!node_suits(m, node, &i->app->current.spec))
+        return false;
+    return !nodes_are_known(m) || has_room(node, i);
+}
