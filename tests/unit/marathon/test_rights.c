@@ -7,6 +7,7 @@
 #include <glob.h>
 
 #include "base/fd.h"
+#include "marathon/api/routes.h"
 #include "member_stories.h"
 
 // Each also lets in those before it.
@@ -333,6 +334,11 @@ static void read_words(struct map *found)
             add_words(source, found);
     }
     globfree(&files);
+    for (const struct route *route = marathon_routes; route->path != NULL; route++) {
+        AUTO_FREE char *texts =
+            mem_printf("\"%s\", \"%s\"", route->path, route->verbs != NULL ? route->verbs : "");
+        add_words(texts, found);
+    }
 }
 
 // Whether a row of the path's route has that word as whole parts.
