@@ -2,16 +2,70 @@
 
 #include "marathon/apps/apps.h"
 
+#include "marathon/apps/autoscale.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
+#include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
+#include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
+#include "marathon/names/names.h"
+#include "marathon/scheduler/launch.h"
+
+// ---- as an owner ----
+
+static void free_deployed(struct app *app)
+{
+    struct deployed *own = deployed(app);
+    struct marathon *m = app->marathon;
+    map_remove(&m->apps->by_id, app->id);
+    names_remove(app);
+    marathon_note_role(m, app->current.spec.role);
+    marathon_keep(m, &stored_app, app->id);
+    steps_set_former(app, NULL, 0);
+    autoscale_end(app);
+    move_free(app);
+    mem_free(own->unknown);
+    mem_free(own->undone);
+    mem_free(own);
+}
+
+static void settle(struct app *app)
+{
+    struct deployed *own = deployed(app);
+    own->watch.is_well = false;
+    app_settle(app->marathon, app);
+    if (own->change != NULL)
+        deployment_touch(app->marathon, own->change);
+    if (own->scaling != NULL)
+        deployment_touch(app->marathon, own->scaling);
+    if (own->change == NULL && own->scaling == NULL && app->is_removed && app->instance_count == 0)
+        app_free(app);
+}
+
+const struct owner apps_owner = {
+    .instance_kind = &stored_instance,
+    .shows_unused_offers = true,
+    .has_replicas = true,
+    .is_lasting = true,
+    .find = deployed_find,
+    .settle = settle,
+    .place = deployed_place,
+    .free = free_deployed,
+    .complete_task = task_add_shell_variables,
+    .take_end = deployed_take_end,
+    .leave_volumes = deployed_leave_volumes,
+    .lose_task = deployed_lose_task,
+    .yielder = &autoscale_yielder,
+    .note_inherited = deployment_note_inherited,
+};
 
 // ---- life cycle ----
 
 void apps_begin(struct marathon *m)
 {
     m->apps = arena_zalloc(m->arena, sizeof(*m->apps));
+    m->apps->owner = &apps_owner;
     list_init(&m->apps->moved);
     m->rules.enforcing = &m->apps->enforcing;
     history_begin(m);
@@ -48,11 +102,6 @@ void apps_free(struct marathon *m)
 }
 
 // ---- questions ----
-
-const struct map *apps_all(const struct marathon *m)
-{
-    return &m->apps->by_id;
-}
 
 void apps_add_roles(const struct marathon *m, struct map *roles)
 {

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
-#include "marathon/apps/settle.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
 

@@ -9,8 +9,8 @@
 
 #include <math.h>
 
+#include "marathon/apps/former.h"
 #include "marathon/apps/settle.h"
-#include "marathon/apps/steps.h"
 
 #define LOST_NS (30 * NS_PER_S) // an agent that offers nothing for this long is gone
 

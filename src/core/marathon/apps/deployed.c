@@ -8,12 +8,8 @@
 
 #include "base/log.h"
 #include "marathon/apps/autoscale.h"
-#include "marathon/apps/move.h"
-#include "marathon/apps/settle.h"
-#include "marathon/apps/steps.h"
-#include "marathon/instances/instances.h"
+#include "marathon/apps/deployment.h"
 #include "marathon/names/names.h"
-#include "marathon/scheduler/launch.h"
 
 // ---- life cycle ----
 
@@ -28,28 +24,17 @@ struct app *app_find(const struct marathon *m, const char *id)
     return app != NULL && !app->is_removed ? app : NULL;
 }
 
+const struct map *apps_all(const struct marathon *m)
+{
+    return &m->apps->by_id;
+}
+
 struct app *deployed_new(struct marathon *m, const char *id)
 {
-    struct app *app = app_new(m, id, &apps_owner, mem_zalloc(sizeof(struct deployed)));
+    struct app *app = app_new(m, id, m->apps->owner, mem_zalloc(sizeof(struct deployed)));
     CHECK(map_put(&m->apps->by_id, id, app) == NULL);
     names_add(app);
     return app;
-}
-
-static void free_deployed(struct app *app)
-{
-    struct deployed *own = deployed(app);
-    struct marathon *m = app->marathon;
-    map_remove(&m->apps->by_id, app->id);
-    names_remove(app);
-    marathon_note_role(m, app->current.spec.role);
-    marathon_keep(m, &stored_app, app->id);
-    steps_set_former(app, NULL, 0);
-    autoscale_end(app);
-    move_free(app);
-    mem_free(own->unknown);
-    mem_free(own->undone);
-    mem_free(own);
 }
 
 // ---- changes ----
@@ -92,34 +77,26 @@ void app_note_once(struct app *app, const char *text)
         app_note_undone(app, "%s", text);
 }
 
-// ---- as an owner ----
+// ---- what deployments do to it ----
 
-static void settle(struct app *app)
+const char *plan_name(enum plan_type type)
 {
-    struct deployed *own = deployed(app);
-    own->watch.is_well = false;
-    app_settle(app->marathon, app);
-    if (own->change != NULL)
-        deployment_touch(app->marathon, own->change);
-    if (own->scaling != NULL)
-        deployment_touch(app->marathon, own->scaling);
-    if (own->change == NULL && own->scaling == NULL && app->is_removed && app->instance_count == 0)
-        app_free(app);
+    static const char *const names[] = {"", "StopApplication", "StartApplication",
+                                        "ScaleApplication", "RestartApplication"};
+    return names[type];
 }
 
-const struct owner apps_owner = {
-    .instance_kind = &stored_instance,
-    .shows_unused_offers = true,
-    .has_replicas = true,
-    .is_lasting = true,
-    .find = deployed_find,
-    .settle = settle,
-    .place = deployed_place,
-    .free = free_deployed,
-    .complete_task = task_add_shell_variables,
-    .take_end = deployed_take_end,
-    .leave_volumes = deployed_leave_volumes,
-    .lose_task = deployed_lose_task,
-    .yielder = &autoscale_yielder,
-    .note_inherited = deployment_note_inherited,
-};
+bool changed_is_held(const struct changed_app *changed)
+{
+    return changed != NULL && (changed->sets_definition || changed->sets_number);
+}
+
+bool app_is_changing(const struct app *app)
+{
+    const struct changed_app *change = deployed(app)->change;
+    if (change == NULL)
+        return false;
+    if (deployed(app)->plan == PLAN_NONE)
+        return change->sets_number || change->before == NULL;
+    return !change->action->is_done && change->action->paused_at == 0;
+}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An app or a pod that a user has deployed. The instances room has its definition and its
+// An app or a pod that a user has deployed. instances/ has its definition and its
 // instances. This is the rest: what deployments are doing to it, and how it scales.
 
 #pragma once
@@ -12,13 +12,14 @@
 enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
 
 struct apps {
-    struct map by_id;       // struct app
-    struct map groups;      // id -> struct app_group; without "/", which always exists
-    struct map enforcing;   // see struct definition_rules
-    struct map deployments; // id -> struct deployment
-    struct list moved;      // deployments to advance, once for all their apps
-    struct moves *moves;    // move_order.c
-    struct map subscribers; // URL that gets events -> its maker's name, or ""
+    const struct owner *owner; // of each of them
+    struct map by_id;          // struct app
+    struct map groups;         // id -> struct app_group; without "/", which always exists
+    struct map enforcing;      // see struct definition_rules
+    struct map deployments;    // id -> struct deployment
+    struct list moved;         // deployments to advance, once for all their apps
+    struct moves *moves;       // move_order.c
+    struct map subscribers;    // URL that gets events -> its maker's name, or ""
 };
 
 struct deployed {
@@ -38,7 +39,7 @@ struct deployed {
 
 static inline struct deployed *deployed(const struct app *app)
 {
-    CHECK(app->owner == &apps_owner);
+    CHECK(app->owner == app->marathon->apps->owner);
     return app->of;
 }
 
@@ -51,6 +52,12 @@ void app_set_instances(struct app *app, size_t count); // in place: no new versi
 void app_note_undone(struct app *app, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void app_note_once(struct app *app, const char *text); // likewise, unless the warning has it
+// Returns false for NULL, or after the app has left the list.
+bool changed_is_held(const struct changed_app *changed);
+// Returns whether a deployment is starting or replacing the app's instances, or has yet to set
+// their number. A paused one does neither.
+bool app_is_changing(const struct app *app);
+const char *plan_name(enum plan_type type);
 
 // ---- apps_restore.c ----
 // Whether the state was restored, and it is not known yet which of its instances still run.

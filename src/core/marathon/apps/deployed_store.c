@@ -9,7 +9,7 @@
 
 #include <errno.h>
 
-#include "marathon/apps/steps.h"
+#include "marathon/apps/former.h"
 
 char *app_store(const struct app *app)
 {

@@ -6,10 +6,11 @@
 
 #include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/apps/census.h"
+#include "marathon/apps/deployment.h"
+#include "marathon/apps/former.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
-#include "marathon/apps/settle.h"
-#include "marathon/apps/steps.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/recovery/age.h"

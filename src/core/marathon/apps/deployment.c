@@ -11,13 +11,6 @@
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 
-const char *plan_name(enum plan_type type)
-{
-    static const char *const names[] = {"", "StopApplication", "StartApplication",
-                                        "ScaleApplication", "RestartApplication"};
-    return names[type];
-}
-
 // ---- life cycle ----
 
 struct deployment *deployment_new(struct marathon *m, const char *id, size_t changed_max)
@@ -63,21 +56,6 @@ static void open_gates(struct marathon *m)
 }
 
 // ---- the list ----
-
-bool changed_is_held(const struct changed_app *changed)
-{
-    return changed != NULL && (changed->sets_definition || changed->sets_number);
-}
-
-bool app_is_changing(const struct app *app)
-{
-    const struct changed_app *change = deployed(app)->change;
-    if (change == NULL)
-        return false;
-    if (deployed(app)->plan == PLAN_NONE)
-        return change->sets_number || change->before == NULL;
-    return !change->action->is_done && change->action->paused_at == 0;
-}
 
 static void lock(struct marathon *m, struct changed_app *changed)
 {

@@ -70,12 +70,6 @@ void deployment_leave(struct marathon *m, struct changed_app *changed);
 // Call when the app gets tasks or volumes from before a loss of the state.
 void deployment_note_inherited(struct app *app);
 void deployment_cancel(struct marathon *m, struct deployment *d); // without a rollback
-// Returns false for NULL, or after the app has left the list.
-bool changed_is_held(const struct changed_app *changed);
-// Returns whether a deployment is starting or replacing the app's instances, or has yet to set
-// their number. A paused one does neither.
-bool app_is_changing(const struct app *app);
-const char *plan_name(enum plan_type type);
 
 // ---- deployment_store.c ----
 // Stores those that an earlier release wrote again, in today's form.

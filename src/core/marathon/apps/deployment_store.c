@@ -9,7 +9,8 @@
 // Earlier releases wrote neither "definition" nor "number", and also listed unchanged apps.
 
 #include "marathon/apps/change.h"
-#include "marathon/apps/steps.h"
+#include "marathon/apps/deployment.h"
+#include "marathon/apps/former.h"
 #include "marathon/definition/rollout.h"
 
 static char *write_deployment(const struct marathon *m, const char *id)

@@ -26,13 +26,6 @@ static size_t above(size_t a, size_t b)
 
 // ---- kinds of instances ----
 
-bool instance_is_leaving(const struct instance *i)
-{
-    if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)
-        return false;
-    return closings_exist(i->marathon) && closing_since(i->marathon, i->agent_id) != 0;
-}
-
 static bool is_to_leave(const struct instance *i)
 {
     return instance_is_alive(i) && instance_is_leaving(i);

@@ -6,7 +6,7 @@
 
 #pragma once
 
-#include "marathon/apps/deployed.h"
+#include "marathon/apps/census.h"
 #include "marathon/scheduler/placing.h"
 
 // An app has one while it has leaving instances that can move, and no change of its definition.
@@ -21,8 +21,7 @@ struct move {
 };
 
 // ---- move.c ----
-bool instance_is_leaving(const struct instance *i); // it may be ending already
-bool app_can_move(const struct app *app);           // false with volumes, and on every agent
+bool app_can_move(const struct app *app); // false with volumes, and on every agent
 // Begins or ends the app's move. `is_free`: no deployment forbids one. Call it when settling.
 void move_follow(struct app *app, bool is_free);
 void move_settle(struct app *app); // starts and stops the instances of an app that has a move

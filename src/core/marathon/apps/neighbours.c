@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "marathon/apps/settle.h"
+#include "marathon/apps/census.h"
 #include "marathon/instances/queue.h"
 
 #define PATIENCE_NS (5 * NS_PER_S) // for the offer of a free agent

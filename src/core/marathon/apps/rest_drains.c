@@ -7,8 +7,8 @@
 
 #include "marathon/agents/closing.h"
 #include "marathon/agents/presence.h"
+#include "marathon/apps/census.h"
 #include "marathon/apps/move.h"
-#include "marathon/apps/settle.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/state/rest.h"
 

@@ -12,9 +12,10 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
 #include "marathon/apps/autoscale.h"
+#include "marathon/apps/deployment.h"
+#include "marathon/apps/former.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
-#include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
 #include "marathon/recovery/inherit.h"
@@ -22,18 +23,10 @@
 #include "marathon/scheduler/vacancy.h"
 #include "marathon/volumes/reservation.h"
 
-enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
-enum { VACANCY_LOOK_S = 5 };  // at agents that could not take the successors of their instances
-enum { BARRED_LOOK_S = 5 };   // at a change that waits for a member to be added again
+enum { VACANCY_LOOK_S = 5 }; // at agents that could not take the successors of their instances
+enum { BARRED_LOOK_S = 5 };  // at a change that waits for a member to be added again
 
 // ---- which instances to kill first ----
-
-bool instance_is_abandoned(const struct instance *i)
-{
-    const struct former *former = deployed(i->app)->former;
-    return former != NULL && instance_is_outdated(i) &&
-           i->configured_at > former->version.configured_at;
-}
 
 // Lower ranks are killed first: unreachable, then without a task or already being killed, then
 // starting, then unhealthy, then not yet ready, then silent without volumes, then ready.
@@ -60,15 +53,10 @@ static bool is_suspect(const struct instance *i)
     return version != NULL && version_is_unfinished(version);
 }
 
-static int64_t trial_ms(const struct marathon *m, const struct version *version)
-{
-    return rollout_trial_ms(version->definition, m->options.trial_ns / NS_PER_MS);
-}
-
 static bool is_young_and_fresh(const struct instance *i)
 {
-    return !instance_is_outdated(i) &&
-           marathon_now_ms(i->marathon) - i->started_at < trial_ms(i->marathon, &i->app->current);
+    return !instance_is_outdated(i) && marathon_now_ms(i->marathon) - i->started_at <
+                                           version_trial_ms(i->marathon, &i->app->current);
 }
 
 struct candidate {
@@ -127,60 +115,12 @@ static void stop_some(struct marathon *m, struct app *app, size_t count,
     app_end_some(m, app, count, choose, true);
 }
 
-// ---- counting ----
+// ---- scaling and upgrades ----
 
 static size_t least(size_t a, size_t b)
 {
     return a < b ? a : b;
 }
-
-// Uses the counters instead of walking the list, because most apps need no change.
-size_t app_count_alive(const struct app *app)
-{
-    return app->instance_count - app->stopping_count - app->inactive_count;
-}
-
-int64_t instance_trial_left_ms(const struct instance *i, const struct version *version)
-{
-    const struct marathon *m = i->marathon;
-    if (deployed(i->app)->plan != PLAN_RESTART && deployed(i->app)->move == NULL)
-        return 0;
-    if (i->started_at == 0 || instance_differs(i, version))
-        return 0;
-    int64_t age = marathon_now_ms(m) - i->started_at;
-    if (age < 0)
-        return 0; // the clock was set back
-    int64_t trial = trial_ms(m, version);
-    if (age < trial)
-        return trial - age;
-    // It may have crashed while the master could not tell.
-    return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
-}
-
-struct census app_census(const struct app *app)
-{
-    struct census c = {0};
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        bool is_alive = instance_is_alive(i);
-        bool is_ready = instance_is_ready(i) && instance_trial_left_ms(i, &app->current) == 0;
-        bool is_old = instance_is_outdated(i);
-        c.total += i->state != INSTANCE_INACTIVE; // an inactive one has been replaced
-        c.ending += i->is_stopping;
-        c.alive += is_alive;
-        c.waiting += i->state == INSTANCE_SCHEDULED && is_alive;
-        c.ready += is_ready;
-        c.leaving += is_alive && instance_is_leaving(i);
-        c.old += is_alive && is_old;
-        c.abandoned += is_alive && is_old && instance_is_abandoned(i);
-        c.old_ready += is_ready && is_old;
-        c.fresh += is_alive && !is_old;
-        c.fresh_ready += is_ready && !is_old;
-    }
-    CHECK(c.alive == app_count_alive(app));
-    return c;
-}
-
-// ---- scaling and upgrades ----
 
 static size_t above(size_t a, size_t b)
 {
@@ -282,7 +222,7 @@ size_t app_count_unconfirmed(struct app *app)
 {
     struct marathon *m = app->marathon;
     size_t passed = 0, cut_off = 0;
-    if (trial_ms(m, &app->current) == 0)
+    if (version_trial_ms(m, &app->current) == 0)
         return 0;
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
         if (!instance_is_ready(i) || instance_is_outdated(i))
@@ -318,7 +258,7 @@ static size_t count_old_and_cut_off(struct app *app)
 {
     struct marathon *m = app->marathon;
     size_t count = 0;
-    if (trial_ms(m, &app->current) == 0)
+    if (version_trial_ms(m, &app->current) == 0)
         return 0;
     if (!presence_is_fresh(app))
         return app->instance_count;

@@ -8,8 +8,8 @@
 
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
-#include "marathon/apps/settle.h"
 #include "marathon/instances/queue.h"
 #include "marathon/scheduler/spread.h"
 #include "marathon/scheduler/status.h"
