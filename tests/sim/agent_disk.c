@@ -198,6 +198,13 @@ const char *agent_disk_leftover(const struct agent_host *a)
     return NULL;
 }
 
+bool agent_disk_has_volume(const struct agent_host *a, const char *volume_id)
+{
+    const struct buf *record = map_get(&a->disk, "resources");
+    return record != NULL && record->size > 0 &&
+           memmem(record->data, record->size, volume_id, strlen(volume_id)) != NULL;
+}
+
 void agent_disk_wipe(struct agent_host *a)
 {
     a->has_joined = false;

@@ -35,6 +35,11 @@ static void take_id(struct agent_host *a, const char *id)
     TRACE(a->sim, "agent %zu is %s", a->index, id[0] != '\0' ? id : "nobody");
 }
 
+struct instant agent_host_now(const struct agent_host *a)
+{
+    return sim_skewed_now(a->sim, a->skew_ns);
+}
+
 void agent_host_touch(struct agent_host *a)
 {
     struct sim *sim = a->sim;
@@ -63,7 +68,8 @@ void agent_host_touch(struct agent_host *a)
 static void step(struct timer *timer, struct instant now)
 {
     struct agent_host *a = CONTAINER_OF(timer, struct agent_host, step);
-    agent_run_timers(a->core, now);
+    (void)now;
+    agent_run_timers(a->core, agent_host_now(a));
     agent_host_look(a);
     agent_host_touch(a);
 }
@@ -88,7 +94,7 @@ static void on_link_opened(void *ctx)
     }
     a->link_is_open = true;
     a->retry_ns = LINK_RETRY_MIN_NS;
-    agent_link_opened(a->core, a->sim->now);
+    agent_link_opened(a->core, agent_host_now(a));
     agent_host_touch(a);
 }
 
@@ -111,7 +117,7 @@ static void link_frame(void *ctx, const void *data, size_t size)
     if (to_agent->shutdown_framework != NULL)
         ledger_framework_shut_down(sim->ledger, to_agent->shutdown_framework->framework_id->value,
                                    a->id);
-    agent_receive(a->core, to_agent, sim->now);
+    agent_receive(a->core, to_agent, agent_host_now(a));
     if (sim->config.is_large)
         agent_host_look(a);
     else if (to_agent->run_task != NULL || to_agent->run_task_group != NULL ||
@@ -129,7 +135,7 @@ static void on_link_closed(void *ctx)
     a->link = NULL;
     a->link_is_open = false;
     if (was_open) {
-        agent_link_closed(a->core, a->sim->now);
+        agent_link_closed(a->core, agent_host_now(a));
         agent_host_touch(a);
     }
     retry_later(a);
@@ -152,7 +158,8 @@ static void connect_now(struct timer *timer, struct instant now)
 static void on_dropped(struct timer *timer, struct instant now)
 {
     struct agent_host *a = CONTAINER_OF(timer, struct agent_host, dropped);
-    agent_link_closed(a->core, now);
+    (void)now;
+    agent_link_closed(a->core, agent_host_now(a));
     agent_host_touch(a);
 }
 
@@ -240,7 +247,8 @@ static void watch_disk(struct timer *timer, struct instant now)
         usage = 0.99;
         mark(a->sim, MARK_DISK_FULL);
     }
-    agent_disk_usage(a->core, usage, now);
+    (void)now;
+    agent_disk_usage(a->core, usage, agent_host_now(a));
     agent_host_touch(a);
     after(a->sim, timer, NS_PER_MIN);
 }
@@ -442,6 +450,7 @@ static void start(struct timer *timer, struct instant now)
     a->retry_ns = LINK_RETRY_MIN_NS;
     TRACE(sim, "agent %zu begins", a->index);
     struct error err;
+    now = agent_host_now(a);
     a->core = agent_new(&options, &ops, a, now, &err);
     CHECK(a->core != NULL);
     if (a->is_hindered)
@@ -581,7 +590,7 @@ void agent_host_stop(struct agent_host *a)
     a->is_ending = true;
     ledger_agent_stops(a->sim->ledger, a->id);
     timer_cancel(&a->sim->timers, &a->retry);
-    agent_shutdown(a->core, "stopped by the simulator", a->sim->now);
+    agent_shutdown(a->core, "stopped by the simulator", agent_host_now(a));
     agent_host_touch(a);
 }
 

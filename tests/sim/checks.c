@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The conditions of the second phase. A condition returns NULL when it holds, or says what it
-// lacks.
+// The conditions of the second phase.
 
 #include "sim/checks.h"
 
@@ -14,9 +13,7 @@
 
 #define LOOK_EVERY_NS (5 * NS_PER_S)
 
-typedef const char *condition_fn(struct sim *sim);
-
-static void wait_for(struct sim *sim, condition_fn *condition, int64_t bound_ns, const char *what)
+void checks_wait_for(struct sim *sim, condition_fn *condition, int64_t bound_ns, const char *what)
 {
     int64_t until = sim->now.mono + bound_ns;
     for (;;) {
@@ -78,7 +75,7 @@ static const char *lacks_leader(struct sim *sim)
     return NULL;
 }
 
-static const char *lacks_agents(struct sim *sim)
+const char *checks_lack_agents(struct sim *sim)
 {
     const char *lacks = lacks_leader(sim);
     if (lacks != NULL)
@@ -125,7 +122,7 @@ static const char *lacks_calm(struct sim *sim)
                             f->id, f->is_subscribed ? "subscribed" : "not subscribed", f->finished);
     }
     const char *lacks = services_lack(sim);
-    return lacks != NULL ? lacks : lacks_agents(sim);
+    return lacks != NULL ? lacks : checks_lack_agents(sim);
 }
 
 void checks_calm(struct sim *sim)
@@ -133,9 +130,9 @@ void checks_calm(struct sim *sim)
     sim_run_until(sim, sim->now.mono + 5 * NS_PER_MIN);
     if (master_leading(sim) != NULL)
         master_teardown_strangers(sim);
-    wait_for(sim, lacks_calm, 40 * NS_PER_MIN, "all agents and frameworks shall be served");
+    checks_wait_for(sim, lacks_calm, 40 * NS_PER_MIN, "all agents and frameworks shall be served");
     if (services_come_back(sim))
-        wait_for(sim, services_lack, 40 * NS_PER_MIN, "the restored apps shall run");
+        checks_wait_for(sim, services_lack, 40 * NS_PER_MIN, "the restored apps shall run");
     master_check(master_leading(sim)->core);
 }
 
@@ -149,7 +146,7 @@ static const char *lacks_drain(struct sim *sim)
                                 sim->frameworks[i].live_count);
     const char *lacks = services_lack_drain(sim);
     if (lacks == NULL)
-        lacks = lacks_agents(sim);
+        lacks = checks_lack_agents(sim);
     if (lacks != NULL)
         return lacks;
     for (size_t i = 0; i < sim->config.agent_count; i++) {
@@ -175,7 +172,8 @@ void checks_drain(struct sim *sim)
     services_drain(sim);
     // What is held for its own sake would expire and come again for ever: then it is looked at
     // between two offers, which is as good.
-    wait_for(sim, lacks_drain, 30 * NS_PER_MIN, "every task shall end and everything be offered");
+    checks_wait_for(sim, lacks_drain, 30 * NS_PER_MIN,
+                    "every task shall end and everything be offered");
     master_check(master_leading(sim)->core);
 }
 
@@ -217,6 +215,6 @@ void checks_leave(struct sim *sim)
         sim->agents[i].stays_down = true;
         agent_host_stop(&sim->agents[i]);
     }
-    wait_for(sim, lacks_leave, 10 * NS_PER_MIN, "nothing shall be left");
+    checks_wait_for(sim, lacks_leave, 10 * NS_PER_MIN, "nothing shall be left");
     master_check(master_leading(sim)->core);
 }

@@ -41,6 +41,7 @@ static void free_container(struct container *c)
 
 static void on_container_ended(struct timer *timer, struct instant now)
 {
+    (void)now;
     struct container *c = CONTAINER_OF(timer, struct container, life);
     struct agent_host *a = c->host;
     if (!c->has_ended)
@@ -50,7 +51,7 @@ static void on_container_ended(struct timer *timer, struct instant now)
         return; // its exit status waits for the next agent
     c->termination.limited = c->limited;
     c->is_told = a->has_told = true;
-    agent_container_terminated(a->core, c->id, &c->termination, now);
+    agent_container_terminated(a->core, c->id, &c->termination, agent_host_now(a));
     agent_host_look(a);
     agent_host_touch(a);
 }
@@ -112,7 +113,7 @@ static void on_launched(struct timer *timer, struct instant now)
     c->is_launched = true;
     c->is_alive = true;
     if (a->core != NULL)
-        agent_container_launched(a->core, c->id, 1000 + (pid_t)draw(sim, 30000), now);
+        agent_container_launched(a->core, c->id, 1000 + (pid_t)draw(sim, 30000), agent_host_now(a));
     if (container_fails(c, 0.03)) {
         mark(sim, MARK_EXECUTOR_DIED_EARLY);
         container_die(c, 256);
@@ -249,7 +250,7 @@ static void recover_one(struct agent_host *a, const char *container_id)
         after(sim, &c->life, draw_spread(sim, NS_PER_US, NS_PER_S));
     } else if (c->is_launched) {
         mark(sim, MARK_CONTAINER_FOUND_AGAIN);
-        agent_container_launched(a->core, c->id, 1000 + (pid_t)draw(sim, 30000), sim->now);
+        agent_container_launched(a->core, c->id, 1000 + (pid_t)draw(sim, 30000), agent_host_now(a));
     }
 }
 

@@ -44,7 +44,8 @@ struct exec_task {
     int64_t run_ns;      // 0: until it is killed
     bool has_check;      // of health, whose results are told
     bool has_health, is_healthy;
-    bool awaits_start; // its command begins on an order of its framework
+    bool awaits_start;     // its command begins on an order of its framework
+    struct launch *launch; // in the books of restores.h, once its command has begun
 };
 
 struct container {

@@ -15,7 +15,7 @@
 #include "proto/executor.pb-c.h"
 #include "sim/container.h"
 #include "sim/ledger.h"
-#include "sim/services.h"
+#include "sim/restores.h"
 
 #define CALL(NAME) MESOS__V1__EXECUTOR__CALL__TYPE__##NAME
 #define STATE(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -264,6 +264,8 @@ static void task_moves(struct timer *timer, struct instant now)
     case STATE(RUNNING):
         if (work_has_task(task->id) && !sim->config.is_scripted)
             work_books_begin_command(sim->services, task->id);
+        if (sim->config.has_restores)
+            restore_books_begin_command(sim->services->restores, task);
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);
         if (work_fails_on(c->host, task->id)) {
@@ -487,7 +489,7 @@ static void take_subscribe(struct container *c, const Mesos__V1__Executor__Call 
     c->stream = stream;
     for (size_t i = 0; i < call->subscribe->n_unacknowledged_updates; i++)
         note_update(c, call->subscribe->unacknowledged_updates[i]->status, true);
-    agent_subscribe(c->host->core, call, stream, c->host->sim->now);
+    agent_subscribe(c->host->core, call, stream, agent_host_now(c->host));
 }
 
 static void take_call(struct container *c, const struct mail *mail)
@@ -508,7 +510,7 @@ static void take_call(struct container *c, const struct mail *mail)
     } else {
         if (call->update != NULL)
             note_update(c, call->update->status, false);
-        agent_call(a->core, call, sim->now);
+        agent_call(a->core, call, agent_host_now(a));
     }
     agent_host_look(a);
     agent_host_touch(a);

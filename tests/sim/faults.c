@@ -359,7 +359,8 @@ static bool happen_to_zoo(struct sim *sim, enum fault fault)
 static void happen(struct sim *sim, enum fault fault)
 {
     struct agent_host *a = &sim->agents[draw(sim, sim->config.agent_count)];
-    struct framework_host *f = &sim->frameworks[draw(sim, sim->config.framework_count)];
+    size_t count = sim->config.framework_count;
+    struct framework_host *f = count > 0 ? &sim->frameworks[draw(sim, count)] : NULL;
     if (happen_to_agent(a, fault) || happen_to_zoo(sim, fault))
         return;
     switch (fault) {
@@ -431,6 +432,9 @@ static void on_fault_due(struct timer *timer, struct instant now)
     size_t count = 0;
     for (size_t i = 0; i < FAULT_COUNT; i++) {
         bool is_zoos = i >= FAULT_CUT_FROM_ZOO;
+        bool needs_framework = i >= FAULT_FRAMEWORK_RESTART && i <= FAULT_OPERATOR_TEARDOWN;
+        if (needs_framework && sim->config.framework_count == 0)
+            continue;
         if (((sim->config.faults >> i) & 1u) &&
             (sim->config.has_zoo || !is_zoos ||
              (sim->config.has_group && (i == FAULT_MASTER_STOP || i == FAULT_LEADER_PAUSE))))

@@ -34,7 +34,9 @@ struct book_task {
     char *id;
     bool is_given; // an executor got it
     bool is_dead;  // its framework is no more
-    bool has_end;  // an executor said that it ended, and that counted:
+    bool is_launched;
+    bool is_reused; // a restored service has given its id again, so its updates are not checked
+    bool has_end;   // an executor said that it ended, and that counted:
     Mesos__V1__TaskState end;
     char *end_agent_id;
     bool may_end_otherwise; // the agent was told to forget it, or had not written it down
@@ -185,7 +187,7 @@ void ledger_update_sent(struct ledger *l, const Meseta__Link__ToMaster__StatusUp
     struct sim *sim = l->sim;
     const Mesos__V1__TaskStatus *status = update->status;
     struct book_task *task = find_task(l, update->framework_id->value, status->task_id->value);
-    if (!status->has_uuid)
+    if (!status->has_uuid || task->is_reused)
         return; // told once, outside of any stream
     REQUIRE(sim, status->uuid.len == UUID_SIZE, "an update of task %s has a bad uuid", task->id);
     struct book_stream *known_in;
@@ -267,7 +269,7 @@ void ledger_acknowledgement_counts(struct ledger *l, const char *framework_id, c
     struct book_stream *stream;
     struct book_task *task = find_task(l, framework_id, task_id);
     struct book_update *update = find_update(task, uuid, &stream);
-    if (update == NULL)
+    if (update == NULL || task->is_reused)
         return;
     update->is_done = true;
     REQUIRE(l->sim, !task_state_is_terminal(update->state) || !task->is_given || task->is_recorded,
@@ -278,6 +280,8 @@ void ledger_task_launched(struct ledger *l, const char *framework_id,
                           const Mesos__V1__TaskInfo *info)
 {
     struct book_task *task = find_task(l, framework_id, info->task_id->value);
+    task->is_reused = task->is_launched && l->sim->config.has_restores;
+    task->is_launched = true;
     AUTO_RESOURCES struct resources *asked = NULL;
     CHECK(resources_from_proto(info->resources, info->n_resources, &asked, NULL) == 0);
     task->cpus = resources_scalar(asked, "cpus");
@@ -338,6 +342,8 @@ void ledger_update_received(struct ledger *l, const char *framework_id,
 {
     struct sim *sim = l->sim;
     struct book_task *task = find_task(l, framework_id, status->task_id->value);
+    if (task->is_reused)
+        return;
     if (!status->has_uuid) {
         check_own(sim, task, status);
         return;
@@ -365,6 +371,8 @@ void ledger_update_acknowledged(struct ledger *l, const char *framework_id, cons
     struct book_task *task = find_task(l, framework_id, task_id);
     struct book_stream *stream;
     struct book_update *update = find_update(task, uuid, &stream);
+    if (task->is_reused)
+        return;
     CHECK(update != NULL);
     update->is_acknowledged = true;
 }
@@ -384,7 +392,8 @@ void ledger_framework_died(struct ledger *l, const char *framework_id)
 void ledger_task_given(struct ledger *l, const char *framework_id, const char *task_id)
 {
     struct book_task *task = find_task(l, framework_id, task_id);
-    REQUIRE(l->sim, !task->is_given, "task %s is given to an executor twice", task_id);
+    REQUIRE(l->sim, !task->is_given || task->is_reused, "task %s is given to an executor twice",
+            task_id);
     task->is_given = true;
 }
 
@@ -421,7 +430,7 @@ const char *ledger_lacks_told(struct ledger *l)
 {
     MAP_FOREACH (&l->tasks, entry) {
         const struct book_task *task = entry->value;
-        if (task->is_dead)
+        if (task->is_dead || task->is_reused)
             continue;
         LIST_FOREACH (&task->streams, struct book_stream, link, stream) {
             const char *lacks = stream->is_dead || stream->count == 0

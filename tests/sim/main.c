@@ -17,7 +17,7 @@
 
 struct options {
     int64_t seed, first, seeds, jobs, failures;
-    bool trace, log, replay, marks, large, services, groups, outages;
+    bool trace, log, replay, marks, large, services, groups, outages, restores;
 };
 
 #define ROW(member, type, text, help)                                                              \
@@ -34,6 +34,7 @@ static const struct flag rows[] = {
     ROW(replay, FLAG_BOOL, "false", "Simulate each seed twice: both must go the same way."),
     ROW(large, FLAG_BOOL, "false", "Simulate only clusters with thousands of tasks."),
     ROW(outages, FLAG_BOOL, "false", "Simulate power cuts and network outages, with deadlines."),
+    ROW(restores, FLAG_BOOL, "false", "Simulate only services that are restored during faults."),
     ROW(services, FLAG_BOOL, "false", "Simulate mesos-marathon in each cluster, and not in some."),
     ROW(groups, FLAG_BOOL, "false", "Simulate groups that replicate a store, and no clusters."),
     ROW(marks, FLAG_BOOL, "false", "Print which rare things were come across, and how often."),
@@ -54,7 +55,8 @@ static void run_seed(void *ctx, uint64_t seed, struct sim_result *result)
     struct sim_options sim = {.trace = options->trace,
                               .large = options->large,
                               .services = options->services,
-                              .outages = options->outages};
+                              .outages = options->outages,
+                              .restores = options->restores};
     (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (!options->replay)
         return;
@@ -90,6 +92,7 @@ static int run_all(struct options *options, struct sim_result *result)
         .flags = options->large      ? " --large"
                  : options->services ? " --services"
                  : options->outages  ? " --outages"
+                 : options->restores ? " --restores"
                  : options->groups   ? " --groups"
                                      : "",
         .run = run_seed,

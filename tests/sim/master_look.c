@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/instances/room.h"
 #include "master/records.h"
 #include "masterd/views/v0.h"
 #include "model/task_state.h"
@@ -310,6 +311,20 @@ void master_put_nodes(const struct master_host *host, const char *without, struc
         JSON_KEY_STRING(&w, "without_framework", without);
     json_object_close(&w);
     v0_texts_free(texts);
+}
+
+void master_fill_room(const struct master_host *host, struct room *room)
+{
+    const struct map *agents = &host->core->agents;
+    room->agents = arena_calloc(room->arena, agents->count + 1, sizeof(*room->agents));
+    room->closed = arena_calloc(room->arena, agents->count + 1, sizeof(*room->closed));
+    MAP_FOREACH (agents, entry) {
+        const struct agent *a = entry->value;
+        if (map_has(&host->core->deactivations, a->id))
+            room->closed[room->closed_count++] = arena_strdup(room->arena, a->id);
+        else if (a->active)
+            room->agents[room->agent_count++].id = arena_strdup(room->arena, a->id);
+    }
 }
 
 size_t master_count_agents_with(const struct sim *sim, int64_t cpus)

@@ -334,6 +334,16 @@ void operator_act(struct sim *sim)
     master_host_touched(host, "a call of an operator");
 }
 
+void operator_mark_gone(struct sim *sim, const char *agent_id)
+{
+    struct master_host *host = master_leading(sim);
+    if (!can_hear(host))
+        return;
+    master_host_touches(host);
+    mark_gone(host, agent_id);
+    master_host_touched(host, "a call of an operator");
+}
+
 void operator_tidy(struct sim *sim)
 {
     struct master_host *host = master_leading(sim);

@@ -57,6 +57,13 @@ void promises_agent_reports(struct master_host *host,
         map_put(&host->sim->promises.forgotten, id, host);
 }
 
+void promises_task_launched(struct master_host *host, const char *framework_id, const char *id)
+{
+    const char *key = arena_printf(host->sim->scratch, "%s/%s", framework_id, id);
+    map_remove(&host->promised, key);
+    map_remove(&host->sim->promises.durable, key);
+}
+
 static bool is_promised(const struct master_host *host, const char *key)
 {
     return map_has(&host->promised, key) || map_has(&host->sim->promises.durable, key);

@@ -23,6 +23,8 @@ const char *promises_of_call(struct master_host *host, const Mesos__V1__Schedule
 void promises_give(struct master_host *host, const char *key);
 // A framework may subscribe again once its teardown is over.
 void promises_framework_subscribed(struct master_host *host, const char *framework_id);
+// A kill of an earlier task with that id does not apply to it.
+void promises_task_launched(struct master_host *host, const char *framework_id, const char *id);
 // Call it before the core gets the report.
 void promises_agent_reports(struct master_host *host,
                             const Meseta__Link__ToMaster__Reregister *report);

@@ -15,6 +15,7 @@ struct sim_options {
     bool large;    // only worlds with thousands of tasks, which are rare otherwise
     bool services; // mesos-marathon in each world, and not in some
     bool outages;  // the scenes of outages.c, in place of random faults
+    bool restores; // only the worlds of restores.h
 };
 
 // Sums over seeds; the caller zeroes them.

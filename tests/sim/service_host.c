@@ -15,6 +15,7 @@
 #include "replica/zookeeper/store_zookeeper.h"
 #include "sim/ledger.h"
 #include "sim/process.h"
+#include "sim/restores.h"
 
 // What the core asked for: a call, or the answer to a user.
 struct service_effect {
@@ -42,6 +43,11 @@ struct service_probe {
 static size_t number_of(const struct service_host *host)
 {
     return HOSTS_MAX - SERVICE_HOSTS_MAX + host->index;
+}
+
+struct instant service_now(const struct services *s)
+{
+    return sim_skewed_now(s->sim, s->skew_ns);
 }
 
 // ---- chance ----
@@ -109,7 +115,9 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
     e->call = call->type;
     wire_encode(&call->base, &e->bytes);
     list_append(&host->effects, &e->link);
-    if (!host->all->sim->config.is_scripted)
+    if (host->all->restores != NULL)
+        restore_books_call(host->all->restores, call);
+    else if (!host->all->sim->config.is_scripted)
         service_books_call(host, call);
 }
 
@@ -147,13 +155,15 @@ static void free_probe(struct service_probe *p)
 
 static void on_probed(struct timer *timer, struct instant now)
 {
+    (void)now;
     struct service_probe *p = CONTAINER_OF(timer, struct service_probe, timer);
     struct service_host *host = p->host;
     bool is_ready = host->all->sim->calm || service_chance(host->all, 0.5);
     struct belief *belief = map_get(&host->beliefs, p->instance_id);
     if (belief != NULL && is_ready && belief->is_there)
         belief->is_ready = true;
-    marathon_take_probe(host->core, p->instance_id, is_ready ? 200 : 503, "text/plain", "", now);
+    marathon_take_probe(host->core, p->instance_id, is_ready ? 200 : 503, "text/plain", "",
+                        service_now(host->all));
     free_probe(p);
     service_host_touch(host);
 }
@@ -225,7 +235,7 @@ static void on_apply(void *ctx, const struct marathon_item *items, size_t count)
     list_init(&batch->effects);
     list_append(&host->batches, &batch->link);
     move_effects(&host->effects, &batch->effects);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count && s->restores == NULL; i++)
         service_restore_check_write(host, items[i].key);
     if (host->store != NULL) {
         struct store_item *copy = mem_calloc(count + 1, sizeof(*copy));
@@ -269,8 +279,9 @@ static void end_turn(struct env_hook *hook, struct instant now)
     struct service_host *host = CONTAINER_OF(hook, struct service_host, turn);
     if (host->failed)
         return;
+    (void)now;
     if (host->recovered)
-        step(host, now);
+        step(host, service_now(host->all));
     if (host->store != NULL)
         store_flush(host->store);
     if (host->failed)
@@ -301,7 +312,7 @@ static void recover(struct service_host *host, const struct marathon_item *items
 {
     struct services *s = host->all;
     struct error err;
-    if (marathon_recover(host->core, items, count, s->sim->now, &err) < 0)
+    if (marathon_recover(host->core, items, count, service_now(s), &err) < 0)
         sim_fail(s->sim, "the services' state cannot be read: %s", err.text);
     TRACE(s->sim, "service %zu leads", host->index);
     mark(s->sim, MARK_SERVICE_LED);
@@ -313,6 +324,8 @@ static void recover(struct service_host *host, const struct marathon_item *items
         users_look_at_read(host);
         service_books_begin(host);
     }
+    if (s->restores != NULL)
+        restores_resume(s->restores);
     work_queue_read(host);
     service_link_begin(host);
     service_host_touch(host);
@@ -379,13 +392,15 @@ static void on_election_failed(void *ctx, const struct error *why)
 
 static void make_core(struct service_host *host)
 {
-    static const struct marathon_effects effects = {.apply = on_apply,
-                                                    .call = on_call,
-                                                    .probe = on_probe,
-                                                    .list_tasks = service_tasks_ask,
-                                                    .list_nodes = service_nodes_ask,
-                                                    .publish = on_publish,
-                                                    .is_heard = is_heard};
+    struct marathon_effects effects = {.apply = on_apply,
+                                       .call = on_call,
+                                       .probe = on_probe,
+                                       .list_tasks = service_tasks_ask,
+                                       .list_nodes = service_nodes_ask,
+                                       .publish = on_publish,
+                                       .is_heard = is_heard};
+    if (host->all->sim->config.has_restores)
+        effects.list_agents = service_nodes_ask_presence;
     struct marathon_options options;
     marathon_options_init(&options);
     options.role = host->all->role;
@@ -417,7 +432,7 @@ static void start(struct timer *timer, struct instant now)
     info.hostname = hostname;
     struct election_options election = {.session_timeout_ns = sim->config.session_timeout_ns,
                                         .candidate = &info};
-    if (sim->config.has_zoo) {
+    if (host->all->is_in_zoo) {
         election.url = "zk://zoo:2181/marathon";
         struct store_zookeeper_options store = {
             .url = election.url,
@@ -439,6 +454,7 @@ static void forget(struct service_host *host, bool is_crash)
     service_nodes_end(host);
     host->election = election_free(host->election);
     host->store = store_free(host->store);
+    restores_forget_process(host->all->restores);
     host->core = marathon_free(host->core);
     env_timer_cancel(host->env, &host->step);
     env_hook_cancel(&host->turn);
@@ -469,7 +485,7 @@ static void on_ended(struct timer *timer, struct instant now)
     }
     TRACE(sim, "service %zu ends", host->index);
     forget(host, false);
-    if (!sim->config.has_zoo)
+    if (!host->all->is_in_zoo)
         disk_crash(&host->all->disk);
     net_leave_host(sim, number_of(host));
     start_later(host, service_spread(host->all, 100 * NS_PER_MS, 60 * NS_PER_S));
@@ -496,7 +512,7 @@ void service_host_crash(struct service_host *host)
     host->env->is_crashed = true;
     forget(host, true);
     net_crash_host(sim, number_of(host), service_chance(host->all, 0.2));
-    if (!sim->config.has_zoo)
+    if (!host->all->is_in_zoo)
         disk_crash(&host->all->disk);
     start_later(host, service_spread(host->all, 10 * NS_PER_MS, 120 * NS_PER_S));
 }
@@ -544,7 +560,7 @@ static void trouble(struct timer *timer, struct instant now)
         break;
     default:
         if (service_chance(s, 0.1) && master != NULL && s->framework_id[0] != '\0' &&
-            master_has_framework(sim, s->framework_id))
+            s->restores == NULL && master_has_framework(sim, s->framework_id))
             master_host_teardown(master, s->framework_id);
         break;
     }
@@ -575,18 +591,24 @@ void services_begin(struct sim *sim, bool has_work)
     s->sim = sim;
     prng_seed(&s->prng, ~sim->seed);
     mark(sim, MARK_WORLD_WITH_SERVICES);
-    s->host_count = sim->config.has_zoo ? 1 + (size_t)service_draw(s, SERVICE_HOSTS_MAX) : 1;
+    s->is_in_zoo = sim->config.has_zoo && !sim->config.has_restores;
+    s->host_count = s->is_in_zoo ? 1 + (size_t)service_draw(s, SERVICE_HOSTS_MAX) : 1;
     s->failover_timeout = timeouts[service_draw(s, ARRAY_COUNT(timeouts))];
     s->haste_ns = service_spread(s, 100 * NS_PER_MS, NS_PER_MIN);
     s->role = service_chance(s, 0.5) ? "*" : "services";
     disk_init(&s->disk, sim, &disk_ops);
     users_init(s);
+    s->trouble.run = trouble;
     if (sim->config.is_scripted) {
         s->role = "services";
         s->failover_timeout = timeouts[0];
         prng_seed(&s->nodes_prng, sim->seed);
         prng_seed(&s->restore_prng, sim->seed + 1);
         init_host(s, 0);
+        if (sim->config.has_restores) {
+            restores_begin(s);
+            after(sim, &s->trouble, service_spread(s, 10 * NS_PER_S, 10 * NS_PER_MIN));
+        }
         return;
     }
     service_moves_begin(s);
@@ -594,7 +616,6 @@ void services_begin(struct sim *sim, bool has_work)
     for (size_t i = 0; i < s->host_count; i++)
         init_host(s, i);
     s->act.run = users_act;
-    s->trouble.run = trouble;
     after(sim, &s->act, service_spread(s, NS_PER_S, 20 * NS_PER_S));
     after(sim, &s->trouble, service_spread(s, 10 * NS_PER_S, 10 * NS_PER_MIN));
     s->has_work = has_work;
@@ -624,6 +645,7 @@ void services_free(struct sim *sim)
     timer_cancel(&sim->timers, &s->trouble);
     timer_cancel(&sim->timers, &s->drainer);
     service_restore_free(s);
+    s->restores = restores_free(s->restores);
     work_queue_free(s);
     users_free(s);
     disk_free(&s->disk);

@@ -13,7 +13,7 @@
 #include "sim/ledger.h"
 #include "sim/other_cluster.h"
 #include "sim/process.h"
-#include "sim/services.h"
+#include "sim/restores.h"
 
 #define STREAM_SILENCE_NS (75 * NS_PER_S)
 #define TYPE(NAME) MESOS__V1__SCHEDULER__CALL__TYPE__##NAME
@@ -43,7 +43,7 @@ static void try_later(struct service_host *host, int64_t delay_ns)
 static void lose(struct service_host *host)
 {
     drop(host);
-    marathon_disconnected(host->core, host->all->sim->now);
+    marathon_disconnected(host->core, service_now(host->all));
     service_host_touch(host);
     try_later(host, service_spread(host->all, 100 * NS_PER_MS, 5 * NS_PER_S));
 }
@@ -83,7 +83,9 @@ static void note_call(struct service_host *host, const struct buf *bytes)
                       bytes->size, &message, NULL) == 0);
     const Mesos__V1__Scheduler__Call *call = (const void *)message;
     const Mesos__V1__Scheduler__Call__Acknowledge *body = call->acknowledge;
-    if (!sim->config.is_scripted)
+    if (sim->config.has_restores)
+        restore_books_sent(host->all->restores, call);
+    else if (!sim->config.is_scripted)
         service_books_sent(host, call);
     if (body != NULL)
         ledger_update_acknowledged(sim->ledger, marathon_framework_id(host->core),
@@ -147,8 +149,8 @@ static void take_error(struct service_host *host, const char *text)
     }
     mark(s->sim, MARK_SERVICE_REMOVED);
     ledger_framework_died(s->sim->ledger, marathon_framework_id(host->core));
-    marathon_disconnected(host->core, s->sim->now);
-    marathon_forget_framework(host->core, s->sim->now);
+    marathon_disconnected(host->core, service_now(s));
+    marathon_forget_framework(host->core, service_now(s));
     service_books_clear(host);
     host->is_forgotten = true;
     service_host_touch(host);
@@ -162,7 +164,9 @@ static void take_update(struct service_host *host, const Mesos__V1__TaskStatus *
     // What comes late to one that was followed by another has no place in the order.
     if (host->env->number == host->all->owner)
         ledger_update_received(sim->ledger, marathon_framework_id(host->core), status);
-    if (!sim->config.is_scripted)
+    if (sim->config.has_restores)
+        restore_books_update(host->all->restores, status);
+    else if (!sim->config.is_scripted)
         service_books_update(host, status);
 }
 
@@ -184,11 +188,14 @@ static void on_frame(void *ctx, const void *data, size_t size)
         take_subscribed(host, event->subscribed->framework_id->value);
     else if (event->update != NULL)
         take_update(host, event->update->status);
+    else if (event->update_operation_status != NULL)
+        operations_told(ledger_operations(sim->ledger), marathon_framework_id(host->core),
+                        event->update_operation_status->status);
     else if (event->offers != NULL)
         service_moves_offers(host, event->offers);
     else if (event->silent_agents != NULL)
         service_books_silence(host, event->silent_agents);
-    marathon_take_event(host->core, event, sim->now);
+    marathon_take_event(host->core, event, service_now(host->all));
     service_host_touch(host);
 }
 

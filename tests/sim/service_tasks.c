@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "sim/process.h"
-#include "sim/services.h"
+#include "sim/restores.h"
 
 static const struct json_tree *parse(struct sim *sim, const struct buf *text)
 {
@@ -33,13 +33,17 @@ static void note_finished(struct services *s, const struct json_tree *tasks)
 
 static void on_answer(struct timer *timer, struct instant now)
 {
+    (void)now;
     struct service_host *host = CONTAINER_OF(timer, struct service_host, list_timer);
     struct sim *sim = host->all->sim;
     const struct json_tree *tasks = parse(sim, &host->listed_tasks);
     TRACE(sim, "service %zu gets %s list of tasks", host->index, tasks != NULL ? "the" : "no");
-    if (tasks != NULL)
+    if (sim->config.has_restores)
+        restore_books_list(host->all->restores, tasks, host->listed_agents.size > 0);
+    else if (tasks != NULL)
         note_finished(host->all, tasks);
-    marathon_take_tasks(host->core, tasks, parse(sim, &host->listed_agents), now);
+    marathon_take_tasks(host->core, tasks, parse(sim, &host->listed_agents),
+                        service_now(host->all));
     service_host_touch(host);
 }
 

@@ -96,8 +96,9 @@ struct service_host {
     struct timer list_timer;                // on env
     struct buf listed_tasks, listed_agents; // JSON; empty: it has not come
     // ---- the master's list of nodes: service_nodes.c ----
-    struct timer nodes_timer; // on env
-    struct buf listed_nodes;  // JSON; empty: it has not come
+    struct timer nodes_timer;    // on env
+    struct buf listed_nodes;     // JSON; empty: it has not come
+    struct timer presence_timer; // on env
     // ---- what its core has shown last: work_queue.c ----
     struct reserved_host reserved[WORK_RESERVATIONS];
 };
@@ -107,7 +108,9 @@ struct services {
     struct prng prng;
     size_t host_count;
     struct service_host hosts[SERVICE_HOSTS_MAX];
+    bool is_in_zoo; // its state; else that is on `disk`
     struct disk disk;
+    int64_t skew_ns; // of its wall clock
     uint64_t next_token, next_stream;
     double failover_timeout; // seconds
     int64_t haste_ns;        // between two changes of users, at least
@@ -133,6 +136,8 @@ struct services {
     // ---- a lost disk: service_restore.c ----
     struct prng restore_prng;
     struct comeback *comeback; // NULL: the state is in ZooKeeper
+    // ---- restores during faults: restores.h ----
+    struct restores *restores; // NULL: this world has none
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;
     struct timer work;
@@ -164,6 +169,7 @@ bool services_are(const struct sim *sim, const char *framework_id);
 uint64_t service_draw(struct services *s, uint64_t bound);
 bool service_chance(struct services *s, double probability);
 int64_t service_spread(struct services *s, int64_t least, int64_t most); // as draw_spread
+struct instant service_now(const struct services *s);
 void service_host_touch(struct service_host *host);
 void service_host_crash(struct service_host *host);
 void service_host_give_up(struct service_host *host, const char *why);
@@ -189,6 +195,7 @@ void service_tasks_end(struct service_host *host);
 
 // ---- service_nodes.c ----
 void service_nodes_ask(void *ctx);
+void service_nodes_ask_presence(void *ctx);
 void service_nodes_end(struct service_host *host);
 
 // ---- service_restore.c ----

@@ -19,6 +19,7 @@
 #include "sim/checks.h"
 #include "sim/ledger.h"
 #include "sim/other_cluster.h"
+#include "sim/restores.h"
 #include "sim/run.h"
 #include "sim/services.h"
 
@@ -63,6 +64,12 @@ enum { EVENTS_AT_ONCE_MAX = 10 * 1000 * 1000 };
 void after(struct sim *sim, struct timer *timer, int64_t delay_ns)
 {
     timer_set(&sim->timers, timer, sim->now.mono + delay_ns);
+}
+
+struct instant sim_skewed_now(const struct sim *sim, int64_t skew_ns)
+{
+    int64_t wall = sim->now.wall + skew_ns;
+    return (struct instant){.mono = sim->now.mono, .wall = wall > 0 ? wall : 0};
 }
 
 void sim_run_until(struct sim *sim, int64_t mono)
@@ -252,6 +259,8 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     if (options->outages) {
         outages_configure(sim);
         master_group_begin(sim);
+    } else if (options->restores) {
+        restores_configure(sim);
     } else {
         read_acls(sim);
         choose_group(sim, options);
@@ -272,9 +281,9 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     }
     for (size_t i = 0; i < sim->config.framework_count; i++)
         framework_init(sim, i);
-    if (options->outages || has_services(sim, options))
+    if (sim->config.is_scripted || has_services(sim, options))
         services_begin(sim, has_work(sim, options));
-    if (!options->services && !options->outages)
+    if (!options->services && !sim->config.is_scripted)
         other_cluster_begin(sim);
     faults_begin(sim);
     TRACE(sim, "%zu masters%s, %zu agents, %zu frameworks, %.0f s of trouble",
@@ -317,6 +326,8 @@ void sim_run(uint64_t seed, const struct sim_options *options, struct sim_result
     struct sim *sim = begin(seed, options, result->marks);
     if (options->outages) {
         outages_play(sim);
+    } else if (sim->config.has_restores) {
+        restores_play(sim);
     } else {
         sim_run_until(sim, sim->now.mono + sim->config.trouble_ns);
         faults_end(sim);

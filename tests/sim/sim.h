@@ -53,7 +53,8 @@ struct config {
     int64_t ping_timeout_ns;
     size_t max_ping_timeouts;
     int64_t silence_timeout_ns; // --agent_silence_timeout; 0: none
-    bool is_scripted;           // outages.c makes the work and the faults
+    bool is_scripted;           // outages.c or restore_world.c makes the service's work
+    bool has_restores;          // it is the latter
     int64_t reregister_timeout_ns, offer_timeout_ns, allocation_interval_ns;
     int64_t recovery_timeout_ns; // how long executors wait for their agent
     size_t max_completed_frameworks, max_completed_tasks, max_unreachable_tasks;
@@ -89,6 +90,7 @@ struct disk {
 struct election;
 struct store;
 struct books;
+struct room;
 struct services;
 struct master_group;
 struct other_cluster;
@@ -159,6 +161,7 @@ struct agent_host {
     bool is_hindered;
     size_t attribute_size; // 0: it has none
     bool has_told;         // of the end of a container, in this turn
+    int64_t skew_ns;       // of its wall clock
 };
 
 // How a framework behaves while there is trouble.
@@ -251,7 +254,8 @@ bool chance(struct sim *sim, double probability);
 // Even, and with even logarithm: small values as likely as large ones.
 int64_t draw_between(struct sim *sim, int64_t least, int64_t most);
 int64_t draw_spread(struct sim *sim, int64_t least, int64_t most);
-void after(struct sim *sim, struct timer *timer, int64_t delay_ns); // timer->run is set
+void after(struct sim *sim, struct timer *timer, int64_t delay_ns);    // timer->run is set
+struct instant sim_skewed_now(const struct sim *sim, int64_t skew_ns); // as such a clock shows it
 void sim_run_until(struct sim *sim, int64_t mono);
 void sim_digest(struct sim *sim, const void *data, size_t size);
 // Prints the seed, the moment and the text, and ends the process.
@@ -334,6 +338,7 @@ size_t master_host_own_items(struct master_item *items, size_t count);
 
 // ---- operator.c ----
 void operator_act(struct sim *sim);
+void operator_mark_gone(struct sim *sim, const char *agent_id);
 // Everything is taken back, as far as it can be now.
 void operator_tidy(struct sim *sim);
 void operator_answered(struct master_host *host, void *waiter, int status);
@@ -375,6 +380,7 @@ void master_put_agents(const struct master_host *host, struct buf *out);
 bool master_lists_task(const struct master_host *host, const char *framework_id, const char *id);
 // GET /slaves?brief=true. It leaves out what the framework `without` uses, unless that is NULL.
 void master_put_nodes(const struct master_host *host, const char *without, struct buf *out);
+void master_fill_room(const struct master_host *host, struct room *room); // its agents' ids
 // Those of the leader that have so many thousandths of unreserved CPUs unused.
 size_t master_count_agents_with(const struct sim *sim, int64_t cpus);
 void master_count_marks(struct master_host *host);
@@ -388,6 +394,7 @@ void agent_host_crash(struct agent_host *a, int64_t down_ns);
 void agent_host_stop(struct agent_host *a); // as an operator does
 void agent_host_free(struct agent_host *a);
 void agent_host_touch(struct agent_host *a);
+struct instant agent_host_now(const struct agent_host *a);
 
 // A part of its next turn is lost, and then it is.
 void agent_host_kill_in_turn(struct agent_host *a);
@@ -403,6 +410,7 @@ void agent_host_reboot(struct agent_host *a, int64_t down_ns);
 void agent_disk_init(struct agent_host *a);
 // A record of what runs or waits; NULL: there is none.
 const char *agent_disk_leftover(const struct agent_host *a);
+bool agent_disk_has_volume(const struct agent_host *a, const char *volume_id);
 void agent_disk_wipe(struct agent_host *a);
 void agent_disk_free(struct agent_host *a);
 // Asked before each effect: whether the process comes that far.

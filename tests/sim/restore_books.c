@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The promises of a service that may be restored at any time:
+//
+// - It destroys data only on a person's order. A task that is launched on the volume after that
+//   order takes the order back.
+// - No volume has two tasks.
+// - An app stays on the volumes that the service has seen it use, or the service tells of its data.
+// - It kills a task that is newer than its state only after a person's change.
+// - It runs no element a second time without a release.
+//
+// A copy without a seal looks like a restart until the master shows a newer task. is_blind() says
+// for how long that is an excuse.
+
+#include <string.h>
+
+#include "base/text.h"
+#include "model/task_state.h"
+#include "sim/restores.h"
+
+#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+#define ASTRAY_MAX_NS NS_PER_MIN // more than any trouble waits before it is shown
+
+// ---- the books ----
+
+struct launch *restore_find_launch(const struct restores *r, const char *task_id,
+                                   const char *agent_id)
+{
+    for (struct launch *one = map_get(&r->by_task_id, task_id); one != NULL; one = one->namesake)
+        if (one->sent_at != 0 && (agent_id == NULL || strcmp(one->agent_id, agent_id) == 0))
+            return one;
+    return NULL;
+}
+
+struct launch **restore_list_live(const struct restores *r)
+{
+    AUTO_BUF struct buf all = BUF_INIT;
+    struct launch *launch;
+    for (size_t i = 0; i < r->sim->config.agent_count; i++)
+        LIST_FOREACH (&r->sim->agents[i].containers, struct container, link, c)
+            LIST_FOREACH (&c->tasks, struct exec_task, link, task)
+                if (c->is_alive && !task->has_ended && task->launch != NULL)
+                    buf_append(&all, &task->launch, sizeof(launch));
+    launch = NULL;
+    buf_append(&all, &launch, sizeof(launch));
+    return arena_dup(r->sim->scratch, all.data, all.size);
+}
+
+static bool is_live(const struct restores *r, const struct launch *launch)
+{
+    for (struct launch **live = restore_list_live(r); *live != NULL; live++)
+        if (*live == launch)
+            return true;
+    return false;
+}
+
+static bool is_blind(const struct restores *r)
+{
+    return r->plain_copy_at != 0 && r->has_answer && !r->has_proof;
+}
+
+static bool is_proof(const struct restores *r, const struct launch *launch)
+{
+    return !launch->is_known && launch->sent_at > r->plain_copy_at && launch->namesake == NULL;
+}
+
+static const char *volume_id_of(const Mesos__V1__Resource *resource)
+{
+    const Mesos__V1__Resource__DiskInfo *disk = resource->disk;
+    return disk != NULL && disk->persistence != NULL ? disk->persistence->id : NULL;
+}
+
+static struct book_volume *note_volume(struct restores *r, const char *id)
+{
+    struct book_volume *volume = map_get(&r->volumes, id);
+    if (volume != NULL)
+        return volume;
+    volume = mem_zalloc(sizeof(*volume));
+    volume->id = mem_strdup(id);
+    volume->app = restore_app_of(id);
+    map_put(&r->volumes, id, volume);
+    return volume;
+}
+
+static bool has_data(const struct book_volume *volume)
+{
+    return volume->writer != NULL && agent_disk_has_volume(volume->agent, volume->id);
+}
+
+static bool is_ordered(const struct book_volume *volume)
+{
+    return volume->writer != NULL && volume->ordered_at > volume->writer->called_at;
+}
+
+void restore_books_order(struct restores *r, size_t app, const char *task_id)
+{
+    uint64_t now = restore_tick(r);
+    if (task_id == NULL) {
+        MAP_FOREACH (&r->volumes, entry) {
+            struct book_volume *volume = entry->value;
+            if (volume->app == app)
+                volume->ordered_at = now;
+        }
+        return;
+    }
+    for (struct launch *one = map_get(&r->by_task_id, task_id); one != NULL; one = one->namesake)
+        for (size_t i = 0; i < one->volume_count; i++)
+            one->volumes[i]->ordered_at = now;
+}
+
+void restore_books_free(struct restores *r)
+{
+    LIST_FOREACH (&r->launches, struct launch, link, launch) {
+        mem_free(launch->id);
+        mem_free(launch->agent_id);
+        mem_free(launch->run);
+        mem_free(launch->element);
+        mem_free(launch);
+    }
+    MAP_FOREACH (&r->volumes, entry) {
+        struct book_volume *volume = entry->value;
+        mem_free(volume->id);
+        mem_free(volume->agent_id);
+        mem_free(volume);
+    }
+    map_free(&r->volumes);
+    map_free(&r->by_task_id);
+    map_free(&r->released);
+    map_free(&r->agent_ids);
+}
+
+// ---- what the service decides ----
+
+static void check_destroy(struct restores *r, const char *id)
+{
+    const struct book_volume *volume = map_get(&r->volumes, id);
+    TRACE(r->sim, "the service destroys %s", id);
+    if (volume == NULL || !has_data(volume))
+        return;
+    mark(r->sim, MARK_DATA_DESTROYED);
+    if (is_ordered(volume))
+        return;
+    // The copy's own order may still stand, unless the master can show the task that came after it.
+    const struct master_host *master = &r->sim->masters[r->all->hosts[0].stream_master];
+    bool could_know = !r->has_failed_answer && is_proof(r, volume->writer) &&
+                      master_lists_task(master, r->all->framework_id, volume->writer->id);
+    REQUIRE(r->sim, is_blind(r) && !volume->writer->is_known && !could_know,
+            "data are destroyed %s: those of task %s in %s",
+            volume->ordered_at != 0 ? "by an order that was taken back" : "without an order",
+            volume->writer->id, id);
+}
+
+static bool is_released_since(const struct restores *r, const struct launch *launch)
+{
+    return (uintptr_t)map_get(&r->released, launch->run) > launch->called_at;
+}
+
+static void check_element(struct restores *r, const struct launch *launch)
+{
+    const struct launch *last = NULL;
+    LIST_FOREACH (&r->launches, struct launch, link, one)
+        if (one->has_begun && text_is_equal(one->element, launch->element))
+            last = one;
+    if (last == NULL)
+        return;
+    if (is_released_since(r, last)) {
+        mark(r->sim, MARK_ELEMENT_RELEASED_AGAIN);
+        return;
+    }
+    REQUIRE(r->sim, is_blind(r) || (last->is_told_away && !last->is_told_finished),
+            "an element runs twice without a release: as %s, and now as %s", last->id, launch->id);
+}
+
+static void note_launch(struct restores *r, const Mesos__V1__TaskInfo *info)
+{
+    struct launch *launch = mem_zalloc(sizeof(*launch));
+    launch->id = mem_strdup(info->task_id->value);
+    launch->agent_id = mem_strdup(info->agent_id->value);
+    launch->app = restore_app_of(launch->id);
+    launch->called_at = restore_tick(r);
+    launch->namesake = map_put(&r->by_task_id, launch->id, launch);
+    list_append(&r->launches, &launch->link);
+    map_put(&r->agent_ids, launch->agent_id, r);
+    for (size_t i = 0; i < info->n_resources; i++) {
+        const char *id = volume_id_of(info->resources[i]);
+        if (id == NULL)
+            continue;
+        CHECK(launch->volume_count < LAUNCH_VOLUMES_MAX);
+        launch->volumes[launch->volume_count++] = note_volume(r, id);
+    }
+    TRACE(r->sim, "the service launches %s on %s with %s", launch->id, launch->agent_id,
+          launch->volume_count > 0 ? launch->volumes[0]->id : "no volume");
+    if (launch->app < RESTORE_APPS)
+        return;
+    launch->run = mem_strdup(info->name);
+    launch->element = mem_printf("%s_%s", info->name, work_variable(info, "MESOS_JOB_INDEX"));
+    check_element(r, launch);
+}
+
+// A backup from the middle of an update or a scaling has more tasks than its app wants.
+static bool is_surplus(const struct restores *r, const struct launch *launch)
+{
+    const struct book_app *app = &r->apps[launch->app];
+    size_t count = 0;
+    LIST_FOREACH ((struct list *)&r->launches, struct launch, link, one)
+        count += one->app == launch->app && one->sent_at != 0 && !one->is_killed && is_live(r, one);
+    return app->was_deploying && app->is_defined && count > app->instances;
+}
+
+static void check_kill(struct restores *r, const char *task_id)
+{
+    struct launch *launch = restore_find_launch(r, task_id, NULL);
+    TRACE(r->sim, "the service kills %s", task_id);
+    if (launch == NULL || launch->is_killed)
+        return;
+    bool is_judged = !launch->is_known && launch->namesake == NULL && launch->has_begun &&
+                     !launch->is_told_away && is_live(r, launch);
+    if (is_judged) {
+        mark(r->sim, MARK_NEWER_TASK_REPLACED);
+        REQUIRE(r->sim,
+                launch->app == RESTORE_APPS
+                    ? is_released_since(r, launch)
+                    : r->apps[launch->app].changed_at > launch->called_at || is_surplus(r, launch),
+                "a newer task is killed without a person's change: %s", task_id);
+    }
+    launch->is_killed = true;
+}
+
+void restore_books_call(struct restores *r, const Mesos__V1__Scheduler__Call *call)
+{
+    if (call->kill != NULL)
+        check_kill(r, call->kill->task_id->value);
+    for (size_t i = 0; call->accept != NULL && i < call->accept->n_operations; i++) {
+        const Mesos__V1__Offer__Operation *one = call->accept->operations[i];
+        for (size_t k = 0; one->launch != NULL && k < one->launch->n_task_infos; k++)
+            note_launch(r, one->launch->task_infos[k]);
+        for (size_t k = 0; one->destroy != NULL && k < one->destroy->n_volumes; k++)
+            check_destroy(r, volume_id_of(one->destroy->volumes[k]));
+    }
+}
+
+// A call is sent as soon as the write before it is durable. So from now on each copy has it.
+void restore_books_sent(struct restores *r, const Mesos__V1__Scheduler__Call *call)
+{
+    for (size_t i = 0; call->accept != NULL && i < call->accept->n_operations; i++) {
+        const Mesos__V1__Offer__Operation__Launch *body = call->accept->operations[i]->launch;
+        for (size_t k = 0; body != NULL && k < body->n_task_infos; k++) {
+            struct launch *launch = map_get(&r->by_task_id, body->task_infos[k]->task_id->value);
+            if (restore_find_launch(r, launch->id, NULL) != NULL)
+                mark(r->sim, MARK_TASK_ID_REUSED);
+            launch->sent_at = restore_tick(r);
+            launch->is_known = true;
+        }
+    }
+}
+
+// ---- what the service is told ----
+
+static void make_current(const struct launch *launch)
+{
+    for (size_t i = 0; i < launch->volume_count; i++)
+        launch->volumes[i]->is_current = true;
+}
+
+void restore_books_forget_current(struct restores *r, size_t app)
+{
+    MAP_FOREACH (&r->volumes, entry) {
+        struct book_volume *volume = entry->value;
+        if (app == RESTORE_APPS || volume->app == app)
+            volume->is_current = false;
+    }
+}
+
+// A person has given the agent up, and with it the volumes there.
+static void note_gone(struct restores *r, const char *agent_id)
+{
+    MAP_FOREACH (&r->volumes, entry) {
+        struct book_volume *volume = entry->value;
+        if (text_is_equal(volume->agent_id, agent_id))
+            volume->is_current = false;
+    }
+}
+
+void restore_books_update(struct restores *r, const Mesos__V1__TaskStatus *status)
+{
+    Mesos__V1__TaskState state = status->state;
+    if (state == TASK(GONE_BY_OPERATOR) && status->agent_id != NULL)
+        note_gone(r, status->agent_id->value);
+    bool is_away = state == TASK(UNREACHABLE) || state == TASK(UNKNOWN) || state == TASK(LOST) ||
+                   state == TASK(GONE) || state == TASK(GONE_BY_OPERATOR);
+    for (struct launch *one = map_get(&r->by_task_id, status->task_id->value); one != NULL;
+         one = one->namesake) {
+        one->is_told_away |= is_away;
+        one->is_told_finished |= state == TASK(FINISHED) && one->namesake == NULL;
+    }
+}
+
+void restore_books_list(struct restores *r, const struct json_tree *tasks, bool is_whole)
+{
+    if (tasks == NULL && !r->all->hosts[0].is_subscribed)
+        return; // the next master is asked
+    r->has_answer = true;
+    r->has_failed_answer |= tasks == NULL;
+    if (tasks == NULL)
+        return;
+    JSON_TREE_FOREACH (tasks, task) {
+        const struct launch *launch =
+            restore_find_launch(r, json_tree_text(task, "id"), json_tree_text(task, "slave_id"));
+        if (launch == NULL || launch->is_known)
+            continue;
+        TRACE(r->sim, "the list has the newer task %s as %s", launch->id,
+              json_tree_text(task, "state"));
+        r->has_proof |= is_proof(r, launch);
+        if (!is_whole || launch->volume_count == 0 || launch->is_killed || !is_live(r, launch) ||
+            strcmp(json_tree_text(task, "state"), "TASK_RUNNING") != 0)
+            continue;
+        if (r->apps[launch->app].is_defined && !r->apps[launch->app].is_shrinking) {
+            mark(r->sim, MARK_DATA_OF_NEWER_TASK);
+            make_current(launch);
+        }
+    }
+}
+
+// ---- what happens on the agents ----
+
+void restore_books_begin_command(struct restores *r, struct exec_task *task)
+{
+    struct agent_host *agent = task->container->host;
+    struct launch *launch = restore_find_launch(r, task->id, agent->id);
+    if (launch == NULL)
+        launch = restore_find_launch(r, task->id, NULL); // the agent is losing its id
+    REQUIRE(r->sim, launch != NULL, "task %s runs, and nobody launched it", task->id);
+    for (size_t i = 0; i < launch->volume_count; i++) {
+        struct book_volume *volume = launch->volumes[i];
+        REQUIRE(r->sim, volume->writer == NULL || !is_live(r, volume->writer),
+                "a volume has two tasks: %s and %s", volume->writer->id, launch->id);
+        if (is_ordered(volume) && launch->called_at > volume->ordered_at)
+            mark(r->sim, MARK_DATA_ORDER_VOID);
+        mark(r->sim, MARK_DATA_WRITTEN);
+        volume->writer = launch;
+        volume->agent = agent;
+        mem_free(volume->agent_id);
+        volume->agent_id = mem_strdup(launch->agent_id);
+    }
+    launch->has_begun = true;
+    task->launch = launch;
+}
+
+// ---- what the service shows ----
+
+// Returns a volume that the app has last used, and that has no task.
+static const struct book_volume *find_idle_current(const struct restores *r, size_t app)
+{
+    MAP_FOREACH (&r->volumes, entry) {
+        const struct book_volume *volume = entry->value;
+        if (volume->app == app && volume->is_current && has_data(volume) && !is_ordered(volume) &&
+            !is_live(r, volume->writer))
+            return volume;
+    }
+    return NULL;
+}
+
+// Returns the launches of the app's instances, up to a NULL, or NULL unless all of them run.
+static struct launch **list_if_settled(struct restores *r, size_t app,
+                                       const struct json_tree *shown)
+{
+    const struct json_tree *tasks = json_tree_get(shown, "tasks");
+    struct launch **all = arena_calloc(r->sim->scratch, tasks->count + 1, sizeof(*all));
+    size_t count = 0;
+    JSON_TREE_FOREACH (tasks, task) {
+        struct launch *launch =
+            restore_find_launch(r, json_tree_text(task, "id"), json_tree_text(task, "slaveId"));
+        if (launch == NULL || launch->is_killed || !is_live(r, launch))
+            return NULL;
+        if (!launch->is_known)
+            mark(r->sim, MARK_NEWER_TASK_ADOPTED);
+        all[count++] = launch;
+    }
+    return count == r->apps[app].instances && !r->apps[app].is_deploying ? all : NULL;
+}
+
+void restore_books_look(struct restores *r, size_t app, const struct json_tree *shown,
+                        bool is_warned)
+{
+    struct book_app *book = &r->apps[app];
+    book->is_defined = json_tree_has(shown, "id");
+    book->is_deploying = json_tree_get(shown, "deployments")->count > 0;
+    book->instances = (unsigned)json_tree_integer(shown, "instances");
+    struct launch **running = list_if_settled(r, app, shown);
+    const struct book_volume *idle = find_idle_current(r, app);
+    const struct launch *astray = NULL;
+    for (size_t i = 0; running != NULL && idle != NULL && running[i] != NULL; i++)
+        if (!running[i]->volumes[0]->is_current)
+            astray = running[i];
+    if (astray != NULL && !is_warned) {
+        book->astray_since = book->astray_since != 0 ? book->astray_since : r->sim->now.mono;
+        REQUIRE(r->sim, r->sim->now.mono - book->astray_since < ASTRAY_MAX_NS,
+                "an app silently goes on with other data: %s runs on %s, and %s has last used %s",
+                astray->id, astray->volumes[0]->id, idle->writer->id, idle->id);
+        return;
+    }
+    book->astray_since = 0;
+    if (astray != NULL)
+        mark(r->sim, MARK_DATA_LEFT_WITH_WARNING);
+    if (running != NULL || is_warned)
+        restore_books_forget_current(r, app);
+    if (running == NULL)
+        return;
+    book->is_shrinking = false;
+    for (; *running != NULL; running++)
+        make_current(*running);
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The person who looks after a restored service. She does what `mesos status` and the warnings
+// advise, during the faults now and then, and afterwards until nothing is left to do. She knows
+// which machines have lost their disks. She never ends a task that the state has launched: that is
+// the service's job.
+
+#include <string.h>
+
+#include "base/text.h"
+#include "sim/ledger.h"
+#include "sim/restores.h"
+
+#define PATIENCE_NS (3 * NS_PER_MIN) // after the faults, before she gives anything up
+#define CLAIM_NS NS_PER_MIN          // for an app to get its former volumes
+
+static bool is_patience_over(const struct restores *r)
+{
+    return r->sim->calm && r->sim->now.mono - r->calm_since > PATIENCE_NS;
+}
+
+// ---- troubles ----
+
+static void define_again(struct restores *r, size_t app)
+{
+    const struct book_app *book = &r->apps[app];
+    if (book->is_defined)
+        return;
+    if (book->saved_command != 0)
+        restore_define(r, app, book->saved_instances, book->saved_command);
+    else
+        restore_define(r, app, 0, ++r->last_command);
+}
+
+static void accept_loss(struct restores *r)
+{
+    for (size_t app = 0; app < RESTORE_APPS; app++)
+        if (r->apps[app].saved_command != 0)
+            define_again(r, app);
+    if (restore_ask(r, "DELETE", "/v2/loss", "").status == 204)
+        mark(r->sim, MARK_PERSON_ACCEPTED_LOSS);
+}
+
+static void end_unlisted(struct restores *r, size_t app)
+{
+    const char *shown = restore_ask(r, "GET", "/v2/tasks", "").text;
+    for (struct launch **live = restore_list_live(r); *live != NULL; live++) {
+        struct launch *launch = *live;
+        const char *entry = arena_printf(r->sim->scratch, "\"id\":\"%s\"", launch->id);
+        if (launch->app != app || launch->is_known || strstr(shown, entry) != NULL)
+            continue;
+        launch->is_killed = true;
+        for (size_t i = 0; i < launch->volume_count; i++)
+            launch->volumes[i]->is_current = false;
+        mark(r->sim, MARK_PERSON_ENDED_TASK);
+        restore_ask(r, "POST", "/v2/tasks/delete",
+                    arena_printf(r->sim->scratch, "{'ids':['%s']}", launch->id));
+    }
+}
+
+static void answer_held(struct restores *r, const char *number)
+{
+    struct reply run =
+        restore_ask(r, "GET", arena_printf(r->sim->scratch, "/v1/runs/%s", number), "");
+    mark(r->sim, MARK_PERSON_RELEASED);
+    restore_act_on_run(r, run.json, service_chance(r->all, 0.7) ? "release" : "cancel");
+}
+
+static void answer(struct restores *r, const struct json_tree *trouble)
+{
+    const char *kind = json_tree_text(trouble, "kind");
+    const char *subject = json_tree_text(trouble, "subject");
+    size_t app = subject[0] == '/' ? restore_app_of(subject + 1) : RESTORE_APPS;
+    bool ends_tasks = service_chance(r->all, 0.3);
+    if (strcmp(kind, "state_lost") == 0)
+        accept_loss(r);
+    else if (strcmp(kind, "run_held_by_restore") == 0)
+        answer_held(r, subject);
+    else if (app == RESTORE_APPS)
+        return;
+    else if (text_starts_with(kind, "tasks_un") && ends_tasks)
+        end_unlisted(r, app);
+    else if (strcmp(kind, "tasks_undefined") == 0 || strcmp(kind, "undefined_app_down") == 0)
+        define_again(r, app);
+    else if (strcmp(kind, "tasks_unlisted") == 0)
+        restore_restart(r, app);
+}
+
+// ---- machines and volumes that are gone ----
+
+static bool is_agent_there(const struct sim *sim, const char *id)
+{
+    for (size_t i = 0; i < sim->config.agent_count; i++)
+        if (strcmp(sim->agents[i].id, id) == 0)
+            return true;
+    return false;
+}
+
+static void mark_agents_gone(struct restores *r)
+{
+    MAP_FOREACH (&r->agent_ids, entry) {
+        if (is_agent_there(r->sim, entry->key))
+            continue;
+        operator_mark_gone(r->sim, entry->key);
+        map_remove(&r->agent_ids, entry->key);
+    }
+}
+
+// All agents are back, so the volumes that an instance still waits for do not exist. Hence this is
+// no order to destroy data.
+static void follow_warnings(struct restores *r, size_t app)
+{
+    JSON_TREE_FOREACH (json_tree_get(restore_show_app(r, app).json, "warnings"), warning) {
+        if (strstr(warning->text, "POST /v2/tasks/delete") != NULL)
+            end_unlisted(r, app);
+        const char *start = strstr(warning->text, "DELETE /v2/apps/");
+        const char *end = start != NULL ? strstr(start, "?wipe=true") : NULL;
+        if (end == NULL)
+            continue;
+        start += strlen("DELETE ");
+        mark(r->sim, MARK_PERSON_FREED_INSTANCE);
+        restore_ask(r, "DELETE",
+                    arena_printf(r->sim->scratch, "%.*s?wipe=true", (int)(end - start), start), "");
+    }
+}
+
+// ---- the end ----
+
+static bool has_kept_volumes(const struct json_tree *warnings, size_t app)
+{
+    JSON_TREE_FOREACH (warnings, warning)
+        if (strstr(warning->text, "volumes") != NULL &&
+            strstr(warning->text, restore_app_id(app) + 1) != NULL)
+            return true;
+    return false;
+}
+
+// An app that is defined with kept volumes gets them back, and its deletion destroys them.
+static void delete_all(struct restores *r)
+{
+    const struct json_tree *warnings =
+        json_tree_get(restore_ask(r, "GET", "/v2/apps", "").json, "warnings");
+    for (size_t app = 0; app < RESTORE_APPS; app++) {
+        struct book_app *book = &r->apps[app];
+        if (book->is_defined && r->sim->now.mono - book->claimed_at > CLAIM_NS) {
+            restore_delete(r, app);
+        } else if (!book->is_defined && has_kept_volumes(warnings, app)) {
+            mark(r->sim, MARK_PERSON_CLAIMED_VOLUME);
+            book->claimed_at = r->sim->now.mono;
+            restore_define(r, app, 1, ++r->last_command);
+        }
+    }
+}
+
+static void act(struct restores *r)
+{
+    JSON_TREE_FOREACH (restore_look(r), trouble)
+        answer(r, trouble);
+    if (!is_patience_over(r))
+        return;
+    mark_agents_gone(r);
+    for (size_t app = 0; app < RESTORE_APPS; app++)
+        follow_warnings(r, app);
+}
+
+void restore_person_act(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct restores *r = CONTAINER_OF(timer, struct restores, person_timer);
+    if (service_leading(r->all) != NULL) {
+        act(r);
+        if (r->all->is_draining)
+            delete_all(r);
+    }
+    after(r->sim, timer,
+          r->sim->calm ? 40 * NS_PER_S : service_spread(r->all, 30 * NS_PER_S, 10 * NS_PER_MIN));
+}
