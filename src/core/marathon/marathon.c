@@ -37,6 +37,7 @@
 #include "marathon/store.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume.h"
 
 void marathon_options_init(struct marathon_options *options)
 {
@@ -95,6 +96,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     nodes_begin(m);
     blame_begin(m);
     reservations_begin(m);
+    volumes_begin(m);
     inherit_init(m);
     age_begin(m);
     offers_begin(m);
@@ -121,6 +123,7 @@ struct marathon *marathon_free(struct marathon *m)
     jobs_free(m);
     instances_free(m);
     inherit_free(m);
+    volumes_free(m);
     reservations_free(m);
     blame_free(m);
     nodes_free(m);
@@ -258,8 +261,10 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
             runs_take_message(m, event->message);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS:
-        if (event->update_operation_status != NULL)
-            reservation_take_status(m, event->update_operation_status->status);
+        if (event->update_operation_status == NULL)
+            break;
+        reservation_take_status(m, event->update_operation_status->status);
+        volumes_take_status(m, event->update_operation_status->status);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__HEARTBEAT:
         if (event->silent_agents != NULL)
@@ -368,7 +373,8 @@ static bool has_new_roster(const struct marathon *m)
 int64_t marathon_next(const struct marathon *m)
 {
     bool has_work = instances_are_touched(m) || deployments_have_moved(m) || runs_have_work(m) ||
-                    offers_need_step(m) || m->unwritten.count > 0 || has_new_roster(m);
+                    offers_need_step(m) || volumes_need_step(m) || m->unwritten.count > 0 ||
+                    has_new_roster(m);
     return has_work ? INT64_MIN : timers_next(&m->timers);
 }
 
@@ -389,6 +395,7 @@ void marathon_step(struct marathon *m, struct instant now)
     instances_begin_step(m);
     follow_roster(m);
     timers_run(&m->timers, now);
+    volumes_settle(m);
     // A deployment whose step is done touches the apps of its next one.
     while (instances_are_touched(m) || deployments_have_moved(m)) {
         instances_settle(m);
@@ -404,7 +411,7 @@ void marathon_step(struct marathon *m, struct instant now)
     nodes_follow(m, runs_wait(m));
     runs_follow_queue(m);
     roles_tell(m);
-    offers_ask(m, runs_wait(m));
+    offers_ask(m, runs_wait(m) || volumes_wait(m));
     marathon_write(m);
     instances_end_step(m);
 }

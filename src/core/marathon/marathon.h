@@ -42,6 +42,15 @@ struct marathon_probe {
     int64_t timeout_ns;
 };
 
+// A POST with a JSON body to an agent.
+struct marathon_agent_request {
+    const char *id; // is passed back to marathon_take_agent_answer
+    const char *agent_id, *node;
+    const char *host;
+    uint16_t port;
+    const char *path, *body;
+};
+
 // No effect may call back into the core.
 struct marathon_effects {
     // Stores the items atomically. Is called at most once, at the end of a step. The calls, events
@@ -67,6 +76,9 @@ struct marathon_effects {
     // Asks the master for all agents (agents/node_list.h). The shell must call
     // marathon_take_nodes. If this is NULL, the core knows only the agents that were offered.
     void (*list_nodes)(void *ctx);
+    // Asks an agent to seal or copy a volume. The shell must call marathon_take_agent_answer, even
+    // if there is no response. It need not wait for writes. If this is NULL, no move ends.
+    void (*ask_agent)(void *ctx, const struct marathon_agent_request *request);
     // Adds to the environment of a task that is being launched. May be NULL.
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Returns whether anybody listens to events. If not, most events are not built.
@@ -134,6 +146,9 @@ void marathon_disconnected(struct marathon *m, struct instant now);
 // successful TCP connection counts as 200. `type` is the body's content type, or NULL.
 void marathon_take_probe(struct marathon *m, const char *id, int status, const char *type,
                          const char *body, struct instant now);
+// Takes the result of `ask_agent`. `status` is 0 if there was no response; `body` then says why.
+void marathon_take_agent_answer(struct marathon *m, const char *id, int status, const char *body,
+                                struct instant now);
 // Marks the roles in which the service's own apps wait for resources.
 struct room;
 void marathon_ask_too(const struct marathon *m, struct room *room);

@@ -185,6 +185,13 @@ marathon_sources = files(
   'volumes/reservation_offered.c',
   'volumes/reservation_resize.c',
   'volumes/reservation_user.c',
+  'volumes/volume.c',
+  'volumes/volume_mount.c',
+  'volumes/volume_move.c',
+  'volumes/volume_offer.c',
+  'volumes/volume_rest.c',
+  'volumes/volume_seen.c',
+  'volumes/volume_show.c',
 )
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, sources: marathon_api_headers, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

@@ -16,6 +16,7 @@
 #include "marathon/runs/runs.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 
 struct listing {
     struct marathon *m;
@@ -32,6 +33,7 @@ static void restore(struct marathon *m, int64_t backup_at)
     reservations_note_holders(m);
     reservations_forget_unused(m, false);
     reservations_void_orders(m);
+    volumes_restore(m);
     closings_restore(m);
     apps_restore(m);
     jobs_restore(m);

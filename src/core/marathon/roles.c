@@ -10,6 +10,7 @@
 #include "marathon/instances/queue.h"
 #include "marathon/runs/runs.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 
 struct roles {
     char *told;      // as last sent to the master, one per line; NULL: not yet
@@ -37,6 +38,7 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     map_put(&found, m->options.role, (void *)(uintptr_t)m);
     apps_add_roles(m, &found);
     reservations_add_roles(m, &found);
+    volumes_add_roles(m, &found);
     runs_add_roles(m, &found);
     char **roles = arena_calloc(arena, found.count + 1, sizeof(*roles));
     size_t count = 0;

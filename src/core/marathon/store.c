@@ -16,6 +16,7 @@
 #include "marathon/recovery/age.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/former.h"
+#include "marathon/volumes/volume.h"
 #include "model/cluster_id.h"
 
 enum { FORMAT = 1 };
@@ -107,6 +108,8 @@ static const struct stored_kind *const kinds[] = {
     &stored_instance,    // instance/ID: of an app, a pod or a job's run
     &stored_reservation, // reservation/ID: an instance's resources and persistent volumes
     &stored_reserver,    // reserver: the framework id in the labels of reservations
+    &stored_volume_copy, // volume-copy/ID: a directory with the data of a volume
+    &stored_volume,      // volume/NAME: a named volume, or an app's own while it changes
     &stored_seen_user,   // seen-user/ID: who had a task on a stray reservation without labels
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced

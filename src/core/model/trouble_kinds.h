@@ -479,6 +479,22 @@
       "{0} is below its number, and the service's new leader does not know yet why.",              \
       "Ask again in half a minute.",                                                               \
       "mesos app info {0}")                                                                        \
+    K(VOLUME_UNDECIDED, "volume_undecided", CRITICAL, "app",                                       \
+      "The volume {0} has several copies, and nothing tells which has the right data: {1}. No "    \
+      "new task mounts it.",                                                                       \
+      "Choose one with `mesos volume use COPY`. The others are kept, and `mesos volume export` "   \
+      "shows what each holds.",                                                                    \
+      "mesos volume list")                                                                         \
+    K(VOLUME_MISSING, "volume_missing", CRITICAL, "app",                                           \
+      "The volume {0} is gone from the node {1}.",                                                 \
+      "Go on with another copy by `mesos volume use COPY`. Otherwise remove the volume, create "   \
+      "it again, and import its last export.",                                                     \
+      "mesos volume list")                                                                         \
+    K(VOLUME_MOVE_STUCK, "volume_move_stuck", WARNING, "app",                                      \
+      "The move of the volume {0} from {1} to {2} makes no progress. No task can mount it.",       \
+      "Bring both nodes back, and the move goes on. `mesos volume move --cancel` returns to the "  \
+      "original.",                                                                                 \
+      "mesos volume list")                                                                         \
     K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
       "{0} is down and starts no instance, since the account that made it may not any more.",      \
       "Give that account its role back. Or take the app over: deploy it without the label "        \

@@ -65,6 +65,7 @@ struct marathon_server {
     struct list forwards;           // struct forward: requests proxied to the leader
     struct asker *prober;           // probes tasks; NULL until first used
     struct asker *patient;          // probes the tasks whose last probe timed out
+    struct map agent_requests;      // by their ids (agents.c)
     struct map silent;              // the ids of those probes
     struct asker *caller;           // POSTs events to subscribers; NULL until first used
     struct map subscribers;         // URL -> struct subscriber, with its queue
@@ -173,6 +174,10 @@ void events_subscribe_bare(struct marathon_server *server, struct http_request *
 void events_publish(struct marathon_server *server, const char *type, const char *json,
                     size_t size);
 void events_free(struct marathon_server *server);
+
+// ---- agents.c ----
+void agents_ask(void *ctx, const struct marathon_agent_request *order); // for marathon_effects
+void agents_free(struct marathon_server *server);
 
 // ---- probe.c ----
 void probe_send(void *ctx, const struct marathon_probe *order); // for struct marathon_effects

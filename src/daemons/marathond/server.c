@@ -576,6 +576,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .add_variables = packages_add_variables,
                                                     .is_heard = is_heard,
                                                     .probe = probe_send,
+                                                    .ask_agent = agents_ask,
                                                     .list_tasks = task_list_ask,
                                                     .list_agents = look_list_agents,
                                                     .list_nodes = node_query_ask,
@@ -691,6 +692,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     predecessor_free(server);
     former_free(server);
     probe_free(server);
+    agents_free(server);
     events_free(server);
     repeats_free(server);
     callbacks_free(server);

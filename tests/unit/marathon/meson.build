@@ -28,6 +28,9 @@ test('marathon-rights',
     c_args: '-DCORE="' + meson.project_source_root() / 'src/core/marathon' + '"', dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)
 test('marathon-cron', executable('test_marathon_cron', 'test_cron.c', dependencies: [marathon_dep, cmocka_dep]), suite: 'unit')
+test('marathon-named-volumes',
+  executable('test_marathon_named_volumes', 'test_named_volumes.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)
 foreach name : ['ends', 'records', 'update', 'views']
   test('marathon-run-' + name,
     executable('test_marathon_run_' + name, 'test_run_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),

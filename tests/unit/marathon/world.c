@@ -188,6 +188,7 @@ static struct marathon *make_core(struct world *w)
 {
     struct marathon_effects chosen = effects;
     chosen.list_tasks = w->on_list;
+    chosen.ask_agent = w->on_ask_agent;
     chosen.list_agents = w->lists_agents ? on_list_agents : NULL;
     w->owes_agents = w->owes_nodes = false;
     struct marathon *core = marathon_new(&w->options, &chosen, w);

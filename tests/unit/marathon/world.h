@@ -116,8 +116,9 @@ struct world {
     char last_event[64];
     void (*on_event)(struct world *w, const struct json_tree *event); // may be NULL
     void (*on_list)(void *w, bool is_whole); // `list_tasks` of the next core; may be NULL
-    struct marathon_answer answer;           // of the last request
-    struct json_tree *json;                  // its body
+    void (*on_ask_agent)(void *w, const struct marathon_agent_request *request); // likewise
+    struct marathon_answer answer; // of the last request
+    struct json_tree *json;        // its body
 };
 
 // Agents have 4 cpus, 4096 MB and 100 ports each; "a0", "a1" ...

@@ -63,12 +63,49 @@ static void read_attributes(struct arena *arena, const struct json_tree *all, st
 
 // ---- resources ----
 
-static bool is_for_volumes(const struct json_tree *reservation)
+static const char *find_label(const struct json_tree *reservation, const char *key)
 {
     JSON_TREE_FOREACH (json_tree_get(json_tree_get(reservation, "labels"), "labels"), label)
-        if (strcmp(json_tree_text(label, "key"), "marathon_task_id") == 0)
-            return true;
-    return false;
+        if (strcmp(json_tree_text(label, "key"), key) == 0)
+            return json_tree_text(label, "value");
+    return NULL;
+}
+
+static bool is_for_volumes(const struct json_tree *reservation)
+{
+    return find_label(reservation, "marathon_task_id") != NULL ||
+           find_label(reservation, "meseta_volume") != NULL;
+}
+
+static void read_volumes(struct arena *arena, const struct json_tree *roles, struct node *node)
+{
+    size_t most = 0;
+    JSON_TREE_FOREACH (roles, role)
+        most += role->count;
+    if (most == 0)
+        return;
+    node->volumes = arena_calloc(arena, most, sizeof(*node->volumes));
+    JSON_TREE_FOREACH (roles, role) {
+        JSON_TREE_FOREACH (role, one) {
+            const struct json_tree *disk = json_tree_get(one, "disk");
+            const struct json_tree *last = json_tree_get(one, "reservations")->last;
+            last = last != NULL ? last : json_tree_get(one, "reservation");
+            if (role->key == NULL || !is_for_volumes(last))
+                continue;
+            node->volumes[node->volume_count++] = (struct node_volume){
+                .id = arena_strdup(arena,
+                                   json_tree_get(json_tree_get(disk, "persistence"), "id")->text),
+                .name = arena_strdup(arena, find_label(last, "meseta_volume")),
+                .user = arena_strdup(arena, find_label(last, "meseta_user")),
+                .reservation = arena_strdup(arena, find_label(last, "marathon_task_id")),
+                .role = arena_strdup(arena, role->key),
+                .size =
+                    scalar_from_double(json_tree_number(json_tree_get(one, "scalar"), "value")) /
+                    scalar_from_double(1),
+                .is_on_main_disk = !json_tree_has(disk, "source"),
+            };
+        }
+    }
 }
 
 // Returns the role whose tasks may use the resource, or NULL if it is not for just any task.
@@ -211,6 +248,12 @@ static const char *read_address(struct arena *arena, const char *pid)
     return end != NULL ? arena_strndup(arena, at + 1, (size_t)(end - at) - 1) : NULL;
 }
 
+static uint16_t read_port(const char *pid)
+{
+    const char *colon = strrchr(pid, ':');
+    return colon != NULL ? (uint16_t)strtoul(colon + 1, NULL, 10) : 0;
+}
+
 static void read_agents(struct node_list *list, const struct json_tree *agents, bool are_lost)
 {
     struct arena *arena = list->arena;
@@ -224,6 +267,7 @@ static void read_agents(struct node_list *list, const struct json_tree *agents, 
             json_tree_get(json_tree_get(json, "attributes"), NODE_NAME_ATTRIBUTE)->text;
         node->name = name != NULL ? arena_strdup(arena, name) : node->host;
         node->address = read_address(arena, json_tree_text(json, "pid"));
+        node->port = read_port(json_tree_text(json, "pid"));
         node->region = read_place(arena, json, "region");
         node->zone = read_place(arena, json, "zone");
         node->is_lost = are_lost;
@@ -231,6 +275,9 @@ static void read_agents(struct node_list *list, const struct json_tree *agents, 
         read_state(arena, json, node);
         read_attributes(arena, json_tree_get(json, "attributes"), node);
         read_resources(arena, json, node);
+        read_volumes(arena, json_tree_get(json, "reserved_resources_full"), node);
+        node->lists_volumes = node->state != NODE_UNREACHABLE && !node->is_disconnected &&
+                              !amounts_are_zero(node->total);
         read_broken_parts(json, node);
         read_window(json_tree_get(json, "unavailability"), node);
     }
@@ -306,6 +353,9 @@ struct node *node_copy(struct arena *arena, const struct node *node)
                                   &copy->region, &copy->zone, &copy->reason};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
         *texts[i] = arena_strdup(arena, *texts[i]);
+    copy->lists_volumes = false;
+    copy->volume_count = 0;
+    copy->volumes = NULL;
     copy->attributes = arena_calloc(arena, node->attribute_count + 1, sizeof(*copy->attributes));
     for (size_t i = 0; i < node->attribute_count; i++) {
         copy->attributes[i].name = arena_strdup(arena, node->attributes[i].name);
@@ -325,8 +375,10 @@ struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer)
     node->id = arena_strdup(arena, offer->agent_id->value);
     node->host = arena_strdup(arena, offer->hostname);
     node->name = arena_strdup(arena, node_name_of_offer(offer));
-    if (offer->url != NULL)
+    if (offer->url != NULL) {
         node->address = arena_strdup(arena, offer->url->address->ip);
+        node->port = (uint16_t)offer->url->address->port;
+    }
     if (offer->domain != NULL && offer->domain->fault_domain != NULL) {
         node->region = arena_strdup(arena, offer->domain->fault_domain->region->name);
         node->zone = arena_strdup(arena, offer->domain->fault_domain->zone->name);

@@ -29,10 +29,21 @@ struct node_pool {
     struct amounts total, foreign;
 };
 
+// A persistent volume, or reserved resources beside one that bear a name's or an instance's label.
+struct node_volume {
+    const char *id;          // NULL: it is no volume
+    const char *name, *user; // by its labels; NULL: it has none
+    const char *reservation; // likewise: the id of an instance's
+    const char *role;
+    int64_t size; // MB
+    bool is_on_main_disk;
+};
+
 struct node {
     const char *id, *host;
     const char *name;          // see model/node_name.h
     const char *address;       // its IP address; NULL: not known
+    uint16_t port;             // its agent's; 0: not known
     const char *region, *zone; // NULL: none
     enum node_state state;     // by the master; node_state_of also knows the service's drains
     const char *reason;        // for that state; NULL while it is active
@@ -50,6 +61,9 @@ struct node {
     struct amounts unlisted; // the part of `total` that only offers have shown
     size_t pool_count;
     struct node_pool *pools;
+    bool lists_volumes; // the master has told them
+    size_t volume_count;
+    struct node_volume *volumes;
     // Its maintenance window in ms. An end of 0 stands for none, and NODE_NO_END for an open end.
     int64_t window_start, window_end;
 };

@@ -24,7 +24,7 @@ struct nodes {
     struct marathon *marathon;
     struct node_list *list; // its arena also has the nodes that were added to it
     struct map by_id;       // struct node
-    uint64_t version, digest;
+    uint64_t version, digest, list_count;
     bool is_known;
     bool may_have_gpus;  // by the master's last answer
     bool takes_gpus;     // for runs; it stays until the service ends
@@ -349,6 +349,16 @@ static void note_change(struct nodes *all)
     timer_set(&all->marathon->timers, &all->timer, all->marathon->now.mono);
 }
 
+void nodes_note_change(struct marathon *m)
+{
+    note_change(m->nodes);
+}
+
+uint64_t nodes_count_lists(const struct marathon *m)
+{
+    return m->nodes->list_count;
+}
+
 // ---- offers ----
 
 static struct amounts sum_pools(const struct node *node)
@@ -514,6 +524,7 @@ void marathon_take_nodes(struct marathon *m, struct node_list *list, struct inst
     if (list != NULL && hides_sizes(list))
         list = node_list_free(list);
     all->is_asked = false;
+    all->list_count++;
     all->answered_at = now.mono;
     all->has_failed = list == NULL;
     all->is_known = list != NULL;
@@ -626,7 +637,8 @@ bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *re
     m->now = now;
     if (brings_work(request))
         lasts_ns += SUBMISSION_NS;
-    else if (!text_starts_with(request->path, "/v1/queue/"))
+    else if (!text_starts_with(request->path, "/v1/queue/") &&
+             !text_starts_with(request->path, "/v2/volumes"))
         return false;
     if (!can_ask(m) || now.mono < find_end(all, lasts_ns))
         return false;

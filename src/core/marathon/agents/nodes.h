@@ -38,6 +38,8 @@ const struct node *nodes_find(const struct marathon *m, const char *agent_id); /
 // Grows when the list has changed in what a plan depends on. A step follows each such change. The
 // service's own launches and ends do not count.
 uint64_t nodes_version(const struct marathon *m);
+void nodes_note_change(struct marathon *m);           // that a plan depends on, outside the list
+uint64_t nodes_count_lists(const struct marathon *m); // answers of the master, and refusals
 // Call in each step, before the roles are told. While the list is needed, it is renewed every few
 // seconds.
 void nodes_follow(struct marathon *m, bool is_needed);

@@ -25,6 +25,7 @@ static const struct placeholder {
     {"instanceId", "The id of an instance.", NULL, "shop_pod.instance-1"},
     {"deploymentId", "The id of a deployment.", NULL, "5ed4c0c5-9ff8-4a6f-a0cd-f57f59a34b43"},
     {"agentId", "The whole id of an agent.", NULL, "5ed4c0c5-S0"},
+    {"volume", "A volume's name, or the id of a copy.", NULL, "pgdata"},
     {"jobId", "A job's id.", NULL, "report"},
     {"runId", "The id of a job's run.", NULL, "20260131103000Ab3dE"},
     {"scheduleId", "The id of a job's schedule.", NULL, "nightly"},

@@ -16,6 +16,7 @@
 #include "marathon/queue/order.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/runs_api/runs_api.h"
+#include "marathon/volumes/volume.h"
 #include "proto/marathon_answers.shape.h"
 #include "proto/marathon_job_answers.shape.h"
 #include "proto/marathon_requests.shape.h"
@@ -213,6 +214,29 @@ const struct route marathon_routes[] = {
          {"startDrain", "PUT", "/v2/drains/{agentId}", "Moves the instances off an agent.",
           ANSWER(drain), .errors = "429"},
          {"endDrain", "DELETE", "/v2/drains/{agentId}", "Uses the agent again.", STATUS(204)})},
+
+    {"/v2/volumes", "Not in Marathon. Named volumes, and the apps' own persistent volumes.",
+     FOR_OWNERS, .handler = rest_volumes, .section = "volumes", .has_narrower_paths = true,
+     OPERATIONS(
+         {"listVolumes", "GET", "/v2/volumes", "Lists the volumes. A member gets her own.",
+          ANSWER(volumes)},
+         {"createVolume", "POST", "/v2/volumes", "Creates a named volume.", CREATED(one_volume),
+          BODY(new_volume, "{\"name\":\"pgdata\",\"size\":10240}"), .errors = "409 422"},
+         {"getVolume", "GET", "/v2/volumes/{volume}", "Shows a volume.", ANSWER(one_volume)},
+         {"removeVolume", "DELETE", "/v2/volumes/{volume}",
+          "Destroys a volume with all its copies, or one further copy.", STATUS(204),
+          .errors = "409"},
+         {"resizeVolume", "POST", "/v2/volumes/{volume}/resize", "Changes a volume's size.",
+          .answers = {{202, .shape = &shape_one_volume}}, BODY(volume_size, "{\"size\":20480}"),
+          .errors = "409 422"},
+         {"moveVolume", "POST", "/v2/volumes/{volume}/move",
+          "Moves a volume to another node. Its apps stop meanwhile, and the original is kept.",
+          .answers = {{202, .shape = &shape_one_volume}, {200, .shape = &shape_one_volume}},
+          BODY(volume_node, "{\"node\":\"n2\"}"), .errors = "409 422"},
+         {"cancelMove", "DELETE", "/v2/volumes/{volume}/move", "Returns to the original.",
+          ANSWER(one_volume), .errors = "409"},
+         {"useCopy", "POST", "/v2/volumes/{volume}/use", "Goes on with the data of that copy.",
+          ANSWER(one_volume), .errors = "409"})},
 
     {"/v1/jobs", "Jobs, their schedules and runs.", AS_JOBS, .section = "jobs",
      OPERATIONS(

@@ -98,7 +98,9 @@ static void show_stake(const struct stakes *s, const char *id, const struct stak
     JSON_KEY_STRING(w, "agentId", stake->agent_id);
     JSON_KEY_U64(w, "instances", stake->count);
     JSON_KEY_BOOL(w, "isUndefined", app == NULL);
-    JSON_KEY_BOOL(w, "hasVolumes", app != NULL && app->current.spec.volume_count > 0);
+    JSON_KEY_BOOL(w, "hasVolumes",
+                  app != NULL &&
+                      app->current.spec.volume_count + app->current.spec.mount_count > 0);
     JSON_KEY_BOOL(w, "isDaemon", app != NULL && app->current.spec.is_daemon);
     JSON_KEY_U64(w, "readyNeeded", app != NULL ? app_ready_needed(app) : 0);
     if (app != NULL) {

@@ -10,6 +10,7 @@
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 
 // ---- lookup ----
 
@@ -221,6 +222,20 @@ static bool check_number(struct rest_call *c, const struct change *change)
     return true;
 }
 
+static bool check_volumes(struct rest_call *c, const struct change *change)
+{
+    const Marathon__App *next = change->definition;
+    if (next == NULL || next->container == NULL || change->is_scaling || change->is_restart)
+        return true;
+    if (volumes_bind_to_node(next) && next->upgrade_strategy->maximum_over_capacity > 0)
+        rest_warn(c,
+                  "%s: in an update, an old and a new task have its volume at the same time. For a "
+                  "database, set upgradeStrategy.maximumOverCapacity to 0",
+                  change->id);
+    return volumes_check_use(c, change->id, definition_user(next), next->container->volumes,
+                             next->container->n_volumes);
+}
+
 static void warn_of_predecessor(struct rest_call *c, const struct change *change)
 {
     const char *id = c->marathon->predecessor_id;
@@ -247,7 +262,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
     if (!rights_check_changes(c, changes, count))
         return false;
     for (size_t i = 0; i < count; i++) {
-        if (!check_number(c, &changes[i]))
+        if (!check_number(c, &changes[i]) || !check_volumes(c, &changes[i]))
             return false;
         warn_of_predecessor(c, &changes[i]);
     }

@@ -17,6 +17,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 
 // ---- unknown fields ----
 
@@ -414,6 +415,9 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     warn_of_past(c, app);
     warn_of_leaving(c, app);
     warn_of_absent_volumes(c, app);
+    const char *obstacle = volumes_find_obstacle(c->marathon, &app->current, c->arena);
+    if (obstacle != NULL && app->scheduled_count > 0)
+        rest_warn(c, "%s: no task starts, since %s", app->id, obstacle);
     warn_of_wishes(c, app);
     warn_of_unanswered(c, app);
     warn_of_doubt(c, app);

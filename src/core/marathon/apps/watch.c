@@ -16,6 +16,7 @@
 #include "marathon/scheduler/sticky.h"
 #include "marathon/state/findings.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
 #define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow
@@ -258,6 +259,13 @@ static const char *tell_lack(const struct app *app)
     };
     if (sticky_count_waiting(app) > 0)
         return "it is sticky, and waits for its former agent";
+    if (app->current.spec.mount_count > 0 && !app->lacks_part) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)
+            return "a volume that it mounts is not ready, as `mesos volume list` shows";
+        if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
+            return "the node of its volume is full or closed, or does not meet its constraints";
+    }
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
     // The checks have an order. The offers that got furthest are the nearest to a fit.

@@ -81,7 +81,7 @@ static void merge(struct arena *arena, Marathon__App *app, const Marathon__App *
         WIRE_CLEAR(former, args);
     if (app->has_cpus || app->has_mem)
         former->resource_limits = NULL; // they are set together with the resources
-    if (volumes_have_persistent(app) && !volumes_have_persistent(former)) {
+    if (volumes_bind_to_node(app) && !volumes_bind_to_node(former)) {
         former->upgrade_strategy = NULL; // the first persistent volume brings other defaults
         former->unreachable_strategy = NULL;
     }

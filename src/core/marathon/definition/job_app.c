@@ -84,9 +84,10 @@ void job_check_container(struct problems *p, const Marathon__Run *run)
     // The data of other volumes would have no owner after the run.
     WIRE_FOREACH (run, volumes, one)
         if (one->persistent != NULL || one->external != NULL)
-            problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
-                               one->persistent != NULL ? "persistent" : "external",
-                               "is for apps: jobs have volumes of the host");
+            problem_add_member(
+                p, PLACE_ITEM(NULL, "run/volumes", one_index),
+                one->persistent != NULL ? "persistent" : "external",
+                "is for apps: jobs have volumes of the host, and named ones ('volume')");
     const Marathon__JobDocker *docker = WIRE_GET(run, docker);
     WIRE_FOREACH (docker, parameters, one)
         if (strcmp(one->key, "name") == 0)

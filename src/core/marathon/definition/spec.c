@@ -91,6 +91,21 @@ static void add_volume(struct arena *arena, const char *path, const Marathon__Pe
     spec->takes_reserved = false;
 }
 
+static void read_mounts(struct arena *arena, const Marathon__App *app, struct spec *spec)
+{
+    WIRE_FOREACH (app->container, volumes, one) {
+        bool is_new = one->volume != NULL;
+        for (size_t at = 0; is_new && at < spec->mount_count; at++)
+            is_new = strcmp(spec->mounts[at].name, one->volume) != 0;
+        if (!is_new)
+            continue;
+        if (spec->mounts == NULL)
+            spec->mounts = arena_calloc(arena, app->container->n_volumes, sizeof(*spec->mounts));
+        spec->mounts[spec->mount_count++] =
+            (struct spec_mount){one->volume, one->has_size ? one->size : VOLUME_SIZE_DEFAULT};
+    }
+}
+
 // ---- the spec ----
 
 // A pod has the resources of its executor and its containers, and the ports of the containers.
@@ -131,7 +146,7 @@ static void read_pod(struct arena *arena, const Marathon__App *pod, struct spec 
 static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
 {
     unsigned parts = app->n_secrets > 0 ? AGENT_PART_SECRETS : 0;
-    if (spec->volume_disk > 0)
+    if (spec->volume_disk > 0 || spec->mount_count > 0)
         parts |= AGENT_PART_VOLUMES;
     if (definition_is_docker(app))
         return parts;
@@ -190,6 +205,7 @@ void spec_read(struct arena *arena, const Marathon__App *definition, struct spec
     WIRE_FOREACH (app, volumes, one)
         if (one->persistent != NULL)
             add_volume(arena, pod_volume_path(arena, one->name), one->persistent, &spec);
+    read_mounts(arena, app, &spec);
     (spec.is_pod ? read_pod : read_ports)(arena, app, &spec);
     spec.parts = find_parts(app, &spec);
     *ret_spec = spec;

@@ -30,6 +30,12 @@ struct spec_volume {
     struct constraint *constraints; // on the disk's path
 };
 
+// A named volume that a task mounts.
+struct spec_mount {
+    const char *name;
+    int64_t size; // MB, if it has to be created
+};
+
 struct spec {
     const char *role;
     bool is_pod;                  // its instances have several containers (pod.h)
@@ -58,6 +64,8 @@ struct spec {
     size_t volume_count;
     struct spec_volume *volumes;
     double volume_disk; // MB of volumes on the agent's root disk
+    size_t mount_count;
+    struct spec_mount *mounts; // each name once
 };
 
 // `definition` is normalized. The spec's parts are in the arena, or point into the definition.

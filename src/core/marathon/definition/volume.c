@@ -25,12 +25,26 @@ bool volumes_have_persistent(const Marathon__App *app)
     return is_found;
 }
 
+bool volume_name_is_valid(const char *name)
+{
+    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
+    return size > 0 && size <= 100 && name[size] == '\0' && strchr("_.-", name[0]) == NULL;
+}
+
+bool volumes_bind_to_node(const Marathon__App *app)
+{
+    WIRE_FOREACH (app->container, volumes, one)
+        if (one->volume != NULL)
+            return true;
+    return volumes_have_persistent(app);
+}
+
 bool volumes_stay(const Marathon__App *app)
 {
     WIRE_FOREACH (app->container, volumes, one)
         if (one->external != NULL)
             return true;
-    return volumes_have_persistent(app);
+    return volumes_bind_to_node(app);
 }
 
 // Returns the name in the sandbox for a persistent volume at an absolute path, or NULL if the entry
@@ -81,12 +95,14 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
                 .base = one->base, .container_path = one->container_path, .secret = one->secret};
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
+    WIRE_FOREACH (app->container, volumes, one)
+        one->has_size &= one->volume != NULL; // earlier releases have ignored it elsewhere
     split_absolute(arena, app->container);
     if (!upgrade->has_minimum_health_capacity && ends_first)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);
     if (!upgrade->has_maximum_over_capacity && ends_first)
         WIRE_SET(upgrade, maximum_over_capacity, 0);
-    if (app->unreachable_strategy == NULL && volumes_have_persistent(app)) {
+    if (app->unreachable_strategy == NULL && volumes_bind_to_node(app)) {
         app->unreachable_strategy = WIRE_NEW(arena, Marathon__Unreachable, marathon__unreachable);
         app->unreachable_strategy->disabled = TEXT("disabled");
     }
@@ -137,7 +153,10 @@ static void check_volume(struct problems *p, const Marathon__App *app,
                          const Marathon__Volume *volume, const struct place *at)
 {
     const Marathon__External *external = volume->external;
-    int count = (volume->host_path != NULL) + (volume->persistent != NULL) + (external != NULL);
+    int count = (volume->host_path != NULL) + (volume->persistent != NULL) + (external != NULL) +
+                (volume->volume != NULL);
+    if (volume->volume != NULL && !volume_name_is_valid(volume->volume))
+        problem_add_member(p, at, "volume", VOLUME_NAME_RULE);
     secret_check(p, app, volume->secret, at);
     if (volume->secret != NULL && definition_is_docker(app))
         problem_add_member(p, at, "secret",
@@ -146,7 +165,8 @@ static void check_volume(struct problems *p, const Marathon__App *app,
     if (count == 0 && volume->secret == NULL)
         problem_add_member(p, at, "hostPath", "error.path.missing");
     if (count > 1)
-        problem_add(p, at, "must have one of 'hostPath', 'persistent' and 'external'");
+        problem_add(p, at, "must have one of %s'hostPath', 'persistent' and 'external'",
+                    volume->volume != NULL ? "'volume', " : "");
     if (volume->persistent != NULL)
         check_persistent(p, volume, at);
     if (external != NULL && driver_of(external) == NULL)
@@ -248,6 +268,12 @@ static Mesos__V1__Volume *make_volume(const Marathon__App *app, const Marathon__
         volume->source->has_type = true;
         volume->source->type = SOURCE(SECRET);
         volume->source->secret = secret_make(app, one->secret, arena);
+    } else if (one->volume != NULL) {
+        volume->source = WIRE_NEW(arena, Mesos__V1__Volume__Source, mesos__v1__volume__source);
+        WIRE_SET(volume->source, type, SOURCE(NAMED_VOLUME));
+        volume->source->named_volume = WIRE_NEW(arena, Mesos__V1__Volume__Source__NamedVolume,
+                                                mesos__v1__volume__source__named_volume);
+        volume->source->named_volume->persistence_id = one->volume;
     } else if (one->external != NULL) {
         volume->source = make_external(one->external, arena);
     } else {

@@ -9,9 +9,15 @@
 #include "marathon/definition/definition.h"
 #include "proto/mesos.pb-c.h"
 
-// Both take an app or a pod.
+enum { VOLUME_SIZE_DEFAULT = 1024 }; // MB
+#define VOLUME_NAME_RULE                                                                           \
+    "must have 1 to 100 letters, digits, '_', '.' and '-', and begin with a letter or digit"
+bool volume_name_is_valid(const char *name);
+
+// These take an app or a pod.
 bool volumes_have_persistent(const Marathon__App *app);
-bool volumes_stay(const Marathon__App *app); // some volume is persistent or external
+bool volumes_bind_to_node(const Marathon__App *app); // some volume is persistent or named
+bool volumes_stay(const Marathon__App *app);         // or external
 // Sets the defaults of the volumes, and those that they imply. `upgrade_strategy` must not be NULL.
 void volumes_fit(struct arena *arena, Marathon__App *app);
 
@@ -22,6 +28,6 @@ void volume_check_persistent(struct problems *p, const Marathon__Persistent *per
 // Checks the fields that persistent volumes restrict, in an app or a pod.
 void volumes_check_residence(struct problems *p, const Marathon__App *app, const struct place *at);
 
-// Adds the app's volumes that are not persistent.
+// Adds the app's volumes that are not persistent. A named one has its name in place of its id.
 void volumes_add(Mesos__V1__ContainerInfo *container, const Marathon__App *app,
                  struct arena *arena);

@@ -6,6 +6,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/jobs/job.h"
 #include "marathon/state/rest.h"
+#include "marathon/volumes/volume.h"
 
 enum { ANSWER_LOOKS_MAX = 20000 };
 
@@ -17,7 +18,7 @@ static const char *tell_misfit(struct marathon *m, const struct spec *spec, stru
     size_t suiting = 0;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
-        if (!node_suits(m, node, spec))
+        if (!node_suits(m, node, spec) || !volumes_allow_agent(m, spec, node->id))
             continue;
         if (amounts_are_zero(node->total) && node->is_lost)
             continue;

@@ -11,6 +11,7 @@
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
+#include "marathon/volumes/volume.h"
 
 enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actions/stop"
 
@@ -167,7 +168,9 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
             c, former->id, job_maker(former),
             definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL));
     member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
-    return check_member(c, definition);
+    const Marathon__Run *run = definition->run;
+    return check_member(c, definition) &&
+           volumes_check_use(c, definition->id, run->user, run->volumes, run->n_volumes);
 }
 
 // An admin may have given her job more than she could ask for.

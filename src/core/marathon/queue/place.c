@@ -206,6 +206,11 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
     }
     begin_placing(&p, run);
     run->meets_rest = false;
+    if (!placing_has_volumes(&p)) {
+        placing_end(&p);
+        *ret_has_refused = true;
+        return 0;
+    }
     do {
         if (run->nodes == 1 ? !place_on_one(r, &p, run) : !place_on_several(r, run, &p.has_refused))
             break;

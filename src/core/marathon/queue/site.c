@@ -9,6 +9,7 @@
 #include "marathon/agents/closing.h"
 #include "marathon/queue/round.h"
 #include "marathon/recovery/age.h"
+#include "marathon/volumes/volume.h"
 
 #define VERDICT_NS                                                                                 \
     (5 * NS_PER_S) // the tasks of apps come and go without a new version of the nodes
@@ -402,7 +403,7 @@ bool picker_suits(const struct picker *p, const struct node *node)
     const struct marathon *m = p->run->marathon;
     if (p->run->reservation != NULL && !booking_has_node(order_of(m), p->run->reservation, node))
         return false;
-    return node_suits(m, node, p->spec);
+    return node_suits(m, node, p->spec) && volumes_allow_agent(m, p->spec, node->id);
 }
 
 // GROUP_BY is left out: whether it refuses a node depends on the order in which they come.

@@ -302,6 +302,11 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     run->disk = scalar_from_double(work->disk);
     run->overtime_s = find_overtime_s(work);
     run->has_constraints = work->placement->n_constraints > 0 || run->gpu_type != NULL;
+    WIRE_FOREACH (work, volumes, one) {
+        if (one->volume != NULL)
+            buf_printf(&kind, " v%s", one->volume);
+        run->has_constraints |= one->volume != NULL;
+    }
     run->counts_tasks = false;
     WIRE_FOREACH (work->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||

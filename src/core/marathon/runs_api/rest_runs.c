@@ -10,6 +10,7 @@
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
+#include "marathon/volumes/volume.h"
 #include "model/task_message.h"
 
 enum {
@@ -196,6 +197,8 @@ static void submit(struct rest_call *c)
         run_check(m, &p, given);
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL || !run_may_have_priority(c, given->priority, 0))
+        return;
+    if (!volumes_check_use(c, given->name, user, given->run->volumes, given->run->n_volumes))
         return;
     queue_check_names(m, &p, user, given->account, given->reservation);
     if (rest_refuse(c, &p))

@@ -10,6 +10,7 @@
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/placing.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume.h"
 #include "model/attributes.h"
 #include "model/broken_parts.h"
 #include "model/value.h"
@@ -119,7 +120,12 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
         return WHY_SCARCE;
     if ((spec->is_daemon && o->here > 0) || !is_allowed(p, o))
         return WHY_CONSTRAINT;
-    if (!spec->is_daemon && closing_forbids(p->marathon, o->offer))
+    if (!volumes_allow_agent(p->marathon, spec, o->offer->agent_id->value))
+        return WHY_RESERVATION;
+    // As with an app's own volumes, a maintenance window does not keep a task from its data.
+    double lacking_disk = volumes_lacking_disk(p->marathon, spec);
+    bool is_at_home = spec->mount_count > 0 && lacking_disk == 0 && !p->app->owner->is_planned;
+    if (!spec->is_daemon && !is_at_home && closing_forbids(p->marathon, o->offer))
         return WHY_MAINTENANCE;
     AUTO_RESOURCES struct resources *pool =
         spec->takes_unreserved && spec->takes_reserved ? NULL : offer_usable(spec, o);
@@ -132,7 +138,7 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     if (resources_scalar_of(all, "mem", false) < scalar_from_double(spec->mem))
         return WHY_MEMORY;
     if (resources_scalar_of(all, "disk", false) <
-            scalar_from_double(spec->disk + spec->volume_disk) ||
+            scalar_from_double(spec->disk + spec->volume_disk + lacking_disk) ||
         (spec->volume_count > 0 && !reservation_find_disks(spec, o->offer, o->arena, &disks)))
         return WHY_DISK;
     if (resources_scalar_of(all, "gpus", false) < scalar_from_double(spec->gpus))

@@ -10,6 +10,8 @@
 // ---- offers.c ----
 void offer_add_range(struct offer *o, struct port_range range); // ignores an empty one
 void offer_add_operation(struct offer *o, Mesos__V1__Offer__Operation *operation);
+// Adds operations whose result is to be offered at once.
+void offer_convert(struct offer *o, Mesos__V1__Offer__Operation *const *operations, size_t count);
 
 // ---- fit.c ----
 // Returns the agent's value for a constraint's field, in the offer's arena, or NULL.

@@ -11,6 +11,7 @@
 #include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume.h"
 
 enum {
     LAUNCHES_MAX = 2000, // per round, because the end of a round blocks the loop
@@ -65,6 +66,13 @@ void offer_add_operation(struct offer *o, Mesos__V1__Offer__Operation *operation
     o->operations = mem_realloc_array(o->operations, o->operation_count + 1,
                                       sizeof(Mesos__V1__Offer__Operation *));
     o->operations[o->operation_count++] = operation;
+}
+
+void offer_convert(struct offer *o, Mesos__V1__Offer__Operation *const *operations, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        offer_add_operation(o, operations[i]);
+    o->is_converted |= count > 0;
 }
 
 static void find_ports(struct offer *o)
@@ -266,9 +274,10 @@ static void begin_round(struct marathon *m)
     LIST_FOREACH (&m->offers->current, struct offer, link, o) {
         Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
         size_t count = reservation_sweep(m, o->offer, o->arena, operations);
-        for (size_t i = 0; i < count; i++)
-            offer_add_operation(o, operations[i]);
-        o->is_converted = o->is_converted || count > 0;
+        offer_convert(o, operations, count);
+        Mesos__V1__Offer__Operation **more;
+        count = volumes_operate(m, o->offer, o->left, o->arena, &more);
+        offer_convert(o, more, count);
     }
 }
 

@@ -12,6 +12,7 @@
 #include "marathon/scheduler/sticky.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume.h"
 #include "model/node_name.h"
 #include "model/value.h"
 
@@ -149,6 +150,7 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
             offer_add_operation(o, operation);
     } else {
         Mesos__V1__TaskInfo *task = task_make(&launch, o->offer->agent_id, o->arena);
+        volumes_resolve(m, task, o->arena);
         task->n_resources =
             resources_to_proto(found, o->arena, RESOURCES_OLD_FORM, false, &task->resources);
         o->tasks = mem_realloc_array(o->tasks, o->task_count + 1, sizeof(Mesos__V1__TaskInfo *));
@@ -318,6 +320,28 @@ static bool reserve(struct placing *p, struct instance *i)
     return true;
 }
 
+// ---- named volumes ----
+
+bool placing_has_volumes(struct placing *p)
+{
+    struct marathon *m = p->marathon;
+    if (p->version->spec.mount_count == 0)
+        return true;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    if (!volumes_are_known(m) || volumes_find_obstacle(m, p->version, arena) != NULL)
+        return false;
+    if (volumes_lacking_disk(m, &p->version->spec) == 0)
+        return true;
+    struct offer *o = inherit_may_reserve(p->app) ? placing_choose(p) : NULL;
+    if (o != NULL) {
+        Mesos__V1__Offer__Operation **operations;
+        size_t count =
+            volumes_create_lacking(m, p->version, o->offer, o->left, o->arena, &operations);
+        offer_convert(o, operations, count);
+    }
+    return false;
+}
+
 // ---- an app ----
 
 // Records for /v2/queue why the offers were not used.
@@ -329,6 +353,8 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     app->lacks_part = false;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         enum why why = waits_for_home ? WHY_RESERVATION : placing_look(p, o);
+        if (why == WHY_NOT && p->version->spec.mount_count > 0)
+            why = WHY_RESERVATION; // its volumes are not ready
         if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
             why = WHY_CONSTRAINT; // the instances wait for other agents
         app->lacks_part |= offer_lacks_part(o, &p->version->spec);
@@ -433,6 +459,10 @@ void placing_fill(struct placing *p, size_t *room)
 {
     if (!placing_has_room(p, *room))
         return;
+    if (!placing_has_volumes(p)) {
+        note_reasons(p, false);
+        return;
+    }
     struct map busy = inherit_find_busy(p->app);
     if (p->version->spec.volume_count == 0 && p->app->current.spec.sticky_ns > 0)
         place_as_wished(p, &busy, room);

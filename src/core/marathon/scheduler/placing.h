@@ -52,6 +52,9 @@ void placing_count(struct placing *p, struct offer *o);
 // Places at most *room of the app's SCHEDULED instances, and lowers *room.
 void placing_fill(struct placing *p, size_t *room);
 bool placing_has_room(const struct placing *p, size_t room); // whether another launch may follow
+// Returns whether the version's named volumes can be mounted. Creates those that do not exist, on
+// an agent that has room for the task too.
+bool placing_has_volumes(struct placing *p);
 // The two halves of a launch, for an owner that chooses the offers itself. The first gives the
 // instance its agent, ports and resources. It returns NULL if these are not there after all.
 struct resources *placing_take(struct placing *p, struct instance *i, struct offer *o);

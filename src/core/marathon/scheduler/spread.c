@@ -72,6 +72,8 @@ bool spread_refuses(struct placing *p, const struct offer *o)
     int64_t now = p->marathon->now.mono;
     if (o->here == 0 || !app->owner->has_replicas || app->instance_count > PLACING_CROWD)
         return false;
+    if (p->version->spec.mount_count > 0)
+        return false;
     bool is_new_wait = app->spread_until == 0 || now >= app->spread_until + PAUSE_NS;
     if (!is_new_wait && now >= app->spread_until)
         return false;
@@ -131,7 +133,8 @@ static const char *find_free_host(struct app *app, const struct map *hosts)
 bool spread_find_pile(struct app *app, struct pile *ret_pile)
 {
     const struct spec *spec = &app->current.spec;
-    if (app->instance_count < 2 || spec->volume_count > 0 || spec->is_daemon || spec->sticky_ns > 0)
+    if (app->instance_count < 2 || spec->volume_count + spec->mount_count > 0 || spec->is_daemon ||
+        spec->sticky_ns > 0)
         return false;
     struct map hosts = MAP_INIT;
     struct pile pile = find_fullest_host(app, &hosts);

@@ -44,6 +44,7 @@ struct marathon {
     struct refusals *refusals;         // scheduler/refusal.c
     struct reconciler *reconciler;     // scheduler/status.c
     struct reservations *reservations; // volumes/reservation*.c
+    struct volumes *volumes;           // volumes/volume*.c
     struct inheritance *inheritance;   // recovery/inherit.c; NULL: no framework was taken over
     struct blame *blame;               // agents/blame*.c
     struct unlisted *unlisted;         // recovery/inherit.c

@@ -116,9 +116,9 @@ Mesos__V1__Offer__Operation *reservation_new_operation(Mesos__V1__Offer__Operati
     return operation;
 }
 
-// Returns a copy of the disk, with the persistent volume on it.
-static Mesos__V1__Resource *make_volume(const struct reservation *r, const struct kept_volume *kept,
-                                        const Mesos__V1__Resource *disk, struct arena *arena)
+Mesos__V1__Resource *reservation_make_volume(const struct marathon *m,
+                                             const struct kept_volume *kept,
+                                             const Mesos__V1__Resource *disk, struct arena *arena)
 {
     Mesos__V1__Resource *volume = WIRE_COPY(arena, Mesos__V1__Resource, disk);
     if (volume->disk == NULL)
@@ -127,23 +127,26 @@ static Mesos__V1__Resource *make_volume(const struct reservation *r, const struc
     volume->disk->persistence = WIRE_NEW(arena, Mesos__V1__Resource__DiskInfo__Persistence,
                                          mesos__v1__resource__disk_info__persistence);
     volume->disk->persistence->id = arena_strdup(arena, kept->id);
-    volume->disk->persistence->principal = arena_strdup(arena, r->marathon->options.principal);
+    volume->disk->persistence->principal = arena_strdup(arena, m->options.principal);
     volume->disk->volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
     volume->disk->volume->container_path = arena_strdup(arena, kept->path);
     volume->disk->volume->mode = MESOS__V1__VOLUME__MODE__RW;
     return volume;
 }
 
-static Mesos__V1__Resource *make_root_disk(const struct reservation *r, double size,
-                                           struct arena *arena)
+Mesos__V1__Resource *reservation_make_disk(const struct marathon *m, const char *role, double size,
+                                           Mesos__V1__Labels *labels, struct arena *arena)
 {
     Mesos__V1__Resource *disk = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
     disk->name = arena_strdup(arena, "disk");
     disk->type = MESOS__V1__VALUE__TYPE__SCALAR;
     disk->scalar = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
     disk->scalar->value = size;
-    disk->role = arena_strdup(arena, r->role);
-    disk->reservation = make_info(r, arena);
+    disk->role = arena_strdup(arena, role);
+    disk->reservation = WIRE_NEW(arena, Mesos__V1__Resource__ReservationInfo,
+                                 mesos__v1__resource__reservation_info);
+    disk->reservation->principal = arena_strdup(arena, m->options.principal);
+    disk->reservation->labels = labels;
     return disk;
 }
 
@@ -225,9 +228,11 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
         reserve->reserve->resources[at]->reservation = make_info(r, arena);
     }
     for (size_t at = 0; at < spec->volume_count; at++)
-        create->create->volumes[create->create->n_volumes++] = make_volume(
-            r, &r->volumes[at],
-            disks[at] != NULL ? disks[at] : make_root_disk(r, spec->volumes[at].size, arena),
+        create->create->volumes[create->create->n_volumes++] = reservation_make_volume(
+            m, &r->volumes[at],
+            disks[at] != NULL ? disks[at]
+                              : reservation_make_disk(m, r->role, spec->volumes[at].size,
+                                                      make_info(r, arena)->labels, arena),
             arena);
     if (!m->reservations->asks_no_feedback) {
         reserve->id = make_operation_id(r->id, RESERVE_MARK, arena);

@@ -10,7 +10,9 @@
 #include "marathon/recovery/age.h"
 #include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume.h"
 #include "model/value.h"
+#include "model/volume_labels.h"
 
 #define FREED_NS (10 * NS_PER_S) // a freed one that stays away for this long is gone
 
@@ -35,7 +37,8 @@ const char *reservation_find_label(const Mesos__V1__Resource *resource, const ch
 
 bool reservation_has(const Mesos__V1__Resource *resource)
 {
-    return reservation_find_label(resource, TASK_LABEL) != NULL;
+    return reservation_find_label(resource, TASK_LABEL) != NULL ||
+           reservation_find_label(resource, VOLUME_LABEL_NAME) != NULL;
 }
 
 // A copy of the state from before the first reservation has no `reserver`, so the framework's own
@@ -47,7 +50,8 @@ const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Res
         return NULL;
     bool is_own = text_is_equal(framework, m->reservations->reserver) ||
                   text_is_equal(framework, m->framework_id);
-    return is_own ? reservation_find_label(resource, TASK_LABEL) : NULL;
+    const char *id = is_own ? reservation_find_label(resource, TASK_LABEL) : NULL;
+    return id != NULL && !volumes_hold_reservation(m, id) ? id : NULL;
 }
 
 static bool is_volume(const Mesos__V1__Resource *resource)
@@ -196,7 +200,7 @@ static void add_volumes(struct reservation *r, const Mesos__V1__Offer *offer)
     }
 }
 
-static const char *role_of(const Mesos__V1__Resource *reserved)
+const char *reservation_role_of(const Mesos__V1__Resource *reserved)
 {
     size_t count = reserved->n_reservations;
     const char *role = count > 0 ? reserved->reservations[count - 1]->role : reserved->role;
@@ -220,7 +224,8 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     struct reservation *r = reservation_new(m, label);
     r->app = app;
     r->is_found = true;
-    r->role = mem_strdup(role_of(find_volume(m, offer, label, app->current.spec.volumes[0].path)));
+    r->role = mem_strdup(
+        reservation_role_of(find_volume(m, offer, label, app->current.spec.volumes[0].path)));
     marathon_note_role(m, r->role); // only that role is offered the reservation
     r->agent_id = mem_strdup(offer->agent_id->value);
     r->since = marathon_now_ms(m);

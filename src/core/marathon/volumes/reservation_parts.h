@@ -103,7 +103,8 @@ Mesos__V1__Offer__Operation *reservation_trim(const struct spec *spec,
 // ---- reservation_offered.c ----
 Mesos__V1__Labels *reservation_get_labels(const Mesos__V1__Resource *resource);           // or NULL
 const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key); // or NULL
-// Returns the reservation's id if this service made it, and NULL otherwise.
+const char *reservation_role_of(const Mesos__V1__Resource *reserved);
+// Returns the reservation's id if this service made it and no move or resize has charge of it.
 const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Resource *resource);
 // Returns whether the resource is reserved for one instance, by this or any other Marathon.
 bool reservation_has(const Mesos__V1__Resource *resource);
@@ -164,5 +165,11 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
                       const struct resources *found, Mesos__V1__Resource **disks,
                       struct arena *arena,
                       Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+Mesos__V1__Resource *reservation_make_disk(const struct marathon *m, const char *role, double size,
+                                           Mesos__V1__Labels *labels, struct arena *arena);
+// Returns a copy of the disk, with the persistent volume on it.
+Mesos__V1__Resource *reservation_make_volume(const struct marathon *m,
+                                             const struct kept_volume *kept,
+                                             const Mesos__V1__Resource *disk, struct arena *arena);
 Mesos__V1__Offer__Operation *reservation_new_operation(Mesos__V1__Offer__Operation__Type type,
                                                        struct arena *arena);

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether and where a task can mount its named volumes.
+
+#include "marathon/agents/nodes.h"
+#include "marathon/definition/maker.h"
+#include "marathon/state/asker.h"
+#include "marathon/volumes/volume_parts.h"
+
+static const struct volume *find(const struct marathon *m, const char *name)
+{
+    return map_get(&m->volumes->by_name, name);
+}
+
+// Only admins can run a task as root, and that task could mount the directory anyway.
+static bool may_mount(const struct marathon *m, const struct volume *v, const char *user)
+{
+    user = doc_filled(user) != NULL ? user : m->options.user;
+    return strcmp(user, v->user) == 0 || strcmp(user, "root") == 0;
+}
+
+// ---- definitions ----
+
+static bool check_owner(struct rest_call *c, const char *id, const char *user,
+                        const struct volume *v)
+{
+    if (may_mount(c->marathon, v, user))
+        return true;
+    if (asker_is_member(c))
+        return asker_refuse(
+            c, "mount the volume '%s', which is another user's. Choose another name", v->name);
+    marathon_answer_error(c->answer, 422,
+                          "'%s' cannot mount the volume '%s', which belongs to '%s'. Run it as "
+                          "that user, or choose another name",
+                          id, v->name, v->user);
+    return false;
+}
+
+bool volumes_check_role(struct rest_call *c)
+{
+    if (strcmp(c->marathon->options.role, "*") != 0)
+        return true;
+    marathon_answer_error(c->answer, 422,
+                          "A volume is reserved for the role of mesos-marathon, which has none. An "
+                          "admin sets one with --mesos_role, or `mesos cluster set "
+                          "mesos_role=services`");
+    return false;
+}
+
+bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
+                       Marathon__Volume *const *entries, size_t count)
+{
+    const struct volume *first = NULL;
+    for (size_t at = 0; at < count; at++) {
+        const Marathon__Volume *entry = entries[at];
+        if (entry->volume == NULL)
+            continue;
+        const struct volume *v = find(c->marathon, entry->volume);
+        if (v == NULL) {
+            if (!volumes_check_role(c) || !volumes_check_count(c, user))
+                return false;
+            rest_warn(c, "%s: the volume '%s' does not exist, and is created empty", id,
+                      entry->volume);
+            continue;
+        }
+        if (!check_owner(c, id, user, v))
+            return false;
+        if (entry->has_size && entry->size != v->size)
+            rest_warn(c,
+                      "%s: the volume '%s' keeps its %lld MB. `mesos volume resize` changes that",
+                      id, v->name, (long long)v->size);
+        if (first != NULL && strcmp(first->current->agent_id, v->current->agent_id) != 0) {
+            marathon_answer_error(c->answer, 422,
+                                  "'%s' mounts '%s' on %s and '%s' on %s, but a task runs on one "
+                                  "node. First run `mesos volume move %s %s`",
+                                  id, first->name, first->current->node, v->name, v->current->node,
+                                  v->name, first->current->node);
+            return false;
+        }
+        first = first != NULL ? first : v;
+    }
+    return true;
+}
+
+bool volumes_check_count(struct rest_call *c, const char *user)
+{
+    const struct marathon *m = c->marathon;
+    size_t count = 0;
+    user = doc_filled(user) != NULL ? user : m->options.user;
+    MAP_FOREACH (&m->volumes->copies, entry) {
+        const struct volume_copy *copy = entry->value;
+        count += copy->state != COPY_REMOVING && strcmp(copy->user, user) == 0;
+    }
+    if (count < VOLUMES_PER_USER_MAX)
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "'%s' has %d volumes and copies, which is the limit. Remove some", user,
+                          VOLUMES_PER_USER_MAX);
+    return false;
+}
+
+// ---- placing ----
+
+bool volumes_allow_agent(const struct marathon *m, const struct spec *spec, const char *agent_id)
+{
+    for (size_t at = 0; at < spec->mount_count; at++) {
+        const struct volume *v = find(m, spec->mounts[at].name);
+        if (v != NULL && strcmp(v->current->agent_id, agent_id) != 0)
+            return false;
+    }
+    return true;
+}
+
+double volumes_lacking_disk(const struct marathon *m, const struct spec *spec)
+{
+    double sum = 0;
+    for (size_t at = 0; at < spec->mount_count; at++)
+        sum += find(m, spec->mounts[at].name) == NULL ? (double)spec->mounts[at].size : 0;
+    return sum;
+}
+
+static const char *tell_obstacle(const struct marathon *m, const struct volume *v, const char *user,
+                                 struct arena *arena)
+{
+    const struct volume_copy *copy = v->current;
+    if (!may_mount(m, v, user))
+        return "is another user's";
+    if (v->is_undecided)
+        return "has several copies. `mesos volume list` shows them, and `mesos volume use` chooses";
+    if (v->target != NULL)
+        return arena_printf(arena, "is moving to %s", v->target->node);
+    if (!copy_is_reachable(m, copy))
+        return arena_printf(arena, "is on %s, which is not connected", copy->node);
+    if (copy->is_missing)
+        return arena_printf(arena, "is gone from %s", copy->node);
+    if (copy->state == COPY_NEW)
+        return arena_printf(arena, "is being created on %s", copy->node);
+    if (copy->is_unsettled && !copy->has_tried)
+        return arena_printf(arena, "is being unsealed on %s", copy->node);
+    return NULL;
+}
+
+const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
+                                  struct arena *arena)
+{
+    const struct volume *first = NULL;
+    for (size_t at = 0; at < version->spec.mount_count; at++) {
+        const struct volume *v = find(m, version->spec.mounts[at].name);
+        if (v == NULL)
+            continue;
+        const char *text = tell_obstacle(m, v, definition_user(version->definition), arena);
+        if (text != NULL)
+            return arena_printf(arena, "the volume '%s' %s", v->name, text);
+        if (first != NULL && strcmp(first->current->agent_id, v->current->agent_id) != 0)
+            return arena_printf(arena, "the volume '%s' is on %s, but '%s' is on %s", first->name,
+                                first->current->node, v->name, v->current->node);
+        first = first != NULL ? first : v;
+    }
+    return NULL;
+}
+
+bool volumes_are_known(struct marathon *m)
+{
+    if (nodes_are_answered(m) && m->volumes->list_count == nodes_count_lists(m))
+        return true;
+    m->volumes->awaits_list = true;
+    nodes_renew(m);
+    return false;
+}
+
+void volumes_resolve(const struct marathon *m, Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    WIRE_FOREACH (task->container, volumes, one) {
+        Mesos__V1__Volume__Source__NamedVolume *named = WIRE_GET(one->source, named_volume);
+        const struct volume *v = named != NULL ? find(m, named->persistence_id) : NULL;
+        if (v != NULL)
+            named->persistence_id = arena_strdup(arena, v->current->id);
+    }
+}

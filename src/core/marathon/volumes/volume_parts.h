@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this directory: the records of volumes and their copies.
+
+#pragma once
+
+#include "marathon/agents/node_list.h"
+#include "marathon/instances/instance.h"
+#include "marathon/volumes/volume.h"
+
+// The master's list, and its offers, may lack the result of an operation for this long.
+#define VOLUME_LAG_NS (10 * NS_PER_S)
+
+enum { VOLUMES_PER_USER_MAX = 1000 }; // with their further copies
+
+enum copy_state { COPY_NEW, COPY_MADE, COPY_REMOVING };
+
+struct volume_copy {
+    char *id;   // of the persistent volume
+    char *name; // of its volume
+    char *user, *role;
+    char *agent_id, *node;
+    char *reservation, *path; // for an app's own volume: its labels' id, and its place; else NULL
+    int64_t size;             // MB
+    enum copy_state state;
+    bool is_unsettled; // its agent has yet to seal it, or to unseal it if it is the current copy
+    // The rest is not stored.
+    bool is_missing;    // the master lists its agent without it
+    bool is_asking;     // a request to its agent is under way
+    bool was_current;   // when that request was sent
+    bool has_tried;     // to settle it
+    bool is_refused;    // its agent has not destroyed it, so the next try waits
+    int64_t ask_at;     // monotonic: no request goes before then
+    int64_t changed_at; // monotonic: when its last operation was sent; 0: none was
+};
+
+// The progress of a move, which a new leader finds out again.
+struct transfer {
+    char *ticket; // from the sealed source; NULL: none yet
+    int64_t total, bytes;
+    int64_t progress_at; // monotonic
+    bool is_done;
+    bool is_loaded; // an older state may have a move that has long ended
+};
+
+// An app's own volume has such a record only while it is moved or resized.
+struct volume {
+    char *name, *user;
+    int64_t size; // MB that it is to have
+    struct volume_copy *current;
+    struct volume_copy *target; // of a move; NULL: none is under way
+    bool is_undecided;          // a person must say which copy is the current one
+    char *message;              // what has gone wrong last; NULL: nothing
+    struct transfer transfer;
+};
+
+struct volumes {
+    struct marathon *marathon;
+    struct map by_name;      // struct volume
+    struct map copies;       // id -> struct volume_copy
+    struct map reservations; // the id in a copy's `reservation` -> how many copies have it
+    struct map messages;     // id of an app's own volume -> the last `message` of its record
+    uint64_t list_count;     // of the master's lists of agents that were looked at
+    bool is_touched;
+    bool awaits_list;  // a launch does
+    bool wants_offers; // for an operation
+    bool has_leftover; // the last list had disk that is reserved for no copy
+    bool has_news;     // for tasks that wait
+    size_t new_count;  // at least the number of copies that are to be created
+    struct timer timer;
+};
+
+// ---- volume.c ----
+struct volume *volume_new(struct marathon *m, const char *name, const char *user, int64_t size);
+void volume_free(struct marathon *m, struct volume *v); // its copies stay
+void volume_keep(struct marathon *m, const struct volume *v);
+void volume_note(struct marathon *m, struct volume *v, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+struct volume_copy *copy_add(struct marathon *m, const struct volume_copy *given); // copies texts
+// Adds a copy that is to be created on that node. `reservation` is as in the struct.
+struct volume_copy *copy_plan(struct marathon *m, const struct volume *v, const char *agent_id,
+                              const char *node, const char *reservation);
+void copy_free(struct marathon *m, struct volume_copy *copy);
+void copy_keep(struct marathon *m, const struct volume_copy *copy);
+void copy_remove(struct marathon *m, struct volume_copy *copy); // it is destroyed when offered
+// Returns the volume that it is a copy of. Another user's volume of the same name does not count.
+struct volume *copy_find_volume(const struct marathon *m, const struct volume_copy *copy);
+bool copy_is_in_use(const struct marathon *m, const struct volume_copy *copy); // current, or target
+bool copy_is_lagging(const struct marathon *m, const struct volume_copy *copy);
+bool copy_is_reachable(const struct marathon *m, const struct volume_copy *copy);
+bool volume_is_mounted_by(const struct volume *v, const struct instance *i); // or will be
+void volumes_wake_at(struct marathon *m, int64_t deadline);
+
+// ---- volume_mount.c: each returns false after it has answered ----
+bool volumes_check_role(struct rest_call *c);
+bool volumes_check_count(struct rest_call *c, const char *user);
+
+// ---- volume_seen.c ----
+void volumes_take_list(struct marathon *m);
+// Whether a move has left that reservation of an app behind, so that it needs only its volumes.
+bool volumes_have_left(const struct marathon *m, const char *reservation);
+// Takes a copy that an offer or the master's list shows. Returns NULL if it is not ours.
+struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
+                                const struct node_volume *seen);
+
+// ---- volume_move.c ----
+void volume_cancel_move(struct marathon *m, struct volume *v);
+void volume_choose(struct marathon *m, struct volume *v, struct volume_copy *copy);
+// Makes a record for one of an app's own volumes, which keeps the app's instance from starting.
+struct volume_row;
+struct volume *volume_borrow(struct marathon *m, const struct volume_row *row);
+
+// ---- volume_show.c ----
+// What the API shows: a named volume, a further copy, or an app's own volume. Each part may be
+// NULL.
+struct volume_row {
+    struct volume *volume;
+    struct volume_copy *copy;
+    struct reservation *reservation;
+    size_t at; // among the reservation's volumes
+};
+bool volume_find_row(const struct marathon *m, const char *name, struct volume_row *ret_row);
+const char *volume_row_user(const struct marathon *m, const struct volume_row *row);
+int64_t volume_row_size(const struct marathon *m, const struct volume_row *row);
+void rest_list_volumes(struct rest_call *c);
+void volume_show_row(struct rest_call *c, const struct volume_row *row, int status);
+const char *volume_row_state(const struct marathon *m, const struct volume_row *row);
+// Returns NULL if the master's last list lacks it.
+const struct node_volume *volume_row_listed(const struct marathon *m, const struct volume_row *row);

@@ -1,0 +1,455 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The requests that change volumes. Each checks what it can before it changes anything, and can be
+// repeated.
+
+#include "auth/roster.h"
+#include "base/log.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/definition/volume.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/owner.h"
+#include "marathon/state/asker.h"
+#include "marathon/volumes/reservation_parts.h"
+#include "marathon/volumes/volume_parts.h"
+#include "model/broken_parts.h"
+#include "model/value.h"
+#include "proto/marathon_requests.shape.h"
+
+#define REFUSE(c, status, ...) (marathon_answer_error((c)->answer, (status), __VA_ARGS__), false)
+
+// ---- reading a request ----
+
+static bool find_row(struct rest_call *c, struct volume_row *ret_row)
+{
+    if (!volume_find_row(c->marathon, c->id, ret_row))
+        return REFUSE(c, 404, "Volume '%s' does not exist. `mesos volume list` shows the volumes",
+                      c->id);
+    const char *user = volume_row_user(c->marathon, ret_row);
+    if (!asker_reads(c, user))
+        return asker_refuse(c, "use the volume '%s', which is another user's", c->id);
+    return rest_is_get(c) || asker_may_change(c, user, c->id);
+}
+
+// Returns NULL after it has answered.
+static void *read_body(struct rest_call *c, const struct shape *shape)
+{
+    struct problems p = {.arena = c->arena};
+    const struct json_tree *given = rest_body(c);
+    void *body = given != NULL ? shape_read(&p, shape, given, NULL) : NULL;
+    return given == NULL || rest_refuse(c, &p) ? NULL : body;
+}
+
+static bool check_nodes_known(struct rest_call *c)
+{
+    return nodes_are_known(c->marathon) ||
+           REFUSE(c, 503, "The master has not listed its nodes yet. Try again in a moment");
+}
+
+// ---- nodes ----
+
+// In MB, without what is promised to volumes that are not made yet.
+static int64_t find_room(const struct marathon *m, const struct node *node)
+{
+    struct amounts room = amounts_rest(node_most(node, "*"), node_others(m, node, "*"));
+    int64_t size =
+        (int64_t)scalar_to_double(amounts_rest(room, node_by_runs(m, node)).of[ROOM_DISK]);
+    MAP_FOREACH (&m->volumes->copies, entry) {
+        struct volume_copy *copy = entry->value;
+        if (copy->state != COPY_REMOVING && strcmp(copy->agent_id, node->id) == 0 &&
+            volume_row_listed(m, &(struct volume_row){.copy = copy}) == NULL && !copy->is_missing)
+            size -= copy->size;
+    }
+    return size > 0 ? size : 0;
+}
+
+static bool takes_volumes(const struct marathon *m, const struct node *node)
+{
+    return node_state_of(m, node) == NODE_ACTIVE && (node->broken_parts & AGENT_PART_VOLUMES) == 0;
+}
+
+static bool check_room(struct rest_call *c, const struct node *node, int64_t size)
+{
+    const struct marathon *m = c->marathon;
+    if (!takes_volumes(m, node))
+        return REFUSE(c, 409, "The node %s takes no volumes now: %s. Nothing was changed",
+                      node->name, node->reason != NULL ? node->reason : "`mesos status` says why");
+    if (find_room(m, node) < size)
+        return REFUSE(c, 409,
+                      "The node %s has %lld MB of disk left, and %lld MB are needed. Nothing was "
+                      "changed",
+                      node->name, (long long)find_room(m, node), (long long)size);
+    return true;
+}
+
+// Returns NULL after it has answered.
+static const struct node *find_node(struct rest_call *c, const char *word)
+{
+    struct error err;
+    const struct node_search search = nodes_search(c->marathon, word);
+    if (node_search_end(&search, &err) == 0)
+        return search.found;
+    marathon_answer_error(c->answer, 422, "%s", err.text);
+    return NULL;
+}
+
+// A task can only run where its volume is, so nodes with GPUs come last.
+static const struct node *choose_node(struct rest_call *c, int64_t size)
+{
+    const struct marathon *m = c->marathon;
+    const struct node *best = NULL;
+    int64_t best_room = 0, most = 0;
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct node *node = entry->value;
+        int64_t room = takes_volumes(m, node) ? find_room(m, node) : 0;
+        most = room > most ? room : most;
+        if (room < size)
+            continue;
+        bool is_plain = !nodes_has_gpus(m, node->id);
+        if (best == NULL ||
+            (is_plain == !nodes_has_gpus(m, best->id) ? room > best_room : is_plain)) {
+            best = node;
+            best_room = room;
+        }
+    }
+    if (best == NULL)
+        marathon_answer_error(c->answer, 409,
+                              "No node has %lld MB of disk left. The most is %lld MB",
+                              (long long)size, (long long)most);
+    return best;
+}
+
+// ---- who has a volume ----
+
+// Returns an instance that mounts the volume, or will, and that `counts`.
+static const struct instance *find_instance(const struct marathon *m, const struct volume *v,
+                                            bool (*counts)(const struct instance *i))
+{
+    MAP_FOREACH (instances_all(m), entry)
+        if (volume_is_mounted_by(v, entry->value) && (counts == NULL || counts(entry->value)))
+            return entry->value;
+    return NULL;
+}
+
+static bool has_task(const struct instance *i)
+{
+    return i->state != INSTANCE_SCHEDULED;
+}
+
+static bool has_task_of_job(const struct instance *i)
+{
+    return has_task(i) && !i->app->owner->has_replicas;
+}
+
+// Whether the volume is in a state in which it can be resized or moved.
+static bool check_idle(struct rest_call *c, const struct volume_row *row)
+{
+    const char *state = volume_row_state(c->marathon, row);
+    if (row->reservation == NULL && row->volume == NULL)
+        return REFUSE(c, 409, "'%s' is not the current copy of '%s'", c->id, row->copy->name);
+    if (strcmp(state, "ready") != 0 && strcmp(state, "spare") != 0)
+        return REFUSE(c, 409, "The state of the volume '%s' is '%s'. It must be 'ready' for that",
+                      c->id, state);
+    const struct node_volume *listed = volume_row_listed(c->marathon, row);
+    if (row->reservation != NULL && (listed == NULL || !listed->is_on_main_disk))
+        return REFUSE(c, 409,
+                      "The volume '%s' is not on its node's main disk. Export it, and import it "
+                      "into a new volume",
+                      c->id);
+    return true;
+}
+
+// ---- the requests ----
+
+static void rest_show_volume(struct rest_call *c)
+{
+    struct volume_row row;
+    if (find_row(c, &row))
+        volume_show_row(c, &row, 200);
+}
+
+static void answer_volume(struct rest_call *c, const char *name, int status)
+{
+    struct volume_row row;
+    if (volume_find_row(c->marathon, name, &row))
+        volume_show_row(c, &row, status);
+}
+
+// Returns NULL after it has answered.
+static const char *choose_user(struct rest_call *c, const char *given)
+{
+    const struct marathon *m = c->marathon;
+    const char *own = asker_member(c);
+    if (own != NULL && given != NULL && strcmp(given, own) != 0) {
+        asker_refuse(c, "create a volume for another user");
+        return NULL;
+    }
+    if (own == NULL && m->options.roster != NULL)
+        own = roster_find_standing(m->options.roster, c->request->login).user;
+    return given != NULL ? given : own != NULL ? own : m->options.user;
+}
+
+static bool check_name(struct rest_call *c, const char *name)
+{
+    const struct volume *v = map_get(&c->marathon->volumes->by_name, name);
+    if (!volume_name_is_valid(name))
+        return REFUSE(c, 422, "'%.200s' is no name for a volume: it " VOLUME_NAME_RULE, name);
+    if (v != NULL)
+        return REFUSE(c, 409, "The volume '%s' exists already%s", name,
+                      asker_reads(c, v->user) ? ""
+                                              : ", and is another user's. Choose another name");
+    return true;
+}
+
+static void rest_create_volume(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    const Marathon__NewVolume *given = read_body(c, &shape_new_volume);
+    const char *user = given != NULL ? choose_user(c, doc_filled(given->user)) : NULL;
+    if (user == NULL || !asker_may_change(c, user, given->name) || !check_name(c, given->name) ||
+        !volumes_check_role(c) || !volumes_check_count(c, user) || !check_nodes_known(c))
+        return;
+    const struct node *node =
+        doc_filled(given->node) != NULL ? find_node(c, given->node) : choose_node(c, given->size);
+    if (node == NULL || !check_room(c, node, given->size))
+        return;
+    struct volume *v = volume_new(m, given->name, user, given->size);
+    v->current = copy_plan(m, v, node->id, node->name, NULL);
+    volume_keep(m, v);
+    nodes_note_change(m);
+    log_info("Creating the volume '%s' on %s", v->name, node->name);
+    answer_volume(c, v->name, 201);
+}
+
+static void rest_resize_volume(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    struct volume_row row;
+    const Marathon__VolumeSize *given = find_row(c, &row) ? read_body(c, &shape_volume_size) : NULL;
+    if (given == NULL || !check_nodes_known(c))
+        return;
+    bool is_resizing = strcmp(volume_row_state(m, &row), "resizing") == 0;
+    if (!is_resizing && !check_idle(c, &row))
+        return;
+    int64_t more = given->size - volume_row_size(m, &row);
+    const char *agent_id = row.copy != NULL ? row.copy->agent_id : row.reservation->agent_id;
+    if (more > 0 && !check_room(c, nodes_find(m, agent_id), more))
+        return;
+    if (more != 0 || is_resizing) {
+        struct volume *v = row.volume != NULL ? row.volume : volume_borrow(m, &row);
+        v->size = given->size;
+        mem_free(TAKE_PTR(v->message));
+        volume_keep(m, v);
+    }
+    answer_volume(c, c->id, 202);
+}
+
+static void begin_move(struct marathon *m, struct volume *v, const struct node *node,
+                       const char *reservation)
+{
+    v->target = copy_plan(m, v, node->id, node->name, reservation);
+    mem_free(TAKE_PTR(v->message));
+    volume_keep(m, v);
+    log_info("Moving the volume '%s' from %s to %s", v->name, v->current->node, node->name);
+}
+
+static bool move_named(struct rest_call *c, struct volume *v, const struct node *node)
+{
+    const struct instance *job = find_instance(c->marathon, v, has_task_of_job);
+    if (job != NULL)
+        return REFUSE(c, 409,
+                      "The job '%s' has the volume '%s' mounted. Wait for its end, or cancel it",
+                      job->app->id, v->name);
+    if (!check_room(c, node, v->size))
+        return false;
+    begin_move(c->marathon, v, node, NULL);
+    return true;
+}
+
+static bool move_reservation(struct rest_call *c, struct reservation *r, const struct node *node)
+{
+    struct marathon *m = c->marathon;
+    int64_t size = 0;
+    if (volumes_hold_reservation(m, r->id))
+        return REFUSE(c, 409, "Another volume of the same instance is being changed");
+    for (size_t at = 0; at < r->volume_count; at++) {
+        const struct volume_row row = {.reservation = r, .at = at};
+        if (!check_idle(c, &row))
+            return false;
+        size += volume_row_size(m, &row);
+    }
+    if (!check_room(c, node, size))
+        return false;
+    const char *id = instance_draw_id(r->app, c->arena);
+    for (size_t at = 0; at < r->volume_count; at++)
+        begin_move(m, volume_borrow(m, &(struct volume_row){.reservation = r, .at = at}), node, id);
+    return true;
+}
+
+static void rest_move_volume(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    struct volume_row row;
+    const Marathon__VolumeNode *given = find_row(c, &row) ? read_body(c, &shape_volume_node) : NULL;
+    const struct node *node =
+        given != NULL && check_nodes_known(c) ? find_node(c, given->node) : NULL;
+    if (node == NULL)
+        return;
+    const struct volume_copy *target = row.volume != NULL ? row.volume->target : NULL;
+    const char *agent_id = row.copy != NULL ? row.copy->agent_id : row.reservation->agent_id;
+    if (target != NULL && strcmp(target->agent_id, node->id) != 0) {
+        marathon_answer_error(c->answer, 409,
+                              "The volume '%s' is moving to %s. `mesos volume move --cancel` ends "
+                              "that",
+                              c->id, target->node);
+        return;
+    }
+    if (target == NULL) {
+        if (!check_idle(c, &row) || !volumes_check_count(c, volume_row_user(m, &row)))
+            return;
+        if (strcmp(agent_id, node->id) == 0) {
+            volume_show_row(c, &row, 200);
+            return;
+        }
+        if (row.reservation != NULL ? !move_reservation(c, row.reservation, node)
+                                    : !move_named(c, row.volume, node))
+            return;
+    }
+    answer_volume(c, c->id, 202);
+}
+
+static void rest_cancel_move(struct rest_call *c)
+{
+    struct volume_row row;
+    if (!find_row(c, &row))
+        return;
+    if (row.volume == NULL || row.volume->target == NULL) {
+        marathon_answer_error(c->answer, 409, "The volume '%s' is not moving", c->id);
+        return;
+    }
+    volume_note(c->marathon, row.volume, "The move to %s was cancelled", row.volume->target->node);
+    volume_cancel_move(c->marathon, row.volume);
+    answer_volume(c, c->id, 200);
+}
+
+static bool use_copy(struct rest_call *c, struct volume_copy *copy)
+{
+    struct marathon *m = c->marathon;
+    struct volume *v = copy_find_volume(m, copy);
+    if (copy->reservation != NULL)
+        return REFUSE(c, 409,
+                      "'%s' is what a move has left of an app's volume. To go back to its data, "
+                      "export it, and import it into the app's volume",
+                      c->id);
+    if (v == NULL || copy->is_missing)
+        return REFUSE(c, 409, "The copy '%s' is gone, or another user's volume has its name now",
+                      c->id);
+    if (v->target != NULL)
+        return REFUSE(c, 409, "The volume '%s' is moving", v->name);
+    MAP_FOREACH (instances_all(m), entry) {
+        const struct instance *i = entry->value;
+        bool is_elsewhere =
+            has_task(i) &&
+            (v->is_undecided ? strcmp(i->agent_id, copy->agent_id) != 0 : v->current != copy);
+        if (is_elsewhere && volume_is_mounted_by(v, i))
+            return REFUSE(c, 409,
+                          "'%s' has another copy of '%s' mounted. Scale it to 0, or end it, first",
+                          i->app->id, v->name);
+    }
+    log_info("The volume '%s' goes on with its copy on %s", v->name, copy->node);
+    volume_choose(m, v, copy);
+    return true;
+}
+
+static bool use_reservation(struct rest_call *c, struct reservation *r)
+{
+    return REFUSE(c, 409, "'%s' has no choice to make", r->app->id);
+}
+
+static void rest_use_copy(struct rest_call *c)
+{
+    struct volume_row row;
+    if (!find_row(c, &row))
+        return;
+    if (row.reservation != NULL ? use_reservation(c, row.reservation) : use_copy(c, row.copy))
+        answer_volume(c, c->id, 200);
+}
+
+static bool remove_named(struct rest_call *c, struct volume *v)
+{
+    struct marathon *m = c->marathon;
+    const struct instance *i = find_instance(m, v, NULL);
+    if (i != NULL)
+        return REFUSE(c, 409,
+                      "'%s' mounts the volume '%s'. Delete it, scale it to 0, or wait for its end",
+                      i->app->id, v->name);
+    if (v->target != NULL || v->is_undecided || strcmp(c->id, v->name) != 0)
+        return REFUSE(c, 409,
+                      "'%s' is the current copy of a volume, or is moving, or has not been chosen "
+                      "among its copies. `mesos volume list` shows its state",
+                      c->id);
+    MAP_FOREACH (&m->volumes->copies, entry)
+        if (copy_find_volume(m, entry->value) == v)
+            copy_remove(m, entry->value);
+    volume_free(m, v);
+    nodes_note_change(m);
+    return true;
+}
+
+static bool remove_reservation(struct rest_call *c, struct reservation *r)
+{
+    if (r->holder != NULL || volumes_hold_reservation(c->marathon, r->id))
+        return REFUSE(c, 409, "An instance of '%s' has the volume '%s'. Scale the app down first",
+                      r->app->id, c->id);
+    reservation_give_up(r);
+    return true;
+}
+
+static void rest_remove_volume(struct rest_call *c)
+{
+    struct volume_row row;
+    if (!find_row(c, &row))
+        return;
+    if (row.reservation != NULL ? !remove_reservation(c, row.reservation)
+                                : row.volume != NULL && !remove_named(c, row.volume))
+        return;
+    if (row.reservation == NULL)
+        copy_remove(c->marathon, row.copy);
+    log_info("The volume '%s' is being removed", c->id);
+    c->answer->status = 204;
+}
+
+// ---- the paths ----
+
+static const struct {
+    const char *verb, *methods; // a verb of NULL stands for the list
+    void (*get)(struct rest_call *c), (*post)(struct rest_call *c), (*delete)(struct rest_call *c);
+} paths[] = {
+    {NULL, "GET,HEAD,POST", rest_list_volumes, rest_create_volume, NULL},
+    {"", "DELETE,GET,HEAD", rest_show_volume, NULL, rest_remove_volume},
+    {"/resize", "POST", NULL, rest_resize_volume, NULL},
+    {"/move", "DELETE,POST", NULL, rest_move_volume, rest_cancel_move},
+    {"/use", "POST", NULL, rest_use_copy, NULL},
+};
+
+void rest_volumes(struct rest_call *c)
+{
+    const char *rest = c->request->path + strlen("/v2/volumes");
+    rest += rest[0] == '/';
+    c->id = arena_strndup(c->arena, rest, strcspn(rest, "/"));
+    const char *verb = rest[0] != '\0' ? rest + strlen(c->id) : NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        if (verb != NULL ? !text_is_equal(paths[i].verb, verb) : paths[i].verb != NULL)
+            continue;
+        void (*handler)(struct rest_call *c) = rest_is_get(c)         ? paths[i].get
+                                               : rest_is(c, "POST")   ? paths[i].post
+                                               : rest_is(c, "DELETE") ? paths[i].delete
+                                                                      : NULL;
+        if (handler != NULL)
+            handler(c);
+        else
+            rest_refuse_method(c, paths[i].methods);
+        return;
+    }
+    rest_refuse_path(c);
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Compares the records with what the master shows. The labels of a copy tell its name and owner, so
+// a lost or older state gets its volumes back from the agents.
+
+#include "base/log.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/definition/volume.h"
+#include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume_parts.h"
+
+// A copy of a name that nobody has becomes that volume.
+static void found_volume(struct marathon *m, struct volume_copy *copy)
+{
+    struct volume *v = volume_new(m, copy->name, copy->user, copy->size);
+    v->current = copy;
+    volume_keep(m, v);
+    nodes_note_change(m);
+    log_info("The volume '%s' of '%s' was found on %s", v->name, v->user, copy->node);
+    MAP_FOREACH (&m->volumes->copies, entry)
+        v->is_undecided |= entry->value != copy && copy_find_volume(m, entry->value) == v;
+}
+
+// The framework's id changes when a state is lost for good. A member's framework cannot reserve for
+// the service's role.
+static bool is_ours(const struct marathon *m, const struct node_volume *seen)
+{
+    return strcmp(seen->role, m->options.role) == 0;
+}
+
+static struct volume_copy *add_unknown(struct marathon *m, const struct node *node,
+                                       const struct node_volume *seen)
+{
+    if (seen->name == NULL || seen->user == NULL || !volume_name_is_valid(seen->name) ||
+        !is_ours(m, seen))
+        return NULL;
+    struct volume_copy *copy = copy_add(m, &(struct volume_copy){
+                                               .id = TEXT(seen->id),
+                                               .name = TEXT(seen->name),
+                                               .user = TEXT(seen->user),
+                                               .role = TEXT(seen->role),
+                                               .agent_id = TEXT(node->id),
+                                               .node = TEXT(node->name),
+                                               .size = seen->size,
+                                               .state = COPY_MADE,
+                                           });
+    copy_keep(m, copy);
+    m->volumes->has_news = true;
+    struct volume *v = copy_find_volume(m, copy);
+    if (v != NULL) {
+        log_warning("The volume '%s' has a copy on %s that the stored state lacks", v->name,
+                    copy->node);
+        if (v->target != NULL)
+            volume_cancel_move(m, v);
+        v->is_undecided = true;
+        volume_keep(m, v);
+    } else if (!map_has(&m->volumes->by_name, copy->name)) {
+        found_volume(m, copy);
+    }
+    return copy;
+}
+
+// An agent gets a new id when its state is reset. A clone of its disk has another name.
+static bool follow_agent(struct marathon *m, struct volume_copy *copy, const struct node *node)
+{
+    bool is_same_agent = strcmp(copy->agent_id, node->id) == 0;
+    bool is_same_node = strcmp(copy->node, node->name) == 0;
+    if (is_same_agent && is_same_node)
+        return true;
+    if (!is_same_agent && (!is_same_node || copy_is_reachable(m, copy)))
+        return false;
+    mem_free(copy->agent_id);
+    mem_free(copy->node);
+    copy->agent_id = mem_strdup(node->id);
+    copy->node = mem_strdup(node->name);
+    copy_keep(m, copy);
+    return true;
+}
+
+struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
+                                const struct node_volume *seen)
+{
+    struct volume_copy *copy = map_get(&m->volumes->copies, seen->id);
+    if (copy == NULL)
+        return add_unknown(m, node, seen);
+    if (!follow_agent(m, copy, node))
+        return NULL;
+    if (copy->state == COPY_NEW || (copy->state == COPY_MADE && copy->is_missing)) {
+        copy->state = COPY_MADE;
+        m->volumes->has_news = true;
+        copy_keep(m, copy);
+    }
+    copy->is_missing = false;
+    return copy;
+}
+
+static void take_absence(struct marathon *m, struct volume_copy *copy)
+{
+    if (copy->state == COPY_NEW || copy_is_lagging(m, copy))
+        return;
+    if (copy->state == COPY_REMOVING) {
+        copy_free(m, copy);
+        return;
+    }
+    copy->is_missing = true;
+}
+
+bool volumes_have_left(const struct marathon *m, const char *reservation)
+{
+    return volumes_hold_reservation(m, reservation) && !map_has(reservations_all(m), reservation);
+}
+
+static bool has_leftover(const struct marathon *m, const struct node *node)
+{
+    for (size_t i = 0; node->state == NODE_ACTIVE && i < node->volume_count; i++) {
+        const struct node_volume *one = &node->volumes[i];
+        if (one->id == NULL &&
+            (one->reservation != NULL ? volumes_have_left(m, one->reservation) : is_ours(m, one)))
+            return true;
+    }
+    return false;
+}
+
+void volumes_take_list(struct marathon *m)
+{
+    struct volumes *all = m->volumes;
+    struct map listed = MAP_INIT;
+    all->has_leftover = false;
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct node *node = entry->value;
+        for (const struct node_volume *seen = node->volumes;
+             seen != NULL && seen < node->volumes + node->volume_count; seen++) {
+            if (seen->id != NULL && volumes_see(m, node, seen) != NULL)
+                map_put(&listed, seen->id, m);
+        }
+        all->has_leftover |= has_leftover(m, node);
+    }
+    MAP_FOREACH (&all->copies, entry) {
+        struct volume_copy *copy = entry->value;
+        const struct node *node = nodes_find(m, copy->agent_id);
+        if (node != NULL && node->lists_volumes && !map_has(&listed, copy->id))
+            take_absence(m, copy);
+        else if (copy->state == COPY_MADE && copy->reservation == NULL &&
+                 !map_has(&all->by_name, copy->name))
+            found_volume(m, copy); // another user's volume of that name was removed
+    }
+    map_free(&listed);
+    all->is_touched = true;
+}

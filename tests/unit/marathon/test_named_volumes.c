@@ -1,0 +1,534 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Named volumes, and the same requests for apps' own volumes. The agents' side is a table of
+// directories, which fails the test if a task gets a sealed or empty one.
+
+#include "member_stories.h"
+#include "world_master.h"
+
+#define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
+#define MOUNT(name) "{'volume':'" name "','containerPath':'/data','size':100}"
+#define APP(id, more, mounts)                                                                      \
+    "{'id':'" id "','cmd':'x','cpus':1," more "'container':{'volumes':[" mounts "]}}"
+#define DB APP("/db", "", MOUNT("data"))
+#define OWN_VOLUMES                                                                                \
+    "{'containerPath':'a','persistent':{'size':100}},{'containerPath':'b','persistent':{'size':"   \
+    "50}}"
+
+// ---- the agents ----
+
+struct directory {
+    bool is_sealed, is_empty;
+    int writes; // one by each task that has mounted it
+    int polls;  // of its copy
+};
+
+struct cluster {
+    struct world w;         // first, since the core's effects get its address
+    struct map directories; // by persistence id
+    size_t judged;          // tasks
+    const char *asked[8][3];
+    size_t asked_count;
+    int copy_status; // that each copy gets; 0: it goes well
+};
+
+static struct directory *directory(struct cluster *c, const char *id)
+{
+    struct directory *d = map_get(&c->directories, id);
+    if (d == NULL)
+        map_put(&c->directories, id, d = arena_zalloc(c->w.arena, sizeof(*d)));
+    return d;
+}
+
+static const char *volume_of(const struct world_task *task)
+{
+    WIRE_FOREACH (task->info->container, volumes, one)
+        if (WIRE_GET(one->source, named_volume) != NULL)
+            return one->source->named_volume->persistence_id;
+    WIRE_FOREACH (task->info, resources, one)
+        if (one->disk != NULL && strcmp(one->disk->volume->container_path, "a") == 0)
+            return one->disk->persistence->id;
+    return "";
+}
+
+static bool is_mounted(const struct world *w, const char *id)
+{
+    for (size_t i = 0; i < w->task_count; i++)
+        if (!w->tasks[i].is_over && strcmp(volume_of(&w->tasks[i]), id) == 0)
+            return true;
+    return false;
+}
+
+static void on_ask_agent(void *ctx, const struct marathon_agent_request *request)
+{
+    struct cluster *c = ctx;
+    const char **row = c->asked[c->asked_count++];
+    row[0] = arena_strdup(c->w.arena, request->id);
+    row[1] = arena_strdup(c->w.arena, request->path);
+    row[2] = arena_strdup(c->w.arena, request->body);
+}
+
+static int answer(struct cluster *c, const char *path, const struct json_tree *body)
+{
+    struct directory *d = directory(c, json_tree_text(body, "id"));
+    if (strcmp(path, "/volumes/seal") == 0 && is_mounted(&c->w, json_tree_text(body, "id")))
+        return 409;
+    if (strcmp(path, "/volumes/unseal") == 0 && d->is_empty)
+        return 409;
+    if (strcmp(path, "/volumes/copy") != 0) {
+        d->is_sealed = strcmp(path, "/volumes/seal") == 0;
+        return 200;
+    }
+    const struct directory *from = directory(c, json_tree_text(json_tree_get(body, "from"), "id"));
+    assert_true(from->is_sealed);
+    assert_string_equal(json_tree_text(json_tree_get(body, "from"), "ticket"), "T");
+    d->is_empty |= d->polls == 0;
+    if (c->copy_status != 0)
+        return c->copy_status;
+    if (++d->polls < 3)
+        return 202;
+    d->writes = d->is_empty ? from->writes : d->writes;
+    d->is_empty = false;
+    return 200;
+}
+
+static void pass(struct cluster *c, unsigned count)
+{
+    struct world *w = &c->w;
+    for (; count > 0; count--) {
+        world_turn(w, 1);
+        for (; c->judged < w->task_count; c->judged++) {
+            struct directory *d = directory(c, volume_of(&w->tasks[c->judged]));
+            assert_false(d->is_sealed || d->is_empty);
+            d->writes++;
+        }
+        for (size_t i = 0; i < c->asked_count; i++)
+            marathon_take_agent_answer(
+                w->core, c->asked[i][0],
+                answer(c, c->asked[i][1], doc_parse(w->arena, c->asked[i][2])),
+                "{\"ticket\":\"T\",\"used\":9,\"bytes\":4}", w->now);
+        c->asked_count = 0;
+    }
+}
+
+static void restart(struct cluster *c)
+{
+    c->asked_count = 0;
+    world_crash(&c->w);
+}
+
+static struct world *begin(struct cluster *c)
+{
+    *c = (struct cluster){0};
+    world_open_as(&c->w, 3, "services", AGENT);
+    c->w.on_ask_agent = on_ask_agent;
+    restart(c);
+    return &c->w;
+}
+
+static void finish(struct cluster *c)
+{
+    map_free(&c->directories);
+    close_cluster(&c->w);
+}
+
+// The shell holds a request until the master has listed its nodes.
+static void send(struct cluster *c, const char *method, const char *path, const char *body,
+                 int status, const char *words)
+{
+    while (marathon_awaits_nodes(
+        c->w.core, &(struct marathon_request){.method = method, .path = path}, c->w.now))
+        master_tell_nodes(&c->w);
+    world_store(&c->w);
+    expect_answer(&c->w, method, path, body, status, words);
+    world_store(&c->w);
+}
+
+// Returns "NAME NODE SIZE STATE" of each, with the random part of a name left out.
+static const char *list(struct cluster *c)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    send(c, "GET", "/v2/volumes", "", 200, "");
+    JSON_TREE_FOREACH (json_tree_get(c->w.json, "volumes"), one) {
+        const char *name = json_tree_text(one, "name"), *mark = strrchr(name, '#');
+        mark = mark != NULL ? mark : strchr(name, '@');
+        buf_printf(&text, "%s%.*s %s %s %s", text.size > 0 ? ", " : "",
+                   mark != NULL ? (int)(mark + 1 - name) : 100, name, json_tree_text(one, "node"),
+                   json_tree_text(one, "size"), json_tree_text(one, "state"));
+    }
+    return arena_strdup(c->w.arena, text.size > 0 ? text.data : "");
+}
+
+static const char *path_of(struct cluster *c, const char *node, const char *more)
+{
+    list(c);
+    JSON_TREE_FOREACH (json_tree_get(c->w.json, "volumes"), one)
+        if (doc_is(one, "node", node))
+            return FORMAT(&c->w, "/v2/volumes/%s%s", json_tree_text(one, "id"), more);
+    fail_msg("No volume is on %s", node);
+    return NULL;
+}
+
+static void expect_db(struct cluster *c, unsigned agent, int writes)
+{
+    assert_int_equal(world_count(&c->w, "/db"), 1);
+    const struct world_task *task = world_task(&c->w, "/db", 0);
+    assert_int_equal(task->agent, agent);
+    assert_int_equal(directory(c, volume_of(task))->writes, writes);
+}
+
+static struct world *begin_with_db(struct cluster *c)
+{
+    struct world *w = begin(c);
+    send(c, "POST", "/v2/volumes", "{'name':'data','size':100,'node':'a1'}", 201, "creating");
+    send(c, "POST", "/v2/apps", DB, 201, "");
+    pass(c, 20);
+    expect_db(c, 1, 1);
+    return w;
+}
+
+static void move_to(struct cluster *c, const char *node)
+{
+    send(c, "POST", "/v2/volumes/data/move", FORMAT(&c->w, "{'node':'%s'}", node), 202, "moving");
+}
+
+// ---- the tests ----
+
+static void test_a_volume_outlives_its_app(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "\"usedBy\":[\"/db\"]");
+    send(&c, "DELETE", "/v2/volumes/data", "", 409, "'/db' mounts");
+    send(&c, "PUT", "/v2/apps/db", "{'mem':2000,'cpus':2}", 200, "");
+    pass(&c, 20);
+    expect_db(&c, 1, 2);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 20);
+    restart(&c);
+    send(&c, "POST", "/v2/apps", DB, 201, "");
+    pass(&c, 20);
+    expect_db(&c, 1, 3);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 20);
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    restart(&c);
+    pass(&c, 200);
+    assert_string_equal(list(&c), "");
+    assert_true(world_is_free(w));
+    assert_null(strstr(show_state(w), "volume-copy"));
+    assert_false(w->wants_offers);
+    finish(&c);
+}
+
+static void test_the_first_task_creates_a_volume_where_it_fits(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    world_use(w, 0, "cpus:3.5", false);
+    world_use(w, 1, "disk:850", false);
+    send(&c, "POST", "/v2/apps",
+         APP("/db", "", MOUNT("data") ",{'volume':'more','containerPath':'m','size':100}"), 201,
+         "is created empty");
+    pass(&c, 30);
+    assert_string_equal(list(&c), "data a2 100 ready, more a2 100 ready");
+    expect_db(&c, 2, 1);
+    finish(&c);
+}
+
+static void test_jobs_run_where_their_volume_is(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    send(&c, "POST", "/v2/volumes", "{'name':'data','size':100,'node':'a2'}", 201, "");
+    send(&c, "POST", "/v1/runs", "{'array':'0-5','run':{'cmd':'x','volumes':[" MOUNT("data") "]}}",
+         201, "");
+    pass(&c, 10);
+    send(&c, "POST", "/v1/runs", "{'array':'0-3','run':{'cmd':'x'}}", 201, "");
+    pass(&c, 30);
+    assert_int_equal(world_count(w, NULL), 8);
+    for (size_t i = 0; i < w->task_count; i++)
+        assert_int_equal(w->tasks[i].agent == 2, volume_of(&w->tasks[i])[0] != '\0');
+    send(&c, "POST", "/v2/volumes/data/move", "{'node':'a0'}", 409, "Wait for its end");
+    send(&c, "POST", "/v1/jobs",
+         "{'id':'j','run':{'cmd':'x','cpus':0.1,'volumes':[" MOUNT("new") "]}}", 201, "");
+    send(&c, "POST", "/v1/jobs/j/runs", "", 201, "");
+    pass(&c, 30);
+    assert_true(text_starts_with(volume_of(&w->tasks[8]), "new@"));
+    finish(&c);
+}
+
+static void test_a_resize_needs_no_restart(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "POST", "/v2/volumes/data/resize", "{'size':1001}", 409, "has 900 MB of disk left");
+    send(&c, "POST", "/v2/volumes/data/resize", "{'size':1000}", 202, "resizing");
+    pass(&c, 10);
+    assert_string_equal(list(&c), "data a1 1000 ready");
+    send(&c, "POST", "/v2/volumes/data/resize", "{'size':10}", 202, "");
+    pass(&c, 80);
+    assert_string_equal(list(&c), "data a1 10 ready");
+    AUTO_RESOURCES struct resources *left = resources_unreserved(w->agents[1].left);
+    assert_int_equal(resources_scalar(left, "disk"), 990000);
+    expect_db(&c, 1, 1);
+    finish(&c);
+}
+
+static void test_a_move_survives_a_restart_at_any_time(void **state)
+{
+    (void)state;
+    for (unsigned after = 0; after < 20; after++) {
+        struct cluster c;
+        struct world *w = begin_with_db(&c);
+        move_to(&c, "a2");
+        pass(&c, after);
+        restart(&c);
+        pass(&c, 150);
+        expect_db(&c, 2, 2);
+        assert_string_equal(list(&c), "data a2 100 ready, data@ a1 100 spare");
+        send(&c, "DELETE", path_of(&c, "a2", ""), "", 409, "");
+        send(&c, "DELETE", path_of(&c, "a1", ""), "", 204, "");
+        pass(&c, 10);
+        assert_string_equal(list(&c), "data a2 100 ready");
+        assert_false(resources_has_reserved(w->agents[1].left));
+        finish(&c);
+    }
+}
+
+static void test_a_move_that_fails_returns_to_the_original(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    c.copy_status = 503;
+    move_to(&c, "a2");
+    pass(&c, 100);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "The move waits for a2");
+    send(&c, "GET", "/v2/apps/db", "", 200, "the volume 'data' is moving to a2");
+    assert_int_equal(world_count(w, "/db"), 0);
+    send(&c, "POST", "/v2/volumes/data/move", "{'node':'a0'}", 409, "--cancel");
+    move_to(&c, "a2");
+    send(&c, "DELETE", "/v2/volumes/data/move", "", 200, "");
+    pass(&c, 50);
+    expect_db(&c, 1, 2);
+    c.copy_status = 507;
+    move_to(&c, "a0");
+    pass(&c, 50);
+    expect_db(&c, 1, 3);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "The move to a0 has failed");
+    assert_string_equal(list(&c), "data a1 100 ready");
+    assert_false(resources_has_reserved(w->agents[0].left));
+    assert_false(resources_has_reserved(w->agents[2].left));
+    finish(&c);
+}
+
+// The target may have become the current copy in a later state.
+static void test_a_loaded_move_that_is_cancelled_keeps_its_target(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin_with_db(&c);
+    c.copy_status = 503;
+    move_to(&c, "a2");
+    pass(&c, 30);
+    restart(&c);
+    send(&c, "DELETE", "/v2/volumes/data/move", "", 200, "");
+    pass(&c, 50);
+    assert_string_equal(list(&c), "data a1 100 ready, data@ a2 100 spare");
+    send(&c, "PUT", "/v2/apps/db", "{'instances':0}", 200, "");
+    pass(&c, 10);
+    send(&c, "POST", path_of(&c, "a2", "/use"), "", 200, "");
+    pass(&c, 10);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "undecided");
+    finish(&c);
+}
+
+static void test_a_person_goes_back_to_the_original(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    move_to(&c, "a2");
+    pass(&c, 50);
+    const char *moved = volume_of(world_task(w, "/db", 0));
+    send(&c, "POST", path_of(&c, "a1", "/use"), "", 409, "Scale it to 0");
+    send(&c, "PUT", "/v2/apps/db", "{'instances':0}", 200, "");
+    pass(&c, 10);
+    send(&c, "POST", path_of(&c, "a1", "/use"), "", 200, "");
+    send(&c, "PUT", "/v2/apps/db", "{'instances':1}", 200, "");
+    pass(&c, 20);
+    expect_db(&c, 1, 2);
+    assert_true(directory(&c, moved)->is_sealed);
+    finish(&c);
+}
+
+static void forget_volumes(struct cluster *c)
+{
+    MAP_FOREACH (&c->w.stored, entry)
+        if (text_starts_with(entry->key, "volume"))
+            map_remove(&c->w.stored, entry->key);
+    restart(c);
+}
+
+static void test_a_state_that_lacks_a_volume_finds_it(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    forget_volumes(&c);
+    pass(&c, 50);
+    expect_db(&c, 1, 2);
+    move_to(&c, "a2");
+    pass(&c, 50);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    forget_volumes(&c);
+    pass(&c, 100);
+    assert_int_equal(world_count(w, "/db"), 0);
+    send(&c, "GET", "/v2/apps/db", "", 200, "has several copies");
+    send(&c, "DELETE", "/v2/volumes/data", "", 409, "");
+    send(&c, "POST", path_of(&c, "a2", "/use"), "", 200, "");
+    pass(&c, 20);
+    expect_db(&c, 2, 4);
+    finish(&c);
+}
+
+static void test_an_app_waits_for_the_node_of_its_volume(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    world_lose_agent(w, 1);
+    for (int minute = 0; minute < 20; minute++)
+        skip_time(w, 60);
+    assert_int_equal(w->task_count, 1);
+    assert_string_equal(list(&c), "data a1 100 unreachable");
+    send(&c, "POST", "/v2/volumes/data/move", "{'node':'a0'}", 409, "unreachable");
+    world_return_agent(w, 1);
+    pass(&c, 20);
+    expect_db(&c, 1, 1);
+    finish(&c);
+}
+
+static void test_bad_requests_change_nothing(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "POST", "/v2/volumes", "{'name':'other','size':950}", 201, "");
+    assert_string_not_equal(json_tree_text(json_tree_get(w->json, "volume"), "node"), "a1");
+    pass(&c, 10);
+    const char *before = show_state(w);
+    send(&c, "POST", "/v2/volumes", "{'name':'data'}", 409, "exists already");
+    send(&c, "POST", "/v2/volumes", "{'name':'../x'}", 422, "no name");
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':0}", 422, "size");
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':1001}", 409, "The most is 1000 MB");
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':1,'node':'b'}", 422, "");
+    send(&c, "POST", "/v2/volumes/other/move", "{'node':'a1'}", 409, "900 MB of disk left");
+    send(&c, "POST", "/v2/volumes/data/move", "{'node':'a1'}", 200, "ready");
+    send(&c, "DELETE", "/v2/volumes/data/move", "", 409, "not moving");
+    send(&c, "GET", "/v2/volumes/none", "", 404, "");
+    send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("a/b")), 422, "letters");
+    send(&c, "POST", "/v2/apps", APP("/x", "'user':'ann',", MOUNT("data")), 422,
+         "belongs to 'root'");
+    send(&c, "POST", "/v2/apps",
+         APP("/x", "", MOUNT("data") ",{'volume':'other','containerPath':'m'}"), 422,
+         "mesos volume move other a1");
+    assert_string_equal(show_state(w), before);
+    finish(&c);
+}
+
+static void test_members_have_only_their_own(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    set_roster(w, "member");
+    w->options.roster = roster;
+    restart(&c);
+    w->login = "bob";
+    send(&c, "POST", "/v2/apps", APP("/late", "'instances':0,", MOUNT("data")), 201, "");
+    w->login = "ann";
+    send(&c, "POST", "/v2/volumes", "{'name':'x','user':'bob'}", 403, "another user");
+    send(&c, "POST", "/v2/apps", DB, 201, "");
+    pass(&c, 30);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "\"user\":\"ann\"");
+    w->login = "bob";
+    assert_string_equal(list(&c), "");
+    send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("data")), 403, "another user's");
+    send(&c, "POST", "/v1/runs", "{'run':{'cmd':'x','volumes':[" MOUNT("data") "]}}", 403, "");
+    send(&c, "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','volumes':[" MOUNT("data") "]}}", 403,
+         "");
+    send(&c, "PUT", "/v2/apps/late", "{'instances':1}", 200, "");
+    for (int round = 0; round < 2; round++, w->login = "eve") {
+        send(&c, "DELETE", "/v2/volumes/data", "", 403, "");
+        send(&c, "POST", "/v2/volumes/data/resize", "{'size':5}", 403, "");
+        send(&c, "POST", "/v2/volumes/data/move", "{'node':'a2'}", 403, "");
+        send(&c, "POST", "/v2/volumes/data/use", "", 403, "");
+        send(&c, "DELETE", "/v2/volumes/data/move", "", 403, "");
+    }
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':5}", 403, "");
+    pass(&c, 30);
+    assert_int_equal(w->task_count, 1);
+    finish(&c);
+}
+
+static void test_an_apps_own_volumes_move_together(void **state)
+{
+    (void)state;
+    for (unsigned after = 0; after < 24; after += 2) {
+        struct cluster c;
+        struct world *w = begin(&c);
+        send(&c, "POST", "/v2/apps",
+             APP("/db", "'constraints':[['hostname','IS','a1']],", OWN_VOLUMES), 201, "");
+        pass(&c, 20);
+        assert_string_equal(list(&c), "db#a# a1 100 ready, db#b# a1 50 ready");
+        send(&c, "DELETE", path_of(&c, "a1", ""), "", 409, "Scale the app down");
+        send(&c, "POST", path_of(&c, "a1", "/move"), "{'node':'a2'}", 202, "moving");
+        pass(&c, after);
+        restart(&c);
+        pass(&c, 200);
+        expect_db(&c, 2, 2);
+        assert_non_null(strstr(list(&c), "db#a# a1 100 spare"));
+        assert_non_null(strstr(list(&c), "db#b# a2 50 ready"));
+        AUTO_RESOURCES struct resources *left = resources_unreserved(w->agents[1].left);
+        assert_int_equal(resources_scalar(left, "cpus"), 4000);
+        for (int i = 0; i < 2; i++) {
+            send(&c, "DELETE", path_of(&c, "a1", ""), "", 204, "");
+            pass(&c, 10);
+        }
+        send(&c, "POST", path_of(&c, "a2", "/resize"), "{'size':300}", 202, "resizing");
+        pass(&c, 200);
+        expect_db(&c, 2, 3);
+        assert_string_equal(list(&c), "db#a# a2 300 ready, db#b# a2 50 ready");
+        send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+        pass(&c, 50);
+        assert_true(world_is_free(w));
+        finish(&c);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_volume_outlives_its_app),
+        cmocka_unit_test(test_the_first_task_creates_a_volume_where_it_fits),
+        cmocka_unit_test(test_jobs_run_where_their_volume_is),
+        cmocka_unit_test(test_a_resize_needs_no_restart),
+        cmocka_unit_test(test_a_move_survives_a_restart_at_any_time),
+        cmocka_unit_test(test_a_move_that_fails_returns_to_the_original),
+        cmocka_unit_test(test_a_loaded_move_that_is_cancelled_keeps_its_target),
+        cmocka_unit_test(test_a_person_goes_back_to_the_original),
+        cmocka_unit_test(test_a_state_that_lacks_a_volume_finds_it),
+        cmocka_unit_test(test_an_app_waits_for_the_node_of_its_volume),
+        cmocka_unit_test(test_bad_requests_change_nothing),
+        cmocka_unit_test(test_members_have_only_their_own),
+        cmocka_unit_test(test_an_apps_own_volumes_move_together),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
