@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "marathon/instances/room.h"
+#include "marathon/agents/room.h"
 #include "master/records.h"
 #include "masterd/views/v0.h"
 #include "model/task_state.h"

@@ -5,7 +5,7 @@
 // takes its time, so it may be outdated when it comes. Under faults some get lost.
 
 #include "marathon/agents/node_list.h"
-#include "marathon/instances/room.h"
+#include "marathon/agents/room.h"
 #include "sim/process.h"
 #include "sim/services.h"
 
