@@ -187,7 +187,7 @@ static void attach_on_host(struct volume *volume)
     } else {
         contain_refuse("Mount point", target,
                        " is an absolute path. It must exist if the container shares the host "
-                       "filesystem");
+                       "filesystem. Create it on the node, or use a relative path or an image");
     }
 }
 

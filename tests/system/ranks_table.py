@@ -99,6 +99,9 @@ AGENT = {
     **calls(OWNER, "LAUNCH_NESTED_CONTAINER_SESSION ATTACH_CONTAINER_INPUT ATTACH_CONTAINER_OUTPUT"),
     **{("/api/v1 %s_CONTAINER" % verb, "%s_standalone_containers" % verb.lower()): ADMIN for verb in ("LAUNCH", "KILL", "WAIT", "REMOVE")},
     "/images/pull": ADMIN,
+    "/volumes": PEOPLE,
+    **rows(ADMIN, "archive seal unseal copy", "/volumes/"),  # volumes/test_volume_members.py tries a member's own volume
+    "/volumes/pull": ALL,  # it needs a ticket
     **calls(ADMIN, "PRUNE_IMAGES UPDATE_CONTAINER_MEMORY_LIMIT ADD_RESOURCE_PROVIDER_CONFIG UPDATE_RESOURCE_PROVIDER_CONFIG "
                    "REMOVE_RESOURCE_PROVIDER_CONFIG MARK_RESOURCE_PROVIDER_GONE"),
     # Only bob's executor may make the calls in its name. A heartbeat has no effect.

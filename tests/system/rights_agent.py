@@ -90,6 +90,12 @@ def make_agent_rows():
         yield Look(a, path, get(a, path), {"view_containers": "%s-exec"})
     yield Hidden(a, "/task-command", ["view_tasks"], get(
         a, "/task-command?framework_id=%(framework)s&executor_id=%(whose)s-task&task_id=%(whose)s-task"))
+    yield Free(a, "/volumes", get(a, "/volumes"))
+    yield Guard(a, "/volumes/archive", ["launch_standalone_containers"], get(a, "/volumes/archive?id=x"), ok=None)
+    for path in "/volumes/seal", "/volumes/unseal", "/volumes/copy":
+        yield Guard(a, path, ["launch_standalone_containers"], lambda world, login, _, path=path: world.daemon(a).post(
+            path, {"id": "x"}, login=login), ok=None)
+    yield Open(a, "/volumes/pull", get(a, "/volumes/pull"))
     yield Endpoint(a, "/images", ["get_endpoints"], get(a, "/images"), half=None)
     yield Guard(a, "/images/pull", ["prune_images"], lambda world, login, _: world.daemon(a).post("/images/pull?name=x", login=login),
                 ok=None)

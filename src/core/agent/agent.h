@@ -77,6 +77,8 @@ struct agent_ops {
     // call again after agent_volume_moved. Negative: some content is still there; -ENODEV if its
     // disk is away.
     int (*volume_remove)(void *ctx, const char *path, bool is_mount, struct error *err);
+    // A task is about to get the volume. Negative: it cannot now, and `err` says why. May be NULL.
+    int (*volume_claim)(void *ctx, const char *path, struct error *err);
     // Finds a container's networks and addresses, which the core copies. A count of 0 means the
     // agent's network. False: no such container. If NULL, all containers are in the agent's
     // network.

@@ -313,6 +313,9 @@ int agent_volume_make(struct agent *agent, const Mesos__V1__Resource *volume, st
 void agent_volume_doom(struct agent *agent, const Mesos__V1__Resource *volume, struct instant now);
 void agent_doomed_recover(struct agent *agent, const ProtobufCMessage *record, struct instant now);
 bool agent_names_volume(Mesos__V1__Resource *const *resources, size_t count);
+// Calls ops.volume_claim for each volume among the resources.
+int agent_claim_volumes(const struct agent *agent, Mesos__V1__Resource *const *resources,
+                        size_t count, struct arena *arena, struct error *err);
 // Call after the executor's tasks have changed. Returns what ops.volumes_update returns.
 int agent_executor_update_volumes(struct agent_executor *executor, struct error *err);
 
@@ -369,3 +372,11 @@ void agent_gc_unschedule(struct agent *agent, const char *path);
 // ---- agent.c ----
 // Replaces the AgentInfo with a copy that has this id, or none if `id` is NULL.
 void agent_set_id(struct agent *agent, const char *id);
+
+// ---- named_volumes.c ----
+// `info` may be NULL in both.
+void agent_executor_hold_named(struct agent_executor *executor,
+                               const Mesos__V1__ContainerInfo *info);
+// Fails unless a new container of `user` may have all named volumes in `info`.
+int agent_check_named(const struct agent *agent, const Mesos__V1__ContainerInfo *info,
+                      const char *user, struct arena *arena, struct error *err);

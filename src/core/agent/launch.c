@@ -3,6 +3,7 @@
 // RUN_TASK and RUN_TASK_GROUP: finds or makes the executor, queues the tasks, and sends them when
 // the executor is there. A group is queued, sent, killed or dropped as a whole.
 
+#include <errno.h>
 #include <string.h>
 
 #include "agent/internal.h"
@@ -133,6 +134,13 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     return spec;
 }
 
+static const char *user_of(const Mesos__V1__ExecutorInfo *executor,
+                           const Mesos__V1__FrameworkInfo *framework)
+{
+    const Mesos__V1__CommandInfo *command = executor->command;
+    return command != NULL && command->user != NULL ? command->user : framework->user;
+}
+
 // Launches the executor's container. Call after its first tasks are queued, since it gets their
 // resources too.
 static void launch_container(const struct run *run, struct agent_executor *executor)
@@ -149,7 +157,11 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     agent_early_ask(executor, spec);
     struct error err;
     agent_executor_arm_registration(executor, run->now);
-    if (agent->ops.container_launch(agent->ctx, spec, &err) < 0) {
+    int r =
+        agent_resolve_named(agent, executor, user_of(info, executor->framework->info), spec, &err);
+    if (r < 0)
+        container_spec_free(spec);
+    if (r < 0 || agent->ops.container_launch(agent->ctx, spec, &err) < 0) {
         log_error("Failed to launch container %s: %s", executor->container_id, err.text);
         struct container_termination termination = {
             .has_reason = true,
@@ -244,9 +256,7 @@ const char *agent_task_user(const Mesos__V1__TaskInfo *task,
 {
     if (task->command != NULL && task->command->user != NULL)
         return task->command->user;
-    if (executor->command != NULL && executor->command->user != NULL)
-        return executor->command->user;
-    return framework->user;
+    return user_of(executor, framework);
 }
 
 // Returns an error text if the agent's ACLs forbid the framework to run a task as its user.
@@ -275,6 +285,26 @@ static const char *find_stranger(const struct run *run, const struct agent_frame
                             decision.is_allowed ? ": this agent has --no-switch_user" : "");
     }
     return NULL;
+}
+
+// Fails if the tasks or their executor cannot have one of their volumes.
+static int check_volumes(const struct run *run, const Mesos__V1__FrameworkInfo *framework,
+                         struct error *err)
+{
+    const struct agent *agent = run->agent;
+    const Mesos__V1__ExecutorInfo *executor = run->executor_info;
+    int r = agent_check_named(agent, executor->container, user_of(executor, framework), run->arena,
+                              err);
+    if (r == 0)
+        r = agent_claim_volumes(agent, executor->resources, executor->n_resources, run->arena, err);
+    for (size_t i = 0; r == 0 && i < run->task_count; i++) {
+        const Mesos__V1__TaskInfo *task = run->tasks[i];
+        r = agent_check_named(agent, task->container, agent_task_user(task, executor, framework),
+                              run->arena, err);
+        if (r == 0)
+            r = agent_claim_volumes(agent, task->resources, task->n_resources, run->arena, err);
+    }
+    return r;
 }
 
 // Why the tasks cannot go to the executor of that id, or NULL.
@@ -318,6 +348,13 @@ static const char *find_obstacle(const struct run *run, const struct agent_frame
                                run->executor_info->n_resources)) {
         *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_RESOURCES_UNKNOWN;
         return "The checkpointed resources being used by the executor are unknown to the agent";
+    }
+    struct error err;
+    int r = check_volumes(run, framework->info, &err);
+    if (r < 0) {
+        *ret_reason = r == -EPERM ? MESOS__V1__TASK_STATUS__REASON__REASON_TASK_UNAUTHORIZED
+                                  : MESOS__V1__TASK_STATUS__REASON__REASON_RESOURCES_UNKNOWN;
+        return arena_strdup(run->arena, err.text);
     }
     if (executor == NULL) {
         // If the master expects an executor, that one has ended and the master does not know yet.

@@ -117,6 +117,7 @@ struct agent_task *agent_task_new(struct agent_executor *executor, const Mesos__
     list_append(&executor->queued, &task->link);
     map_put(&executor->framework->tasks, task->info->task_id->value, task);
     executor->uses_volumes |= agent_names_volume(info->resources, info->n_resources);
+    agent_executor_hold_named(executor, info->container);
     return task;
 }
 
@@ -287,6 +288,7 @@ struct agent_executor *agent_executor_new(struct agent_framework *framework,
     executor->id = executor->info->executor_id->value;
     executor->is_generated = is_generated;
     executor->uses_volumes = agent_names_volume(info->resources, info->n_resources);
+    agent_executor_hold_named(executor, info->container);
     executor->state = EXECUTOR_REGISTERING;
     agent->executor_states[executor->state]++;
     if (agent->options.switch_user) {
@@ -325,6 +327,7 @@ struct agent_executor *agent_executor_free(struct agent_executor *executor)
     free_tasks(&executor->terminated);
     free_tasks(&executor->completed);
     resources_free(executor->allocated);
+    map_free(&executor->named_volumes);
     mem_free(executor->directory);
     mem_free(executor->user);
     mem_free(executor->pending_message);

@@ -112,12 +112,13 @@ struct agent_executor {
     bool is_generated; // made by the agent for a command task
     enum agent_executor_state state;
     char container_id[UUID_TEXT_SIZE];
-    char *directory;   // its sandbox
-    char *user;        // NULL: the agent's own
-    pid_t pid;         // 0 while unknown
-    void *stream;      // owned by the shell; NULL while it is not connected
-    bool uses_volumes; // it, or a task that it had, named a persistent volume
-    bool is_pulling;   // its container waits for an image, so `timer` is not set
+    char *directory;          // its sandbox
+    char *user;               // NULL: the agent's own
+    pid_t pid;                // 0 while unknown
+    void *stream;             // owned by the shell; NULL while it is not connected
+    bool uses_volumes;        // it, or a task that it had, named a persistent volume
+    struct map named_volumes; // as keys, the ids of those that it or such a task mounts
+    bool is_pulling;          // its container waits for an image, so `timer` is not set
     bool was_sent_task;
     bool was_told_to_end; // by SHUTDOWN
     bool is_recovering;   // recovered from a checkpoint; neither back nor gone yet
@@ -328,6 +329,27 @@ struct agent_place {
 };
 size_t agent_list_places(const struct agent *agent, struct arena *arena,
                          struct agent_place **ret_places);
+// A persistent volume of the agent.
+struct agent_volume {
+    const char *id, *path;
+    const char *name; // NULL: it is no named volume
+    const char *user; // the owner; NULL: only admins
+    double size_mb;
+    bool is_mount; // it is a MOUNT disk
+    bool is_copy;  // it is the target of a move
+    const Mesos__V1__Resource *resource;
+};
+// Lists the volumes in the arena: all, or those with that id. Each role may have the same id.
+size_t agent_list_volumes(const struct agent *agent, const char *id, struct arena *arena,
+                          struct agent_volume **ret_volumes);
+// Whether an executor's container has the volume, or is about to get it.
+bool agent_volume_is_used(const struct agent *agent, const char *path);
+// Whether the directory is that of a named volume, unless that is a MOUNT disk.
+bool agent_path_is_named(const char *path);
+// Fills in `spec->named` for a container of `user`. `executor` is that of the outermost container,
+// or NULL.
+int agent_resolve_named(const struct agent *agent, const struct agent_executor *executor,
+                        const char *user, struct container_spec *spec, struct error *err);
 // The directory of a persistent volume in the new form. The text may be in the arena.
 const char *agent_volume_path_in(const char *work_dir, const Mesos__V1__Resource *volume,
                                  struct arena *arena, bool *ret_is_mount);

@@ -2,13 +2,13 @@
 //
 // Persistent volumes: their paths, which containers see them, and the removal of their content. The
 // paths are Mesos' own: volumes/roles/ROLE/ID below <work_dir> or below a PATH disk's root. A MOUNT
-// disk is itself the volume.
+// disk is itself the volume. Named volumes (named_volumes.c) are in volumes/named/ROLE/ID.
 //
 // A destroyed volume is *doomed*. That mark is checkpointed together with the DESTROY. A later turn
 // moves the content away, and then removes the mark. So, whenever the agent dies, a new volume of
 // the same name neither shows old data nor loses its own. Moving content and creating a directory
 // can both be slow, and a CREATE waits for both (agent_is_ready_for). If the old content cannot be
-// moved, the CREATE fails.
+// moved, the CREATE fails. The content stays while a container has the volume.
 
 #include <errno.h>
 #include <string.h>
@@ -20,12 +20,13 @@
 #include "base/text.h"
 #include "model/broken_parts.h"
 #include "model/operation.h"
+#include "model/volume_labels.h"
 #include "model/volume_path.h"
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
 #define RETRY_NS (60 * NS_PER_S)       // for content that could not be moved
-#define AWAY_RETRY_NS NS_PER_S         // for content whose disk is not mounted
+#define AWAY_RETRY_NS NS_PER_S         // for content that is in use, or whose disk is away
 #define WRITE_WAIT_NS (10 * NS_PER_MS) // polls until the mark is durable
 
 #define SOURCE(NAME) MESOS__V1__RESOURCE__DISK_INFO__SOURCE__TYPE__##NAME
@@ -67,7 +68,8 @@ const char *agent_volume_path_in(const char *work_dir, const Mesos__V1__Resource
     if (*ret_is_mount)
         return disk_root(work_dir, source->mount != NULL ? source->mount->root : NULL, arena);
     const char *root = source != NULL && source->path != NULL ? source->path->root : NULL;
-    return arena_printf(arena, "%s/volumes/roles/%s/%s", disk_root(work_dir, root, arena),
+    return arena_printf(arena, "%s/volumes/%s/%s/%s", disk_root(work_dir, root, arena),
+                        volume_find_label(volume, VOLUME_LABEL_NAME) != NULL ? "named" : "roles",
                         role_directory(volume, arena), volume->disk->persistence->id);
 }
 
@@ -75,6 +77,14 @@ const char *agent_volume_path(const struct agent *agent, const Mesos__V1__Resour
                               struct arena *arena, bool *ret_is_mount)
 {
     return agent_volume_path_in(agent->options.work_dir, volume, arena, ret_is_mount);
+}
+
+bool agent_path_is_named(const char *path)
+{
+    const char *at = path + strlen(path);
+    for (int slashes = 0; at > path && slashes < 4;)
+        slashes += *--at == '/';
+    return text_starts_with(at, "/volumes/named/");
 }
 
 // Whether one of the resources is a volume at `path`.
@@ -134,10 +144,32 @@ static void doomed_free(struct agent *agent, struct doomed_volume *doomed)
     mem_free(doomed);
 }
 
+// The master keeps a DESTROY from the volumes among a task's resources, but not from named ones.
+// The path of a destroyed MOUNT disk tells no id, so that disk waits for all destroyed volumes.
+static bool is_mounted(const struct agent *agent, const struct doomed_volume *doomed)
+{
+    if (!doomed->is_mount && !agent_path_is_named(doomed->path))
+        return false;
+    struct arena *arena AUTO_ARENA = arena_new(0, 0);
+    MAP_FOREACH (&agent->containers, entry) {
+        const struct agent_executor *executor = entry->value;
+        if (!doomed->is_mount && map_has(&executor->named_volumes, strrchr(doomed->path, '/') + 1))
+            return true;
+        MAP_FOREACH (&executor->named_volumes, held) {
+            struct agent_volume *volumes;
+            if (doomed->is_mount && agent_list_volumes(agent, held->key, arena, &volumes) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 // Returns what ops.volume_remove returns.
 static int remove_doomed(struct agent *agent, struct doomed_volume *doomed, struct error *err)
 {
-    int r = agent->ops.volume_remove(agent->ctx, doomed->path, doomed->is_mount, err);
+    int r = is_mounted(agent, doomed)
+                ? error_set(err, -ETXTBSY, "a container still has it mounted")
+                : agent->ops.volume_remove(agent->ctx, doomed->path, doomed->is_mount, err);
     if (r == 0) {
         log_info("Deleting persistent volume at '%s'", doomed->path);
         agent_checkpoint_doomed(agent, doomed->path, doomed->is_mount, false);
@@ -172,11 +204,12 @@ static int64_t try_removal(struct agent *agent, struct doomed_volume *doomed, st
     int r = remove_doomed(agent, doomed, &err);
     if (r >= 0)
         return INT64_MAX;
-    if (r != -ENODEV || !text_is_equal(before, err.text)) {
+    bool is_brief = r == -ENODEV || r == -ETXTBSY;
+    if (!is_brief || !text_is_equal(before, err.text)) {
         log_error("Failed to remove the persistent volume at '%s', and will try again: %s",
                   doomed->path, err.text);
     }
-    doomed->retry_time = now.mono + (r == -ENODEV ? AWAY_RETRY_NS : RETRY_NS);
+    doomed->retry_time = now.mono + (is_brief ? AWAY_RETRY_NS : RETRY_NS);
     return doomed->retry_time;
 }
 
@@ -337,6 +370,50 @@ static bool uses_path(const struct agent_executor *executor, const char *path, s
         }
     }
     return false;
+}
+
+bool agent_volume_is_used(const struct agent *agent, const char *path)
+{
+    struct arena *arena AUTO_ARENA = arena_new(0, 0);
+    MAP_FOREACH (&agent->containers, entry) {
+        const struct agent_executor *executor = entry->value;
+        if (uses_path(executor, path, arena))
+            return true;
+        // The processes of a task that has ended may live until its executor's container is gone.
+        const struct list *lists[] = {&executor->terminated, &executor->completed};
+        for (size_t i = 0; executor->is_generated && i < ARRAY_COUNT(lists); i++) {
+            LIST_FOREACH (lists[i], struct agent_task, link, task) {
+                if (lists_path(task->info->resources, task->info->n_resources, agent, path, arena))
+                    return true;
+            }
+        }
+        MAP_FOREACH (&executor->named_volumes, held) {
+            struct agent_volume *volumes;
+            for (size_t i = agent_list_volumes(agent, held->key, arena, &volumes); i-- > 0;)
+                if (volumes[i].name != NULL && strcmp(volumes[i].path, path) == 0)
+                    return true;
+        }
+    }
+    return false;
+}
+
+int agent_claim_volumes(const struct agent *agent, Mesos__V1__Resource *const *resources,
+                        size_t count, struct arena *arena, struct error *err)
+{
+    struct resources *parsed AUTO_RESOURCES = NULL;
+    if (agent->ops.volume_claim == NULL || !agent_names_volume(resources, count) ||
+        resources_from_proto(resources, count, &parsed, NULL) < 0)
+        return 0; // the caller reports invalid resources later
+    Mesos__V1__Resource **all;
+    size_t total = resources_to_proto(parsed, arena, RESOURCES_NEW_FORM, false, &all);
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < total; i++) {
+        bool is_mount;
+        if (agent_names_volume(&all[i], 1))
+            r = agent->ops.volume_claim(agent->ctx,
+                                        agent_volume_path(agent, all[i], arena, &is_mount), err);
+    }
+    return r;
 }
 
 // Whether another executor's container uses the volume.

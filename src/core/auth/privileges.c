@@ -7,6 +7,7 @@
 // - URIs are fetched as the user, and each user has her own cache.
 // - Executors, checks and variables run as the user. The helpers of root get no variables.
 // - Resources and persistent volumes come from offers for the framework's roles.
+// - The agent mounts a named volume only for its owner or root.
 // - Root joins no namespace that a task has made (contain_open_namespace).
 // - Ids are validated before they become paths.
 // - Images, the host's name and mounts cannot mislead a setuid program. The agent of a secure
@@ -81,7 +82,8 @@ static const char *find_in_source(const Mesos__V1__Volume__Source *source)
         return "a volume of a host's path";
     if (source->docker_volume != NULL || source->csi_volume != NULL)
         return "an external volume";
-    if (source->type != SOURCE(SANDBOX_PATH) && source->type != SOURCE(SECRET))
+    if (source->type != SOURCE(SANDBOX_PATH) && source->type != SOURCE(SECRET) &&
+        source->type != SOURCE(NAMED_VOLUME))
         return "an external volume";
     return find_in_secret(source->secret);
 }

@@ -65,6 +65,9 @@ struct container_spec {
     struct container_limits limits;
     const struct container_volume *volumes; // not for nested ones
     size_t volume_count;
+    // The volumes that `info` names by NAMED_VOLUME. Here `target` is the persistence id.
+    const struct container_volume *named;
+    size_t named_count;
     bool outlives_agent; // keeps running when the agent exits
     bool is_docker;      // run by the Docker engine; the process only supervises it
     // The process is the executor of one command task. The terminal and the limits apply to that

@@ -97,6 +97,8 @@ static int validate_volume_source(const Mesos__V1__Volume__Source *source, struc
         {VOLUME_SOURCE(SECRET), source->secret, "'source.secret' is not set for SECRET volume"},
         {VOLUME_SOURCE(CSI_VOLUME), source->csi_volume,
          "'source.csi_volume' is not set for CSI volume"},
+        {VOLUME_SOURCE(NAMED_VOLUME), source->named_volume,
+         "'source.named_volume' is not set for NAMED_VOLUME volume"},
     };
     for (size_t i = 0; source->has_type && i < ARRAY_COUNT(rows); i++) {
         if (rows[i].type != source->type)

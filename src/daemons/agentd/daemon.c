@@ -220,6 +220,7 @@ static const struct agent_ops ops = {
     .volume_make = agent_volumes_make,
     .volume_prepare = agent_volumes_prepare,
     .volume_remove = agent_volumes_remove,
+    .volume_claim = agent_contents_claim,
     .volumes_update = volumes_update,
     .find_networks = find_networks,
     .find_use = find_use,
@@ -527,9 +528,14 @@ static int set_gate(struct agent_daemon *d, struct error *err)
     return r < 0 ? r : api_router_set_gate(d->router, &gate, err);
 }
 
+static bool wants_parts(void *ctx, const struct http_request *r)
+{
+    return agent_v1_is_input(ctx, r) || agent_contents_is_import(r);
+}
+
 static int start_server(struct agent_daemon *d, struct error *err)
 {
-    const struct http_options options = {.wants_parts = agent_v1_is_input,
+    const struct http_options options = {.wants_parts = wants_parts,
                                          .queue_size_max = d->flags->max_event_stream_size};
     d->router = api_router_new("slave(1)");
     int r = set_gate(d, err);
@@ -625,6 +631,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
     agent_state_add_routes(d);
     agent_containers_add_routes(d);
     agent_images_add_routes(d);
+    agent_contents_add_routes(d);
     agent_v1_add_routes(d);
     agent_troubles_new(d);
     api_router_add_name(d->router, d->agent->info->hostname);
@@ -678,6 +685,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     agent_readiness_new(d);
     agent_drivers_new(d);
     agent_images_new(d);
+    agent_contents_new(d);
     d->core_timer.run = on_core_due;
     d->disk_timer.run = agent_disk_watch;
     int r = set_paths(d, err);
@@ -714,6 +722,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     agent_identity_note(d);
     agent_disks_check(d);
     agent_privacy_start(d);
+    agent_contents_record(d);
     agent_sandbox_sweep(d);
     agent_readiness_start(d);
     agent_images_start(d);
@@ -748,6 +757,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_link_free(d->link);
     agent_sockets_close(d);
     http_server_free(d->server);
+    agent_contents_free(d);
     agent_drivers_free(d);
     agent_oversubscribe_free(d);
     agent_v1_containers_free(d);

@@ -19,6 +19,7 @@
 #include "replica/follow/agent_link.h"
 #include "wire/json.h"
 
+struct agent_contents;
 struct agent_drivers;
 struct agent_effects;
 struct agent_images;
@@ -109,6 +110,7 @@ struct agent_daemon {
     struct timer disk_recheck; // for the broken disks of volumes
     struct map disk_checks;    // disk -> its check, while that runs
     struct agent_images *images;
+    struct agent_contents *contents;   // of volumes
     struct agent_measured *usage;      // NULL until the master asks
     struct agent_leftovers *leftovers; // while they are handed to the core
 };
@@ -331,6 +333,17 @@ void agent_volumes_forget(struct agent_daemon *daemon);
 // The core's volume_remove.
 int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct error *err);
 void agent_volumes_drop(struct agent_daemon *daemon);
+
+// ---- volumes/: the content and state of persistent volumes ----
+void agent_contents_new(struct agent_daemon *daemon);
+void agent_contents_free(struct agent_daemon *daemon); // after the server
+void agent_contents_add_routes(struct agent_daemon *daemon);
+bool agent_contents_is_import(const struct http_request *r); // its body comes in parts
+// Call when the volumes may have changed: writes their records.
+void agent_contents_record(struct agent_daemon *daemon);
+// The core's volume_claim.
+int agent_contents_claim(void *ctx, const char *path, struct error *err);
+void agent_contents_forget(struct agent_daemon *daemon, const char *path); // it was destroyed
 
 // ---- held.c ----
 // Passes a message of the master to the core. If the core is not ready for it, the message is

@@ -94,8 +94,11 @@ static void check_on_thread(struct env_work *work)
     if (!check->is_unmarked)
         check->result = disk_mark_check(check->work_dir, check->disk, check->flags, &check->err);
     AUTO_FREE char *roles = mem_printf("%s/roles", check->disk);
-    if ((check->flags & DISK_IS_MOUNT) == 0 && !check->is_repeated)
+    AUTO_FREE char *named = mem_printf("%s/named", check->disk);
+    if ((check->flags & DISK_IS_MOUNT) == 0 && !check->is_repeated) {
         name_strays(check, roles, 0);
+        name_strays(check, named, 0);
+    }
 }
 
 static void check_free(struct env_work *work)

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "model/volume_labels.h"
 #include "wire/wire.h"
 
 // After this timeout the CREATE fails, and the master is told.
@@ -76,6 +77,13 @@ static void note_operation(struct subjects *s, const Mesos__V1__Offer__Operation
         note(s, NEEDS, "any");
 }
 
+static void note_named(struct subjects *s, const Mesos__V1__ContainerInfo *info)
+{
+    for (size_t i = 0; info != NULL && i < info->n_volumes; i++)
+        if (volume_find_named_id(info->volumes[i]) != NULL)
+            note(s, NEEDS | MARKS, "volume %s", volume_find_named_id(info->volumes[i]));
+}
+
 static void note_task(struct subjects *s, const Mesos__V1__FrameworkInfo *framework,
                       const Mesos__V1__ExecutorInfo *executor, const Mesos__V1__TaskInfo *task)
 {
@@ -85,8 +93,11 @@ static void note_task(struct subjects *s, const Mesos__V1__FrameworkInfo *framew
     note(s, NEEDS | MARKS, "executor %s/%s", id,
          executor != NULL ? executor->executor_id->value : task->task_id->value);
     note_resources(s, task->resources, task->n_resources);
-    if (executor != NULL)
+    note_named(s, task->container);
+    if (executor != NULL) {
         note_resources(s, executor->resources, executor->n_resources);
+        note_named(s, executor->container);
+    }
 }
 
 static void find_subjects(const Meseta__Link__ToAgent *m, struct subjects *s)
@@ -156,6 +167,8 @@ static void receive(struct agent_daemon *d, const Meseta__Link__ToAgent *message
     agent_receive(d->agent, message, env_now(d->env));
     if (message->apply_operation != NULL && message->apply_operation->info->create != NULL)
         agent_volumes_forget(d);
+    if (message->apply_operation != NULL)
+        agent_contents_record(d);
     if (message->update_framework != NULL)
         agent_contacts_follow(d, message->update_framework->framework_info->id);
 }

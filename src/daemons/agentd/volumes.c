@@ -18,8 +18,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/disk_marks.h"
+#include "container/volume_record.h"
 
-enum { VOLUME_MODE = 0755, TRASH_MODE = 0700 };
+enum { TRASH_MODE = 0700 };
 
 // ---- making ----
 
@@ -43,8 +44,9 @@ static void make_on_thread(struct env_work *work)
     unsigned flags =
         (making->is_mount ? DISK_IS_MOUNT : 0) | (making->has_neighbours ? DISK_HAS_VOLUMES : 0);
     int r = disk_mark_check(making->work_dir, making->disk, flags, err);
-    if (r == 0 && !making->is_mount)
-        r = path_make_directories(path, VOLUME_MODE, err);
+    const struct volume_place place = {making->work_dir, path, making->is_mount, false};
+    if (r == 0)
+        r = volume_make_directory(&place, err);
     if (r < 0)
         r = error_wrap(err, r, "Failed to create the persistent volume at '%s'", path);
     making->result = r;
@@ -237,6 +239,8 @@ static void move_on_thread(struct env_work *work)
     removal->result = disk_mark_check(removal->work_dir, disk, flags, &removal->err);
     if (removal->result < 0)
         return;
+    const struct volume_place place = {removal->work_dir, removal->path, removal->is_mount, false};
+    AUTO_FREE char *record = volume_record_path(&place);
     name_trash(removal);
     int r = removal->is_mount ? -EBUSY : path_move(removal->path, removal->trash);
     if (r == -ENOENT && lstat(removal->path, &there) < 0 && errno == ENOENT) {
@@ -251,7 +255,7 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
-    removal->result = r;
+    removal->result = r < 0 ? r : path_remove_tree(record, &removal->err);
 }
 
 static void on_moved(struct env_work *work)
@@ -281,8 +285,12 @@ int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct erro
 {
     struct agent_daemon *d = ctx;
     struct volume_removal *removal = map_get(&d->volume_removals, path);
-    if (removal == NULL)
+    if (removal == NULL && agent_path_is_named(path) && containerizer_has_orphans(d->containerizer))
+        return error_set(err, -ETXTBSY, "a container of the previous agent may have it mounted");
+    if (removal == NULL) {
+        agent_contents_forget(d, path);
         start_moving(d, path, is_mount);
+    }
     if (removal == NULL || !removal->is_moved)
         return 1;
     map_remove(&d->volume_removals, path);

@@ -448,6 +448,16 @@ size_t containerizer_list(const struct containerizer *c, struct arena *arena,
     return count;
 }
 
+bool containerizer_has_orphans(const struct containerizer *c)
+{
+    MAP_FOREACH (&c->containers, entry) {
+        const struct container *container = entry->value;
+        if (container->is_orphan)
+            return true;
+    }
+    return false;
+}
+
 pid_t containerizer_pid(const struct containerizer *c, const char *container_id)
 {
     const struct container *container = map_get(&c->containers, container_id);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Persistent volumes in containers. A volume's disk must have its mark (disk_marks.h). The volume
+// Persistent volumes in containers. A volume's disk must have its mark (disk_marks.h), and its
+// state must be open (volume_record.h). The volume
 // is chowned to the container's user unless others are using it, and appears in the sandbox as a
 // symbolic link (isolators/filesystem_posix.c). Threads do this, because the disks may hang. A new
 // container waits for it. A running container keeps running while its volumes change:
@@ -18,27 +19,32 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "container/disk_marks.h"
 #include "container/isolators/isolator.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
+#include "container/volume_staging.h"
+#include "model/volume_labels.h"
 #include "wire/wire.h"
 
 // ---- changing the owner, on a thread ----
 
-enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED };
+enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED, DETAIL_IS_COPY };
 
-static int check_disk(const char *path, struct error *err)
+static int check_usable(const char *path, struct error *err)
 {
-    bool is_mount = *lookup_detail(path, DETAIL_IS_MOUNT) != '\0';
-    AUTO_FREE char *disk = disk_of_volume(path, is_mount);
-    return disk_mark_check(lookup_detail(path, DETAIL_WORK_DIR), disk,
-                           DISK_HAS_VOLUMES | (is_mount ? DISK_IS_MOUNT : 0), err);
+    const struct volume_place place = {
+        .work_dir = lookup_detail(path, DETAIL_WORK_DIR),
+        .path = path,
+        .is_mount = *lookup_detail(path, DETAIL_IS_MOUNT) != '\0',
+        .is_copy = *lookup_detail(path, DETAIL_IS_COPY) != '\0',
+    };
+    int code = volume_require_open(&place, err);
+    return code < 0 ? code : volume_staging_finish(&place, err);
 }
 
 static int give(const char *path, uint64_t how, bool is_shared, struct error *err)
 {
-    int code = check_disk(path, err);
+    int code = check_usable(path, err);
     if (code < 0)
         return error_wrap(err, code, "Failed to open the persistent volume at '%s'", path);
     uid_t uid = (uid_t)(how >> 32);
@@ -110,9 +116,12 @@ static int begin_giving(struct container *container, const struct container_volu
     // take another user from the image.
     bool is_closed =
         container->spec->is_among_strangers && !is_shared && !container->spec->is_docker;
+    if (volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL)
+        is_closed &= is_mount_disk(volume->resource); // the others are in a closed directory
+    bool is_copy = volume_find_label(volume->resource, VOLUME_LABEL_COPY) != NULL;
     const char *const details[] = {container->owner->options.work_dir,
                                    is_mount_disk(volume->resource) ? "yes" : "",
-                                   is_closed ? "yes" : "", NULL};
+                                   is_closed ? "yes" : "", is_copy ? "yes" : "", NULL};
     lookup_begin_with(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
                       volume->source, details, (uint64_t)uid << 32 | (group != 0 ? group : gid),
                       lookup);
@@ -137,18 +146,21 @@ bool container_has_volumes(struct container *container)
     const struct container_spec *spec = container->spec;
     const struct user *user = container->user;
     struct error err;
-    if (container->volumes_given >= spec->volume_count)
+    size_t given = container->volumes_given;
+    if (given >= spec->volume_count + spec->named_count)
         return true;
+    const struct container_volume *volume = given < spec->volume_count
+                                                ? &spec->volumes[given]
+                                                : &spec->named[given - spec->volume_count];
     // A shared volume's group is noted in the work directory, whose disk must have answered.
-    const Mesos__V1__Resource *resource = spec->volumes[container->volumes_given].resource;
+    const Mesos__V1__Resource *resource = volume->resource;
     if (container->owner->volume_gids != NULL && resource != NULL && resource->shared != NULL &&
         !places_have_sandbox(container))
         return false;
     container->has_sandbox = false; // the volume's disk may take long, so it is asked again
     container->lookup.on_found = on_given;
-    if (begin_giving(container, &spec->volumes[container->volumes_given],
-                     user != NULL ? user->uid : geteuid(), user != NULL ? user->gid : getegid(),
-                     &container->lookup, &err) < 0)
+    if (begin_giving(container, volume, user != NULL ? user->uid : geteuid(),
+                     user != NULL ? user->gid : getegid(), &container->lookup, &err) < 0)
         container_fail(container, "%s", err.text);
     return false;
 }

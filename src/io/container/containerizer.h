@@ -221,6 +221,8 @@ int containerizer_resize(struct containerizer *c, const char *container_id, uint
 // Lists the ids of all containers, parents first, in the arena.
 size_t containerizer_list(const struct containerizer *c, struct arena *arena,
                           const char *const **ret_ids);
+// Whether containers of an earlier agent are still being destroyed. Their volumes are not known.
+bool containerizer_has_orphans(const struct containerizer *c);
 bool containerizer_owns_limits(const struct containerizer *c, const char *container_id);
 // Whether a container runs as another user than the outermost one around it.
 bool containerizer_has_other_user(const struct containerizer *c, const char *container_id);

@@ -94,7 +94,7 @@ container_lib = static_library('meseta-container', files(
     'session.c',
     'uri.c',
     'user.c',
-    'volume_gids.c',
+    'volume_gids.c', 'volume_record.c', 'volume_staging.c',
   ), include_directories: inc, dependencies: [docker_dep, env_dep, model_dep, seccomp_dep])
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])
 
@@ -110,6 +110,12 @@ fetch_lib = static_library('meseta-fetch', files('fetch_download.c', 'fetch_extr
   include_directories: inc, dependencies: [base_dep, archive_dep, curl_dep])
 fetch_dep = declare_dependency(link_with: [fetch_lib, order_lib], include_directories: inc,
   dependencies: [base_dep, archive_dep, curl_dep])
+
+# mesos-volume-archive's.
+volume_archive_deps = [container_dep, archive_dep, dependency('zlib')]
+volume_archive_lib = static_library('meseta-volume-archive', files('archive/pack.c', 'archive/unpack.c'),
+  include_directories: inc, dependencies: volume_archive_deps)
+volume_archive_dep = declare_dependency(link_with: volume_archive_lib, include_directories: inc, dependencies: volume_archive_deps)
 
 # mesos-image's.
 image_crypto_dep = dependency('libcrypto')

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -193,6 +194,9 @@ struct cli_request {
     // If set, receives the body of a 200 response as it arrives, in place of cli_answer.body. A
     // negative result aborts the request.
     int (*on_data)(void *ctx, const void *data, size_t size);
+    // If set, reads the body of a PUT like read(2), in place of `body`. `body_size` is then 0 if it
+    // is unknown. Such a request is never repeated.
+    ssize_t (*read_body)(void *ctx, void *data, size_t size);
     void *ctx;
 };
 

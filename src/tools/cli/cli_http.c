@@ -254,8 +254,23 @@ static size_t take_data(char *data, size_t size, size_t count, void *ctx)
     return size;
 }
 
+static size_t give_data(char *data, size_t size, size_t count, void *ctx)
+{
+    const struct cli_request *request = ctx;
+    ssize_t got = request->read_body(request->ctx, data, size * count);
+    return got < 0 ? CURL_READFUNC_ABORT : (size_t)got;
+}
+
 static void set_body(CURL *curl, const struct cli_request *request)
 {
+    if (request->read_body != NULL) {
+        curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
+        curl_easy_setopt(curl, CURLOPT_READFUNCTION, give_data);
+        curl_easy_setopt(curl, CURLOPT_READDATA, request);
+        if (request->body_size > 0)
+            curl_easy_setopt(curl, CURLOPT_INFILESIZE_LARGE, (curl_off_t)request->body_size);
+        return;
+    }
     if (text_is_equal(request->method, "GET")) {
         curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
         return;
@@ -309,7 +324,7 @@ static int on_progress(void *ctx, curl_off_t size, curl_off_t taken, curl_off_t 
     (void)size, (void)body_size, (void)sent;
     struct taking *taking = ctx;
     double seconds = cli_now() - taking->began;
-    if (taking->has_begun || seconds < taking->noted + 1)
+    if (taking->has_begun || taking->request->read_body != NULL || seconds < taking->noted + 1)
         return 0;
     taking->noted = seconds;
     const struct address *peer = taking->request->address;
@@ -384,7 +399,8 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
     enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
     for (unsigned tries = 1;; tries++) {
         int r = ask_once(cli, request, ret_answer, err);
-        if (r < 0 || tries == TRIES_MAX || !lags_behind_authority(ret_answer))
+        if (r < 0 || tries == TRIES_MAX || request->read_body != NULL ||
+            !lags_behind_authority(ret_answer))
             return r;
         usleep(PAUSE_US);
     }

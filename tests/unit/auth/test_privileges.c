@@ -48,6 +48,8 @@ static const struct {
     {MESOS(VOLUME("x", "'source':{'type':'HOST_PATH','host_path':{'path':'/x'}}")), "host's path"},
     {MESOS(VOLUME("x", "'source':{'type':'DOCKER_VOLUME','docker_volume':{'name':'x'}}")),
      "external"},
+    {MESOS(VOLUME("x", "'source':{'type':'NAMED_VOLUME','named_volume':{'persistence_id':'v'}}")),
+     NULL},
     {MESOS(VOLUME("x", "'source':{'type':'SECRET','secret':" VALUE "}")), NULL},
     {MESOS(VOLUME("x", "'source':{'type':'SECRET','secret':" REFERENCE "}")), "reference"},
     {MESOS(VOLUME("x", "'source':{'type':'SANDBOX_PATH',"
@@ -107,7 +109,7 @@ static void test_every_field_was_judged(void **state)
         {&mesos__v1__image__descriptor, 4},
         {&mesos__v1__image__docker__descriptor, 3},
         {&mesos__v1__volume__descriptor, 5},
-        {&mesos__v1__volume__source__descriptor, 6},
+        {&mesos__v1__volume__source__descriptor, 7},
         {&mesos__v1__network_info__descriptor, 5},
         {&mesos__v1__linux_info__descriptor, 8},
     };

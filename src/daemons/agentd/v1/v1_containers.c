@@ -400,6 +400,14 @@ static void warn_of_limits(const struct agent_daemon *d, const struct container_
         log_warning("Container %s asks for no memory, so it is limited to 32MB", spec->id);
 }
 
+static int resolve_named(const struct agent_daemon *d, const char *user,
+                         struct container_spec *spec, struct error *err)
+{
+    AUTO_FREE char *outermost = mem_strndup(spec->id, strcspn(spec->id, "."));
+    return agent_resolve_named(d->agent, map_get(&d->agent->containers, outermost), user, spec,
+                               err);
+}
+
 static void launch(struct api_v1_request *q)
 {
     bool is_session = strcmp(q->name, "LAUNCH_NESTED_CONTAINER_SESSION") == 0;
@@ -424,6 +432,9 @@ static void launch(struct api_v1_request *q)
     if (r == 0) {
         const char *user = spec->user != NULL ? spec->user : agent_v1_user(d, id_of(q));
         spec->is_of_member = agent_is_members_user(d->agent, user);
+        r = resolve_named(d, user, spec, &err);
+    }
+    if (r == 0) {
         warn_of_limits(d, spec);
         r = containerizer_launch(d->containerizer, spec, &err);
     } else {

@@ -36,6 +36,15 @@ static void put_volumes(const struct container_spec *spec, Meseta__DockerOrder *
         volume->is_read_only = spec->volumes[i].is_read_only;
         order->volumes[order->n_volumes++] = volume;
     }
+    order->named_volumes =
+        arena_calloc(spec->arena, spec->named_count + 1, sizeof(order->named_volumes[0]));
+    for (size_t i = 0; i < spec->named_count; i++) {
+        Meseta__DockerVolume *volume =
+            WIRE_NEW(spec->arena, Meseta__DockerVolume, meseta__docker_volume);
+        volume->source = arena_strdup(spec->arena, spec->named[i].source);
+        volume->target = arena_strdup(spec->arena, spec->named[i].target);
+        order->named_volumes[order->n_named_volumes++] = volume;
+    }
 }
 
 static Meseta__DockerOrder *make_order(const struct container *container)

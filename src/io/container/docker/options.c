@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "container/process.h"
+#include "model/volume_labels.h"
 #include "model/volume_path.h"
 #include "proto/network.pb-c.h"
 #include "wire/wire.h"
@@ -181,6 +182,15 @@ static const char *find_in_sandbox(const Meseta__DockerOrder *order, const char 
     return arena_printf(arena, "%s%s", found->source, clean + strlen(found->target));
 }
 
+static const char *find_named(const Meseta__DockerOrder *order, const char *id, struct error *err)
+{
+    for (size_t i = 0; i < order->n_named_volumes; i++)
+        if (strcmp(order->named_volumes[i]->target, id) == 0)
+            return order->named_volumes[i]->source;
+    error_set(err, -ENOENT, "The agent has not given this container the volume '%s'", id);
+    return NULL;
+}
+
 // Returns the volume's source as the engine needs it, or NULL with an error.
 static const char *find_source(const struct docker_options *o, const Mesos__V1__Volume *volume,
                                const char **driver, bool *is_read_only, struct arena *arena,
@@ -192,6 +202,8 @@ static const char *find_source(const struct docker_options *o, const Mesos__V1__
         error_set(err, -EINVAL, "A volume needs a host_path or a source");
         return NULL;
     }
+    if (volume_find_named_id(volume) != NULL)
+        return find_named(o->order, volume_find_named_id(volume), err);
     if (path == NULL) {
         switch (source->type) {
         case MESOS__V1__VOLUME__SOURCE__TYPE__DOCKER_VOLUME:

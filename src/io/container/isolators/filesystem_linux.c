@@ -2,7 +2,7 @@
 //
 // ContainerInfo.volumes: mounts paths of the host, of the container's sandbox and of its parent's.
 // Without --isolation=filesystem/linux, host paths are refused, and a writable path of the parent's
-// becomes a link. Read-only persistent volumes are mounted here too.
+// becomes a link. Named volumes and read-only persistent volumes are mounted here too.
 //
 // This file checks the request and makes sources in the parent's sandbox; places.c checks host
 // paths. The helper (src/programs/contain_volumes.c) makes the other sources and the mount points,
@@ -27,6 +27,7 @@
 #include "container/order_write.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
+#include "model/volume_labels.h"
 #include "model/volume_path.h"
 
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
@@ -174,6 +175,22 @@ static int read_docker_volume(struct container *container, const Mesos__V1__Volu
     return code;
 }
 
+static int read_named_volume(struct container *container, const Mesos__V1__Volume *volume,
+                             struct error *err)
+{
+    const struct container_spec *spec = container->spec;
+    const char *id = volume_find_named_id(volume);
+    for (size_t i = 0; i < spec->named_count; i++) {
+        if (strcmp(spec->named[i].target, id) != 0)
+            continue;
+        int code = add_volume(container, volume, CONTAINER_MOUNT_HOST, spec->named[i].source, err);
+        if (code == 0) // container_volumes.c checks the directory
+            container->mounts[container->mount_count - 1].kind = S_IFDIR;
+        return code;
+    }
+    return error_set(err, -EINVAL, "Only a task or an executor can name the volume '%s'", id);
+}
+
 static int read_volume(struct container *container, const Mesos__V1__Volume *volume,
                        struct error *err)
 {
@@ -195,6 +212,8 @@ static int read_volume(struct container *container, const Mesos__V1__Volume *vol
         return read_sandbox_path(container, volume, path->type == SANDBOX_PATH(SELF), path->path,
                                  err);
     }
+    if (volume_find_named_id(volume) != NULL)
+        return read_named_volume(container, volume, err);
     if (source != NULL && source->has_type && source->type == SOURCE(DOCKER_VOLUME))
         return read_docker_volume(container, volume, err);
     if (source != NULL && source->has_type && source->type == SOURCE(SECRET)) {

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this directory share. daemon.h has the functions for the rest of the agent.
+
+#pragma once
+
+#include "agentd/daemon.h"
+#include "container/volume_record.h"
+
+#define VOLUME_TICKET_HEADER "Meseta-Ticket"
+
+struct agent_contents {
+    struct list transfers;    // struct transfer
+    struct list jobs;         // the requests that wait for a thread (routes.c)
+    struct map copy_failures; // path -> struct copy_failure, until a request has fetched it
+    struct map records;       // path -> the text that was last written (records.c)
+    struct env_work *recording;
+    bool records_are_stale;
+};
+
+// ---- transfer.c ----
+
+enum transfer_kind { TRANSFER_EXPORT, TRANSFER_IMPORT, TRANSFER_SEND, TRANSFER_RECEIVE };
+
+// Embed it at the start of a struct from mem_alloc. It is freed after on_end.
+struct transfer {
+    struct list link;
+    struct agent_daemon *daemon;
+    enum transfer_kind kind;
+    char *path;
+    bool must_be_unused; // an export that fails if a task gets the volume
+    // For the helper's output.
+    void (*on_output)(struct transfer *t, const void *data, size_t size);
+    // For its input: all that transfer_write has queued is written.
+    void (*on_drained)(struct transfer *t);
+    // The helper has ended. `status` is that of HTTP, and `text` is the cause unless it is 200.
+    void (*on_end)(struct transfer *t, int status, const char *text);
+    // Private.
+    struct program *program;
+    int fd;
+    uv_poll_t *poll;
+    struct buf queued;
+    size_t written; // of `queued`
+    bool is_input_over;
+    int status;
+    struct error err;
+};
+
+struct transfer_order {
+    const struct agent_volume *volume;
+    uint64_t length; // of the input; 0: unknown
+    bool is_members, replaces;
+};
+// After a failure, the caller frees `t`.
+int transfer_start(struct agent_daemon *daemon, struct transfer *t,
+                   const struct transfer_order *order, struct error *err);
+void transfer_pause_output(struct transfer *t, bool is_paused);
+// Returns true if the caller should wait for on_drained.
+bool transfer_write(struct transfer *t, const void *data, size_t size);
+void transfer_end_input(struct transfer *t); // the helper then commits or cleans up
+// Kills the helper, and calls on_end.
+void transfer_abort(struct transfer *t, int status, const char *text);
+struct transfer *transfer_find(const struct agent_daemon *daemon, const char *path,
+                               enum transfer_kind kind);
+
+// ---- archive.c; both respond ----
+
+void archive_export(struct agent_daemon *daemon, struct http_request *r, enum transfer_kind kind,
+                    const struct transfer_order *order, bool must_be_unused);
+void archive_import(struct agent_daemon *daemon, struct http_request *r,
+                    const struct transfer_order *order);
+
+// ---- copy.c ----
+
+struct copy_source {
+    const char *host, *id, *ticket;
+    uint16_t port;
+};
+// Responds, and returns true, if a copy to that path is running or has just failed.
+bool copy_report(struct agent_daemon *daemon, struct http_request *r, const char *path);
+void copy_start(struct agent_daemon *daemon, struct http_request *r,
+                const struct agent_volume *volume, const struct copy_source *source); // responds
+
+// ---- routes.c ----
+
+bool routes_are_sealing(const struct agent_daemon *daemon, const char *path);
+
+// ---- records.c ----
+
+// The texts are copied into the arena.
+struct volume_place records_place(const struct agent_daemon *daemon,
+                                  const struct agent_volume *volume, struct arena *arena);

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The work of mesos-volume-archive: a directory as a tar archive, and back. Both directions stream.
+// Pack in a locale with UTF-8. Unpack in the locale C, or else libarchive normalizes Unicode in
+// names.
+//
+// An archive has the numbers of all users and groups, but only the names of the volume's owner and
+// of her group. In the volume of an ordinary user, entries with a name become hers. So her files
+// stay hers on a node where she has another uid, and so do those of an archive from her laptop.
+
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/error.h"
+
+// The exit statuses of mesos-volume-archive, besides 0 and 1.
+enum volume_archive_exit {
+    VOLUME_EXIT_BAD_ARCHIVE = 10,
+    VOLUME_EXIT_CONFLICT,
+    VOLUME_EXIT_TOO_LARGE,
+    VOLUME_EXIT_NO_ROOM,
+    VOLUME_EXIT_DENIED,
+    VOLUME_EXIT_DISK_AWAY,
+};
+
+struct volume_owner {
+    const char *user, *group; // NULL: the volume has no ordinary user as its owner
+    uid_t uid;
+    gid_t gid;
+};
+
+struct volume_pack_options {
+    struct volume_owner owner;
+    bool is_mount_point; // leaves out what is the agent's or the file system's
+    bool has_checksum;   // wraps the archive in gzip without compression, for its CRC and length
+    // Runs after the last file. If it fails, the archive gets no end. May be NULL.
+    int (*confirm)(void *ctx, struct error *err);
+    void *ctx;
+};
+// Writes the directory to `out_fd`. It follows no link, however the directory changes meanwhile.
+int volume_pack(int directory_fd, int out_fd, const struct volume_pack_options *options,
+                struct error *err);
+
+struct volume_unpack_options {
+    struct volume_owner owner;
+    uint64_t size_max;   // of all files, in bytes; 0: none
+    bool is_mount_point; // likewise
+    bool needs_checksum; // refuses an archive without gzip
+};
+// Unpacks tar or tar.gz into the current directory, which no other process may change. Only root
+// restores owners and devices. -EBADMSG: the archive is cut, damaged, of another format, or leads
+// outside. -EFBIG: it exceeds `size_max`.
+int volume_unpack(int in_fd, const struct volume_unpack_options *options, struct error *err);

@@ -1,0 +1,197 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An agent exports, imports and copies the content of volumes."""
+
+import gzip
+import http.client
+import lzma
+import os
+import socket
+import subprocess
+import tarfile
+import threading
+from pathlib import Path
+
+import pytest
+
+from harness import make_task, wait_for
+from lib.node_volumes import Node, describe, make_tar, mount
+from lib.small_disk import Disk
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="the files have several owners")
+
+REPLACE = "&replace=true"
+
+
+@pytest.fixture
+def node(cluster, master):
+    return Node(master, cluster.start_agent(master))
+
+
+def fill(top):
+    deep = top / ("d" * 200) / ("e" * 200)
+    deep.mkdir(parents=True)
+    (deep / "large").write_bytes(os.urandom(3 << 20))
+    os.link(deep / "large", top / "hard")
+    for name in "cafe\u0301", "caf\u00e9", os.fsdecode(b"latin-\xe9"), "new\nline":
+        (top / name).write_bytes(os.fsencode(name))
+    (top / "absolute").symlink_to("/etc/" + "x" * 150)
+    os.mkfifo(top / "fifo")
+    with (top / "sparse").open("wb") as file:
+        file.write(b"head")
+        file.seek(9 << 30)
+        file.write(b"tail")
+    with (top / "hole").open("wb") as file:
+        file.truncate(1 << 20)
+    (top / "program").write_text("x")
+    os.chown(top / "program", 999, 998)
+    (top / "program").chmod(0o4750)
+    os.setxattr(top / "program", "user.note", b"\0kept")
+    os.chown(top, 999, 998)
+    top.chmod(0o700)
+
+
+def begin_import(node, name, archive):
+    """Sends the first half, and returns the connection once the agent is unpacking it."""
+    connection = http.client.HTTPConnection(node.agent.address)
+    connection.putrequest("PUT", "/volumes/archive?id=" + name + REPLACE)
+    connection.putheader("Content-Length", str(len(archive)))
+    connection.endheaders(archive[:len(archive) // 2])
+    wait_for((node.record(name) / "staging" / "new" / "new").exists, what="the import")
+    return connection
+
+
+def test_all_kinds_of_files_come_through(cluster, master, node):
+    source = node.create("a")
+    fill(source)
+    before = describe(source)
+    archive = node.export("a").body
+    assert len(archive) < 4 << 20
+    by_tar = Path(cluster.path("by-tar"))
+    by_tar.mkdir()
+    subprocess.run(["tar", "--xattrs", "-C", by_tar, "-xf", "-"], input=archive, check=True)
+    assert describe(by_tar) == before
+    of_tar = subprocess.run(["tar", "--xattrs", "--sparse", "-C", source, "-czf", "-", "."], capture_output=True, check=True).stdout
+    imported = node.create("b", is_named=False)
+    for one in archive, of_tar:
+        answer = node.put("b", one, REPLACE)
+        assert answer.status == 200, answer.text
+        assert describe(imported) == before
+
+    other = Node(master, cluster.start_agent(master))
+    target = other.create("c", is_copy=True)
+    assert other.find("c")["state"] == "empty" and other.export("c").status == other.put("c", archive).status == 409
+    order = node.order("a")
+    assert order == node.order("a") and order["used"] > 3 << 20
+    assert node.find("a")["state"] == "sealed" and node.put("a", archive, REPLACE).status == 409 and node.export("a").status == 200
+    assert other.copy("c", {**order, "used": 1 << 60}).status == 507
+    for wrong in {"ticket": "0" * 32}, {"id": "b"}:
+        answer = other.copy("c", {**order, "from": {**order["from"], **wrong}})
+        assert answer.status == 503 and "ticket" in answer.text
+    node.agent.kill()
+    node.agent.restart()
+    node.agent.wait_serving()
+    assert other.copy("c", order).status == 200
+    assert describe(target) == before and other.find("c")["state"] == "open"
+    (target / "hard").unlink()
+    other.agent.kill()
+    other.agent.restart()
+    other.agent.wait_serving()
+    assert other.post("copy", "c", **order).status == 200 and not (target / "hard").exists()
+    assert node.post("copy", "b", **order).status == 409
+
+
+def test_a_bad_archive_changes_nothing(cluster, node):
+    path = node.create("v", size=2)
+    (path / "old").write_text("old")
+    outside = Path(cluster.path("outside"))
+    outside.mkdir()
+    (outside / "file").write_text("kept")
+    good = make_tar(("a", b"a" * 512), ("b", os.urandom(5000)))
+    packed = bytearray(gzip.compress(good, 0))
+    packed[3000] ^= 1
+    link = ("link", {"type": tarfile.SYMTYPE, "linkname": str(outside)})
+    assert node.put("v", good).status == 409
+    for archive, status, text in (
+            (b"", 400, "empty"), (b"hello\n" * 200, 400, "no tar archive"), (lzma.compress(good), 400, "xz -dc"),
+            (good[:1024], 400, "cut off"), (good[:3000], 400, "cut off"), (gzip.compress(good)[:-4], 400, "cut off"),
+            (bytes(packed), 400, "damaged"), (good[:1024] + b"x" + good[1025:], 400, "damaged"),
+            (good[:1024] + bytes(512) + good[1536:], 400, "damaged"),
+            (make_tar(("../x", b"x")), 400, "leads out"), (make_tar((str(outside / "x"), b"x")), 400, "leads out"),
+            (make_tar(link, ("link/x", b"x")), 400, "symlink"),
+            (make_tar(("h", {"type": tarfile.LNKTYPE, "linkname": str(outside / "file")})), 400, "leads out"),
+            (make_tar(link, ("h", {"type": tarfile.LNKTYPE, "linkname": "link/file"})), 400, "symlink"),
+            (make_tar((".", link[1])), 400, "no directory"), (gzip.compress(make_tar(("big", bytes(3 << 20)))), 413, "resize")):
+        answer = node.put("v", archive, REPLACE)
+        assert (answer.status, text in answer.text) == (status, True), (text, answer.text)
+        assert os.listdir(path) == ["old"] and not (node.record("v") / "staging").exists()
+    assert os.listdir(outside) == ["file"] and (outside / "file").stat().st_nlink == 1
+
+
+def test_an_interrupted_import_leaves_the_old_content(cluster, master, node):
+    path = node.create("v")
+    (path / "old").write_text("old")
+    archive, staging = make_tar(("new", bytes(4 << 20))), node.record("v") / "staging"
+    connection = begin_import(node, "v", archive)
+    _, end = cluster.scheduler(master).run("true", container={"type": "MESOS", "volumes": [mount("v")]})
+    assert "being imported" in end["message"] and node.post("seal", "v").status == node.export("v").status == 409
+    connection.close()
+    wait_for(lambda: node.export("v").status == 200, what="the end of the import")
+    assert not staging.exists()
+    connection = begin_import(node, "v", archive)
+    node.agent.kill()
+    connection.close()
+    node.agent.start().wait_serving()
+    wait_for(lambda: not staging.exists(), what="the removal of the leftovers")
+    assert os.listdir(path) == ["old"]
+
+
+def test_an_export_breaks_off_when_a_task_gets_the_volume(cluster, master, node):
+    (node.create("v") / "large").write_bytes(b"x" * (40 << 20))
+    connection = http.client.HTTPConnection(node.agent.address)
+    connection.request("GET", "/volumes/archive?id=v")
+    answer = connection.getresponse()
+    scheduler = cluster.scheduler(master)
+    task = make_task("true", container={"type": "MESOS", "volumes": [mount("v")]})
+    scheduler.launch(scheduler.take_offer(), [task])
+    assert scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
+    with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+        answer.read()
+    connection.close()
+
+
+def test_a_damaged_copy_does_not_count(node):
+    (node.create("a") / "file").write_bytes(os.urandom(100000))
+    target, order = node.create("b", is_copy=True), node.order("a")
+    body = bytearray(node.agent.get("/volumes/pull?id=a", headers={"Meseta-Ticket": order["from"]["ticket"]}).body)
+    body[50000] ^= 1
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        def serve():
+            with server.accept()[0] as peer:
+                peer.recv(4096)
+                peer.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
+        threading.Thread(target=serve, daemon=True).start()
+        answer = node.copy("b", {**order, "from": {**order["from"], "port": server.getsockname()[1]}})
+    assert answer.status == 503 and "damaged" in answer.text
+    assert node.find("b")["state"] == "empty" and not os.listdir(target)
+    assert node.copy("b", order).status == 200 and os.listdir(target) == ["file"]
+
+
+def test_a_mount_disk(cluster, master):
+    disk = Disk(cluster, "2m")
+    inside, source = Path(disk.inside), {"type": "MOUNT", "mount": {"root": disk.path}}
+    resources = '[{"name":"disk","type":"SCALAR","scalar":{"value":64},"disk":{"source":{"type":"MOUNT","mount":{"root":"%s"}}}}]' % disk.path
+    node = Node(master, cluster.start_agent(master, prefix=disk.prefix, resources=resources))
+    node.create("v", source=source)
+    (inside / "lost+found").mkdir()
+    assert node.put("v", gzip.compress(make_tar(("big", b"x" * (3 << 20)))), REPLACE).status == 507
+    assert node.put("v", make_tar(("a", b"a"), ("b", b"b")), REPLACE).status == 200
+    assert sorted(os.listdir(inside)) == ["a", "b", "lost+found"]
+    # This is what a crash leaves after the first of the old entries has been moved.
+    node.agent.kill()
+    staging = inside / ".meseta-staging"
+    staging.mkdir(0o700)
+    (staging / "old").mkdir()
+    (staging / "ready" / "c").mkdir(parents=True)
+    (inside / "a").rename(staging / "old" / "a")
+    node.agent.start().wait_serving()
+    wait_for(lambda: sorted(os.listdir(inside)) == ["c", "lost+found"], what="the rest of the import")
