@@ -9,6 +9,7 @@ fuzz_targets = {
   'certificates': [net_dep, dependency('libcrypto')],
   'clerk': [declare_dependency(link_with: account_lib), api_dep],
   'cli_toml': [toml_dep],
+  'cluster_backup': [contents_dep],
   'cni': [network_dep],
   'cron': [marathon_dep],
   'dns': [marathon_dep],

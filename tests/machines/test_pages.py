@@ -76,7 +76,7 @@ def follow_the_page_on_groups(lab, machines):
     m1.check("mesos quota set web --limit=cpus:1")
     has_the_quota = "mesos quota list | grep ^web"
 
-    pages.Reader(lab, "docs/admin/backup.md").follow()
+    pages.Reader(lab, "docs/mesos/backup.md").follow()
     m1.wait(has_the_quota)
 
     def wait_for_both_groups():

@@ -41,6 +41,7 @@ def calls(who, names):
 # A key (name, kind of rules) is for one of a name's several rows in rights_*.py.
 BOTH = {
     **rows(ALL, OPEN_EVERYWHERE),
+    "/meseta/restored": set(),  # for a master's key
     **rows(PEOPLE, "/state /metrics /metrics/snapshot /troubles"),
     **calls(PEOPLE, "GET_STATE GET_FRAMEWORKS GET_EXECUTORS GET_TASKS GET_OPERATIONS"),
     **rows(ADMIN, "/flags /logging/toggle /files/debug /files/browse /files/read /files/download"),
@@ -56,7 +57,7 @@ MASTER = {
     "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
-    "/troubles/backup": ADMIN,
+    "/troubles/backup": ADMIN, "/usage/backup": ADMIN,
     **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
     **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
     "/meseta/settings/report": set(),  # for a master's key
@@ -116,7 +117,7 @@ AFTER_LOCK = {"/meseta/lock": ADMIN}
 LOCKSMITH = {**AFTER_LOCK, **{name: who for name, who in MASTER.items()
                               if isinstance(name, str) and name.startswith("/meseta/") and name not in ("/meseta/link", "/meseta/leader")}}
 
-POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
+POSTED = {"/meseta/restored": {}, "/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
           "/meseta/pass": {"user": "bob", "request": "none"}}
 
 # Every command of `mesos`, but those that ask the service: test_service_ranks.py has these. The asker `agent` is root on an agent's
@@ -158,6 +159,8 @@ COMMANDS = {
     "cluster lock": (ROOT, "--yes --membership FOLDER", "has not joined in place"),
     "cluster start": (ROOT, "", "no membership|root"), "cluster leave": (ROOT, "--yes --membership FOLDER", "denied|root"),
     "cluster readdress": (ROOT, "127.0.0.1:1 --membership FOLDER", "without a port|root"),
+    "cluster backup": (ROOT, "none/ --membership FOLDER", "no directory|root"),
+    "cluster restore": (ROOT, "BACKUP --check", "is refused"), "cluster recover": (ROOT, "--yes --membership FOLDER", "a quorum|root"),
     "group restore": (ROOT, "BACKUP --yes --work-dir WORK_DIR", "denied|still serve"),
     "group reset": (ROOT, "--yes --work-dir WORK_DIR", "denied|still runs"),
     "login": (set(), "TOKEN", "not a person"), "logout": (set(), "", "belongs to a machine"),

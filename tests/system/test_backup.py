@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups and restores, as docs/admin/backup.md tells them."""
+"""Backups and restores, as docs/mesos/backup.md tells them."""
 
 import contextlib
 import os
@@ -56,7 +56,7 @@ def change_file(path, content, statement):
 
 def paste(cluster, master, beginning, replaced):
     """Runs the page's command that begins so, with the test's paths."""
-    page = pathlib.Path(ROOT, "docs/admin/backup.md").read_text("utf-8")
+    page = pathlib.Path(ROOT, "docs/mesos/backup.md").read_text("utf-8")
     command = re.search(r"^ *mesos (%s.*?)( +#.*)?$" % re.escape(beginning), page, re.M).group(1)
     for old, new in replaced.items():
         command = command.replace(old, new)

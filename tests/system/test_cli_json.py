@@ -74,6 +74,8 @@ ROWS = [
     ("auth can-i", "ann run_tasks ann --acls={folder}/acls.json", {}),
     ("group backup", "{folder}/backup.db", {"done": "saved"}),
     ("group restore", "{folder}/backup.db --check", {}),
+    ("cluster backup", "{folder}/cluster.tar", {"done": "saved"}), ("cluster restore", "{folder}/cluster.tar --check", {"masters": "m1"}),
+    ("cluster recover", "--yes", "have a quorum"),
     ("group reset", "--work-dir={folder} --yes", "has no state"),
     ("group add", "{master}", {}),
     ("group remove", "127.0.0.9:1", "is not a member"),

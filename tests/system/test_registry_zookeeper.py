@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The registry's place in ZooKeeper: by itself (tests/unit/replica/test_zookeeper.c with a real ensemble), and brought back
-from a backup as docs/admin/backup.md says.
+from a backup as docs/mesos/backup.md says.
 """
 
 import os

@@ -158,7 +158,7 @@ def test_a_service_answers_all_requests(cluster, master, tmp_path):
 
 
 def restore(cli, services, backup):
-    """By the steps of docs/admin/backup.md. Returns the leader."""
+    """By the steps of docs/mesos/backup.md. Returns the leader."""
     for member in services.members:
         member.kill()
     for member in services.members:

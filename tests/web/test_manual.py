@@ -23,7 +23,7 @@ from marathon_service import Marathon
 SEARCHES = {
     "high availability": "admin/high-availability", "job array": "jobs/arrays", "service account": "admin/users",
     "cron": "jobs/cron", "rolling update": "services/updates", "job pending": "jobs/pending", "rbac": "admin/users",
-    "firewall": "admin/production", "disaster recovery": "troubleshooting/disaster-recovery", "quarantine": "admin/quarantine",
+    "firewall": "admin/production", "disaster recovery": "admin/backup", "quarantine": "admin/quarantine",
     "ingress": "services/load-balancer", "login node": "admin/cluster", "disk_nearly_full": "reference/problems",
     "gpu": "jobs/gpus", "interactive shell": "jobs/interactive", "cancel job": "jobs/cancel", "out of memory": "jobs/memory",
     "health check": "services/health-checks", "volume": "services/volumes", "secrets": "services/secrets", "rollback": "services/updates",

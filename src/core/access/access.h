@@ -150,6 +150,12 @@ int access_remove_machine(struct access *a, const char *name, const Meseta__Acce
 int access_remove_forgotten_master(struct access *a, const char *key,
                                    const Meseta__Access__Authority *next, int64_t now,
                                    struct error *err);
+// For a restore after the loss of all masters: removes them all, and those that only `roster`
+// lists, treats the authority as above, and admits the newcomer as the only master. After an error,
+// the state is of no use.
+int access_replace_masters(struct access *a, const struct access_newcomer *newcomer,
+                           const Meseta__Roster__Roster *roster,
+                           const Meseta__Access__Authority *next, int64_t now, struct error *err);
 // Taking it away ends the machine's passes at once.
 int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
                         struct error *err);

@@ -508,6 +508,38 @@ int access_remove_forgotten_master(struct access *a, const char *key,
     return shut_master_out(a, key, next, now, err);
 }
 
+int access_replace_masters(struct access *a, const struct access_newcomer *newcomer,
+                           const Meseta__Roster__Roster *roster,
+                           const Meseta__Access__Authority *next, int64_t now, struct error *err)
+{
+    Meseta__Access__Machine *machine;
+    int r = shut_master_out(a, roster->masters[0]->key, next, now, err);
+    if (r < 0)
+        return r;
+    for (size_t i = 1; i < roster->n_masters; i++)
+        access_revoke(a, roster->masters[i]->key, now + MASTER_REVOKED_S);
+    MAP_FOREACH (&a->tables[ACCESS_MACHINES], entry) {
+        const Meseta__Access__Machine *lost = entry->value;
+        if (lost->master == NULL)
+            continue;
+        access_revoke(a, lost->master->fingerprint, now + MASTER_REVOKED_S);
+        revoke_key(a, lost->agent, now);
+        access_delete(a, ACCESS_MACHINES, lost->name);
+    }
+    r = access_draft_machine(a->scratch, newcomer, access_cluster(a), now, &machine, err);
+    if (r < 0)
+        return r;
+    const Meseta__Access__Machine *holder = access_get(a, ACCESS_MACHINES, machine->name);
+    if (holder != NULL || (holder = map_get(&a->by_host, machine->hosts[0])) != NULL)
+        return error_set(err, -EEXIST,
+                         "The node '%s' of the backup has this machine's name or address: give "
+                         "another with --name or --address",
+                         holder->name);
+    drop_hosts_of_others(a, machine);
+    access_put(a, ACCESS_MACHINES, machine->name, &machine->base);
+    return 0;
+}
+
 int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
                         struct error *err)
 {

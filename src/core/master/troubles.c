@@ -500,8 +500,10 @@ static void judge_framework(struct master *m, struct master_survey *survey, void
 
 // ---- backups ----
 
+const char *const master_backup_kinds[] = {"registry", "service", "cluster"};
+
 struct backup_schedule {
-    bool is_of_service;
+    enum master_backup_kind kind;
     int64_t every_ns; // 0: not known
     uint64_t keep;
     int64_t heard; // monotonic
@@ -511,7 +513,9 @@ struct backup_schedule {
 
 static const char *schedule_key(struct master *m, const struct backup_schedule *s)
 {
-    return arena_printf(m->scratch, "%s %lld %llu %s:%s", s->is_of_service ? "service" : "registry",
+    if (s->kind == MASTER_BACKUP_CLUSTER)
+        return arena_printf(m->scratch, "cluster %s", s->host);
+    return arena_printf(m->scratch, "%s %lld %llu %s:%s", master_backup_kinds[s->kind],
                         (long long)(s->every_ns / NS_PER_S), (unsigned long long)s->keep, s->host,
                         s->folder);
 }
@@ -521,15 +525,15 @@ void master_note_backup(struct master *m, const struct master_backup *backup, st
     master_enter(m, now);
     if (backup->folder == NULL) {
         MAP_FOREACH (&m->backups, entry)
-            if (((struct backup_schedule *)entry->value)->is_of_service == backup->is_of_service)
+            if (((struct backup_schedule *)entry->value)->kind == backup->kind)
                 mem_free(map_remove(&m->backups, entry->key));
         return;
     }
     struct backup_schedule *s = mem_zalloc(sizeof(*s));
-    s->is_of_service = backup->is_of_service;
+    s->kind = backup->kind;
     s->every_ns = backup->every_ns;
     s->keep = backup->keep;
-    s->heard = now.mono;
+    s->heard = now.mono - backup->age_ns;
     text_format(s->host, sizeof(s->host), "%s", backup->host);
     text_format(s->folder, sizeof(s->folder), "%s", backup->folder);
     if (backup->failure != NULL)
@@ -543,12 +547,14 @@ void master_note_backup(struct master *m, const struct master_backup *backup, st
 
 static void judge_backup(struct master *m, struct master_survey *survey, void *record)
 {
-    (void)survey;
     const struct backup_schedule *s = record;
+    if (s->kind == MASTER_BACKUP_CLUSTER && survey->is_removed != NULL &&
+        survey->is_removed(survey->ctx, s->host))
+        return;
     struct trouble trouble = {.kind = TROUBLE_BACKUP_FAILED,
                               .subject = s->host,
                               .key = schedule_key(m, s),
-                              .values = {s->is_of_service ? "service" : "registry", s->folder}};
+                              .values = {master_backup_kinds[s->kind], s->folder}};
     int64_t patience = time_add(time_add(s->every_ns, s->every_ns), BACKUP_SLACK_NS);
     if (s->failure[0] != '\0') {
         trouble.values[2] = s->failure;

@@ -40,9 +40,17 @@ void master_troubles_expect_restart(struct agent *a);
 int master_take_report(struct master *m, const char *framework_id, const char *stream_id,
                        const char *report, size_t size, struct instant now, struct error *err);
 
-// What a schedule of `mesos group backup` says after each round.
+// What a schedule of backups says after each round. Each master has one schedule of the cluster.
+enum master_backup_kind {
+    MASTER_BACKUP_REGISTRY,
+    MASTER_BACKUP_SERVICE,
+    MASTER_BACKUP_CLUSTER,
+    MASTER_BACKUP_KIND_COUNT
+};
+extern const char *const master_backup_kinds[MASTER_BACKUP_KIND_COUNT];
 struct master_backup {
-    bool is_of_service;
+    enum master_backup_kind kind;
+    int64_t age_ns;            // of its last backup
     const char *host, *folder; // NULL: it was saved by hand, and all schedules of its kind count
                                // as new
     const char *failure;       // NULL: it was saved

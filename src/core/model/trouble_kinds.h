@@ -185,8 +185,8 @@
     K(BACKUP_OVERDUE, "backup_overdue", WARNING, "backup",                                         \
       "The schedule on {0} has saved no backup of the {1} to {2} for over two of its "             \
       "intervals.",                                                                                \
-      "Start `mesos group backup --every` there again; if it was given up, save one backup to "    \
-      "a file.",                                                                                   \
+      "See `systemctl status mesos-backup` there. Or start your `mesos group backup --every` "     \
+      "again; if it was given up, save one backup to a file.",                                     \
       "")
 
 #define TROUBLE_KINDS_OF_AGENTS(K)                                                                 \

@@ -608,6 +608,12 @@ static void attach_log(struct agent_daemon *d)
         log_error("Failed to attach the log file: %s", err.text);
 }
 
+static bool has_leader(void *ctx)
+{
+    const struct agent_daemon *d = ctx;
+    return d->link != NULL && agent_link_connection(d->link) != 0;
+}
+
 static int add_routes(struct agent_daemon *d, struct error *err)
 {
     struct api_common_options options = {
@@ -633,6 +639,8 @@ static int add_routes(struct agent_daemon *d, struct error *err)
     agent_images_add_routes(d);
     agent_contents_add_routes(d);
     agent_v1_add_routes(d);
+    d->restored = (struct api_restored){.env = d->env, .has_leader = has_leader, .ctx = d};
+    api_restored_add_route(d->router, &d->restored);
     agent_troubles_new(d);
     api_router_add_name(d->router, d->agent->info->hostname);
     int r = api_router_allow_origins(d->router, d->flags->daemon.allowed_origins, err);

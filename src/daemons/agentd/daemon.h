@@ -12,6 +12,7 @@
 #include "agent/state.h"
 #include "agentd/flags.h"
 #include "api/api.h"
+#include "api/restored.h"
 #include "container/containerizer.h"
 #include "env/env.h"
 #include "env/service.h"
@@ -43,6 +44,7 @@ struct agent_daemon {
     struct http_server *token_server; // on that socket
     struct map contacts;              // container id -> struct agent_contact (contacts.c)
     struct api_router *router;
+    struct api_restored restored;
     struct token_key tokens; // signs executors' tokens
     struct map kept_tokens;  // of former keys, as `tokens.kept`
     struct api_common *common;

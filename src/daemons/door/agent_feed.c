@@ -94,7 +94,7 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
 
 // Such a caller could also write the roster's file. Root in a container that has only the socket
 // cannot show the proof.
-static bool is_agent(const struct door *door, const struct http_request *r, uid_t uid)
+bool agent_feed_is_agent(const struct door *door, const struct http_request *r, uid_t uid)
 {
     char proof[PKI_FINGERPRINT_SIZE];
     const char *shown = http_get_header(r, FEED_PROOF_HEADER);
@@ -106,7 +106,7 @@ static bool is_agent(const struct door *door, const struct http_request *r, uid_
 void agent_feed_accept(struct door *door, struct http_request *r, uid_t uid)
 {
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
-    if (!is_agent(door, r, uid)) {
+    if (!agent_feed_is_agent(door, r, uid)) {
         http_respond_text(r, 403, "Only this node's agent may open a link to the door\n");
         return;
     }

@@ -50,7 +50,8 @@ struct door {
     struct saver *saver;
     struct follower *follower;
     struct renewer *renewer;
-    struct lookout *lookout; // NULL on an agent machine
+    struct lookout *lookout;     // NULL on an agent machine
+    struct announcer *announcer; // NULL unless this master was restored
     struct passes *passes;
     struct http_server *socket;
     struct relay_ports *ports;
@@ -81,6 +82,15 @@ void door_uncount_connection(struct door *door, uid_t uid);
 
 void agent_feed_accept(struct door *door, struct http_request *r, uid_t uid); // It responds.
 void agent_feed_free(struct agent_feed *feed);                                // NULL is fine
+
+// Whether the caller shows that it can read the agent's key.
+bool agent_feed_is_agent(const struct door *door, const struct http_request *r, uid_t uid);
+
+// ---- announcer.c: after a restore, tells the machines their new masters ----
+
+struct announcer *announcer_new(struct door *door); // NULL: there is nothing to tell
+void announcer_free(struct announcer *announcer);   // NULL is fine
+void announcer_take_news(struct door *door, struct http_request *r); // It responds.
 
 // ---- errand.c: one POST to the leading master, which waits through an election ----
 

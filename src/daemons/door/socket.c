@@ -14,6 +14,7 @@
 #include "net/http_origin.h"
 #include "net/link.h"
 #include "net/membership.h"
+#include "net/restored.h"
 #include "wire/json.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
@@ -79,6 +80,10 @@ static void on_request(void *ctx, struct http_request *r)
         agent_feed_accept(door, r, visitor->uid);
         return;
     }
+    if (strcmp(http_path(r), RESTORED_PATH) == 0 && agent_feed_is_agent(door, r, visitor->uid)) {
+        announcer_take_news(door, r);
+        return;
+    }
     if (strcmp(http_path(r), "/pass") != 0 || strcmp(http_method(r), "GET") != 0) {
         http_respond_text(r, 404, "The door's socket serves only GET /pass\n");
         return;
@@ -101,7 +106,7 @@ int door_socket_open(struct door *door, struct error *err)
     const struct http_options options = {.on_open = on_open,
                                          .on_closed = on_closed,
                                          .head_size_max = 4096,
-                                         .body_size_max = 1,
+                                         .body_size_max = RESTORED_BODY_SIZE_MAX,
                                          .idle_timeout_ns = TIMEOUT_NS,
                                          .head_timeout_ns = TIMEOUT_NS,
                                          .body_timeout_ns = TIMEOUT_NS};

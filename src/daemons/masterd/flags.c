@@ -182,6 +182,13 @@ static const struct flag rows[] = {
         "that has ended. The oldest rows go first. 0B: no task is recorded."),
     ROW(usage_max_age, FLAG_DURATION, "400days", FLAG_CLUSTER,
         "Not in Mesos. How long usage.db keeps a task after its end."),
+    ROW(backup_dir, FLAG_TEXT, NULL, FLAG_CLUSTER,
+        "Not in Mesos. In a secure cluster, the unit mesos-backup of each master saves the whole "
+        "cluster to this directory, with its keys. Without it, no backups are scheduled."),
+    ROW(backup_interval, FLAG_DURATION, "1hrs", FLAG_CLUSTER,
+        "Not in Mesos. How often a backup is saved to --backup_dir."),
+    ROW(backup_keep, FLAG_SIZE, "24", FLAG_CLUSTER,
+        "Not in Mesos. How many of its scheduled backups each master keeps."),
     ROW(max_completed_frameworks, FLAG_SIZE, "50", FLAG_CLUSTER,
         "Ended frameworks that are remembered."),
     ROW(max_completed_tasks_per_framework, FLAG_SIZE, "1000", FLAG_CLUSTER,
@@ -403,6 +410,17 @@ static int check_allocator(const struct master_flags *f, struct error *err)
     return r;
 }
 
+static int check_backups(const struct master_flags *f, struct error *err)
+{
+    if (f->backup_dir != NULL && f->backup_dir[0] != '\0' && f->backup_dir[0] != '/')
+        return error_set(err, -EINVAL, "Flag 'backup_dir' must be an absolute path");
+    if (f->backup_interval < NS_PER_S)
+        return error_set(err, -EINVAL, "Flag 'backup_interval' must be at least 1secs");
+    if (f->backup_keep == 0)
+        return error_set(err, -EINVAL, "Flag 'backup_keep' must be greater than 0");
+    return 0;
+}
+
 static int check_values(const struct master_flags *f, const bool *given, struct error *err)
 {
     int r = master_place_check(f, err);
@@ -431,6 +449,8 @@ static int check_values(const struct master_flags *f, const bool *given, struct 
     r = check_recovery(f, err);
     if (r == 0)
         r = check_allocator(f, err);
+    if (r == 0)
+        r = check_backups(f, err);
     if (r == 0)
         r = launch_ports_check_flag(f->launch_ports, err);
     if (r < 0)

@@ -29,6 +29,9 @@ struct master_flags {
     bool root_submissions;
     uint64_t usage_max_size; // 0: no ended task is recorded
     int64_t usage_max_age;
+    char *backup_dir; // `mesos cluster backup --scheduled` reads these three
+    int64_t backup_interval;
+    size_t backup_keep;
     int64_t allocation_interval; // 0: at once
     char *min_allocatable_resources;
     char *fair_sharing_excluded_resource_names;

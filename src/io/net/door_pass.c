@@ -14,7 +14,11 @@
 #include "base/text.h"
 #include "net/answer.h"
 #include "net/membership.h"
+#include "net/restored.h"
+#include "net/roster_feed.h"
 #include "wire/json_tree.h"
+
+#define REQUEST_HEAD " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
 
 // The door may wait 10 s for its name service, and then 20 s for an election.
 enum { PATIENCE_S = 35, BODY_SIZE_MAX = 64 * 1024 };
@@ -48,12 +52,10 @@ static void on_data(void *ctx, const void *data, size_t size)
 }
 
 // Returns the response's status, or 0 if it did not come whole.
-static int exchange(int fd, struct buf *body)
+static int exchange(int fd, const char *request, struct buf *body)
 {
-    static const char request[] =
-        "GET /pass HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     static const struct answer_callbacks callbacks = {.on_head = on_head, .on_data = on_data};
-    if (send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL) < 0)
+    if (send(fd, request, strlen(request), MSG_NOSIGNAL) < 0)
         return 0;
     struct answer_reader answer = {0};
     answer_start(&answer, false, &callbacks, body);
@@ -103,7 +105,7 @@ int door_pass_ask(const char *folder, struct door_pass *ret_pass, struct error *
                          folder, strerror(-r));
     AUTO_BUF struct buf body = BUF_INIT;
     buf_init(&body, BODY_SIZE_MAX);
-    int status = exchange(fd, &body);
+    int status = exchange(fd, "GET /pass" REQUEST_HEAD "\r\n", &body);
     if (status == 0 || body.size == 0)
         return error_set(err, -EAGAIN, "mesos-door does not answer at %s/" MEMBERSHIP_DOOR, folder);
     if (status == 200)
@@ -117,4 +119,26 @@ void door_pass_free(struct door_pass *pass)
         explicit_bzero(pass->key, strlen(pass->key));
     mem_free(TAKE_PTR(pass->key));
     mem_free(TAKE_PTR(pass->certificate));
+}
+
+int door_tell_masters(const char *folder, const char *roster, struct error *err)
+{
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    AUTO_FREE char *key = NULL;
+    AUTO_BUF struct buf body = BUF_INIT;
+    char proof[PKI_FINGERPRINT_SIZE];
+    int r = membership_read_pem(folder, MEMBER_KIND_AGENT, MEMBERSHIP_KEY, &key, err);
+    if (r < 0)
+        return r;
+    pki_hash_secret(key, proof);
+    AUTO_FREE char *request = mem_printf("POST " RESTORED_PATH REQUEST_HEAD FEED_PROOF_HEADER
+                                         ": %s\r\nContent-Length: %zu\r\n\r\n%s",
+                                         proof, strlen(roster), roster);
+    buf_init(&body, BODY_SIZE_MAX);
+    int status = fd >= 0 && door_connect(folder, fd) == 0 ? exchange(fd, request, &body) : 0;
+    if (status == 200)
+        return 0;
+    return error_set(err, status == 400 ? -EINVAL : -EAGAIN,
+                     "mesos-door has not taken the masters: %s",
+                     body.size > 0 ? text_trim(body.data) : "it does not answer");
 }

@@ -6,7 +6,9 @@
 #include "store/ended.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <math.h>
+#include <pthread.h>
 #include <sqlite3.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -266,6 +268,72 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
     prune(&f, limits, now_ms);
     ask(&f, "COMMIT", 0);
     return close_file(&f, path);
+}
+
+// ---- backups ----
+
+static int copy_pages(const char *path, const char *copy, struct error *err)
+{
+    struct file from = {.err = err}, to = {.err = err};
+    if (!open_file(&from, path) && from.code == 0)
+        from.code = error_set(err, -ENODATA, "it has no tasks");
+    to.code = from.code < 0 ? from.code : sqlite_file_keep_private(copy, err);
+    if (to.code == 0)
+        note(&to, sqlite3_open_v2(copy, &to.db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL));
+    ask(&to, "PRAGMA journal_mode = OFF", 0);
+    ask(&to, "PRAGMA synchronous = OFF", 0);
+    if (to.code == 0) {
+        sqlite3_backup *backup = sqlite3_backup_init(to.db, "main", from.db, "main");
+        int result = backup != NULL ? sqlite3_backup_step(backup, -1) : SQLITE_ERROR;
+        sqlite3_backup_finish(backup);
+        note(&to, result);
+    }
+    int r = from.code < 0 ? 0 : close_file(&to, copy);
+    return close_file(&from, path) < 0 ? from.code : r;
+}
+
+// All copies have one name while they are made, so a crash leaves one behind at most.
+int ended_copy(const char *path, int *ret_fd, struct error *err)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    AUTO_FREE char *copy = mem_printf("%s.copy", path);
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return error_set(err, -ENODATA, "There is no %s", path);
+    pthread_mutex_lock(&lock);
+    (void)unlink(copy);
+    int r = copy_pages(path, copy, err);
+    if (r == 0 && (*ret_fd = open(copy, O_RDONLY | O_CLOEXEC)) < 0)
+        r = error_errno(err, -errno, "Cannot read %s", copy);
+    (void)unlink(copy);
+    pthread_mutex_unlock(&lock);
+    return r;
+}
+
+#define NEW_ID(column) "(SELECT new FROM ids WHERE old = e." column ")"
+
+int ended_merge(const char *path, const char *other, struct error *err)
+{
+    static const char
+        merge[] =
+            "BEGIN; INSERT INTO main.texts(text, last) SELECT text, last FROM other.texts WHERE "
+            "true"
+            " ON CONFLICT(text) DO UPDATE SET last = max(last, excluded.last);"
+            "CREATE TEMP TABLE ids(old INTEGER PRIMARY KEY, new INT);"
+            "INSERT INTO ids SELECT o.id, m.id FROM other.texts o JOIN main.texts m USING(text);"
+            // clang-format off
+        "INSERT OR IGNORE INTO main.ended SELECT ended_ms, id, " NEW_ID("framework_id") ", took_ms,"
+        " outcome, cpus, mem, gpus, used_cpu_ms, used_mem_kib, " NEW_ID("role") "," NEW_ID("user") ","
+        NEW_ID("framework") "," NEW_ID("node") "," NEW_ID("state") "," NEW_ID("agent_id") ","
+        NEW_ID("reason") "," NEW_ID("message") ", name FROM other.ended e; COMMIT";
+    // clang-format on
+    struct file f = {.err = err};
+    note(&f, sqlite3_open_v2(path, &f.db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL));
+    sqlite3_stmt *attach = prepare(&f, "ATTACH ? AS other");
+    sqlite3_bind_text(attach, 1, other, -1, SQLITE_STATIC);
+    run(&f, attach);
+    if (f.code == 0)
+        note(&f, sqlite3_exec(f.db, merge, NULL, NULL, NULL));
+    return close_file(&f, other);
 }
 
 // ---- sums ----

@@ -52,6 +52,11 @@ struct ended_limits {
 int ended_add(const char *path, const struct ended_task *tasks, size_t count,
               const struct ended_limits *limits, int64_t now_ms, struct error *err);
 
+// Opens a consistent copy, which has no name. -ENODATA: no task has been recorded.
+int ended_copy(const char *path, int *ret_fd, struct error *err);
+// Adds the tasks of another such file. Nobody else may have either file open.
+int ended_merge(const char *path, const char *other, struct error *err);
+
 enum { ENDED_BY_MAX = 3, ENDED_ROWS_MAX = 50000 };
 #define ENDED_BY_CHOICES "role user framework name node state day"
 

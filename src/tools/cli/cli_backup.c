@@ -39,7 +39,7 @@ struct plan {
 // ---- a file ----
 
 // It matches TIME_PATTERN.
-static const char *name_now(struct cli *cli)
+const char *cli_backup_name_now(struct cli *cli)
 {
     int64_t ms = (int64_t)(cli_now() * 1000);
     time_t seconds = (time_t)(ms / 1000);
@@ -57,8 +57,7 @@ static uint32_t tell_service(const struct backup *backup)
 }
 
 // A daemon that has lost its state goes on, and its backups must not displace the good ones.
-// Returns why `former` stays, as said of `next`, or NULL.
-static const char *tell_loss(const struct backup *former, const struct backup *next)
+const char *cli_backup_tell_loss(const struct backup *former, const struct backup *next)
 {
     int64_t lost_at = cli_backup_find_loss(next);
     if (lost_at != 0 && lost_at != cli_backup_find_loss(former))
@@ -74,7 +73,7 @@ static const char *tell_loss(const struct backup *former, const struct backup *n
 static int keep_beside(struct cli *cli, const char *path, size_t size, const char *why,
                        struct error *err)
 {
-    const char *kept = arena_printf(cli->arena, "%s.before-%s", path, name_now(cli));
+    const char *kept = arena_printf(cli->arena, "%s.before-%s", path, cli_backup_name_now(cli));
     AUTO_FREE char *data = NULL;
     if (file_read(path, size + 1, &data, &size, err) < 0 ||
         file_replace(kept, data, size, 0600, err) < 0)
@@ -107,7 +106,7 @@ static int prepare_replacing(struct cli *cli, const char *path, const struct bac
                          "%s is a backup of the cluster %s, and this is %s. Save the backup "
                          "under another name",
                          path, former.cluster.id, backup->cluster.id);
-    const char *loss = tell_loss(&former, backup);
+    const char *loss = cli_backup_tell_loss(&former, backup);
     return loss != NULL ? keep_beside(cli, path, (size_t)file.st_size, loss, err) : 0;
 }
 
@@ -133,53 +132,65 @@ static const char *name_prefix(struct cli *cli, const struct plan *plan,
 static const char *name_file(struct cli *cli, const struct plan *plan, const struct backup *backup)
 {
     return arena_printf(cli->arena, "%s/%s%s.db", plan->path, name_prefix(cli, plan, backup),
-                        name_now(cli));
+                        cli_backup_name_now(cli));
 }
 
-// As tell_loss, for a file and the next one. A file that cannot be read holds nothing.
-static const char *tell_loss_after(const glob_t *found, size_t at)
+// A file that cannot be read holds nothing.
+static const char *tell_loss_between(const char *path, const char *next_path)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct backup former, next;
-    if (at + 1 == found->gl_pathc ||
-        backup_read_file(found->gl_pathv[at], arena, &former, NULL) != 0)
+    if (backup_read_file(path, arena, &former, NULL) != 0)
         return NULL;
-    if (backup_read_file(found->gl_pathv[at + 1], arena, &next, NULL) != 0)
+    if (backup_read_file(next_path, arena, &next, NULL) != 0)
         return "cannot be read";
-    return tell_loss(&former, &next);
+    return cli_backup_tell_loss(&former, &next);
+}
+
+void cli_backup_list(const char *folder, const char *prefix, const char *suffix, glob_t *ret_found)
+{
+    AUTO_BUF struct buf pattern = BUF_INIT;
+    for (const char *at = folder; *at != '\0'; at++)
+        buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
+    buf_printf(&pattern, "/%s" TIME_PATTERN "%s", prefix, suffix);
+    *ret_found = (glob_t){0};
+    glob(pattern.data, 0, NULL, ret_found);
 }
 
 // The file that was just saved stays, even if the clock was set back.
+int cli_backup_remove_old(struct cli *cli, const glob_t *found, uint64_t keep, const char *saved,
+                          const char *(*tell_loss)(const char *path, const char *next_path),
+                          struct error *err)
+{
+    size_t left = found->gl_pathc;
+    for (size_t i = 0; i < found->gl_pathc && left > keep; i++) {
+        const char *path = found->gl_pathv[i];
+        if (strcmp(strrchr(path, '/'), strrchr(saved, '/')) == 0)
+            continue;
+        const char *loss = i + 1 < found->gl_pathc ? tell_loss(path, found->gl_pathv[i + 1]) : NULL;
+        if (loss != NULL)
+            cli_done(cli, "file", path, "kept", "Kept %s, since the next backup %s", path, loss);
+        else if (unlink(path) != 0)
+            return error_set(err, CLI_ERROR_FAILED, "Cannot remove %s: %s", path, strerror(errno));
+        else
+            cli_done(cli, "file", path, "removed", "Removed %s", path);
+        left--;
+    }
+    return 0;
+}
+
 static int remove_old(struct cli *cli, const struct plan *plan, const struct backup *backup,
                       const char *saved, struct error *err)
 {
-    AUTO_BUF struct buf pattern = BUF_INIT;
-    glob_t found = {0};
-    int r = 0;
+    glob_t found;
     // A master of an earlier release names no cluster, so two of them would share a prefix.
     if (backup->kind == BACKUP_OF_REGISTRY && backup->cluster.id[0] == '\0') {
         fprintf(stderr, "mesos: No backup is removed until the leading master is upgraded, because "
                         "it does not name its cluster\n");
         return 0;
     }
-    for (const char *at = plan->path; *at != '\0'; at++)
-        buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
-    buf_printf(&pattern, "/%s" TIME_PATTERN ".db", name_prefix(cli, plan, backup));
-    glob(pattern.data, 0, NULL, &found);
-    size_t left = found.gl_pathc;
-    for (size_t i = 0; r == 0 && i < found.gl_pathc && left > plan->keep; i++) {
-        const char *path = found.gl_pathv[i];
-        if (strcmp(strrchr(path, '/'), strrchr(saved, '/')) == 0)
-            continue;
-        const char *loss = tell_loss_after(&found, i);
-        if (loss != NULL)
-            cli_done(cli, "file", path, "kept", "Kept %s, since the next backup %s", path, loss);
-        else if (unlink(path) != 0)
-            r = error_set(err, CLI_ERROR_FAILED, "Cannot remove %s: %s", path, strerror(errno));
-        else
-            cli_done(cli, "file", path, "removed", "Removed %s", path);
-        left--;
-    }
+    cli_backup_list(plan->path, name_prefix(cli, plan, backup), ".db", &found);
+    int r = cli_backup_remove_old(cli, &found, plan->keep, saved, tell_loss_between, err);
     globfree(&found);
     return r;
 }
@@ -190,7 +201,7 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
 {
     AUTO_BUF struct buf bytes = BUF_INIT;
     struct backup backup;
-    int r = cli_group_fetch_backup(cli, &bytes, err);
+    int r = cli_group_fetch_backup(cli, cli_group_is_service(cli), &bytes, err);
     if (r != 0)
         return r;
     if (backup_read(bytes.data, bytes.size, cli->arena, &backup, err) != 0 ||
@@ -211,7 +222,8 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
               stderr);
     if (cli->output != CLI_JSON && backup_find(&backup, ACCESS_KEY_PREFIX "cluster") != NULL)
         cli_say(cli, "A restore also needs a copy of one master's " MEMBERSHIP_OF_PACKAGE
-                     ". Keep both secret: they hold the cluster's keys.");
+                     ". Keep both secret: they hold the cluster's keys. `mesos cluster backup` "
+                     "saves everything to one file.");
     return plan->keep > 0 ? remove_old(cli, plan, &backup, path, err) : 0;
 }
 
@@ -221,29 +233,22 @@ static void put_field(struct buf *form, const char *name, const char *value)
     text_percent_encode(form, value);
 }
 
-// Nobody reads the output of a schedule, so the master lists its failures as troubles. A backup by
-// hand makes it forget the schedules. Whether the master takes the news changes nothing here.
-static void tell_master(struct cli *cli, const struct plan *plan, const char *failure)
+int cli_backup_report(struct cli *cli, const struct cli_backup_report *report)
 {
-    bool is_schedule = plan->every_ns > 0 || plan->keep > 0;
-    if (!is_schedule && failure != NULL)
-        return;
-    if (!cli_knows_master(cli))
-        return;
     AUTO_BUF struct buf form = BUF_INIT;
-    buf_printf(&form, "kind=%s", cli_group_is_service(cli) ? "service" : "registry");
-    if (is_schedule) {
-        char host[256] = "";
-        (void)gethostname(host, sizeof(host) - 1);
-        put_field(&form, "host", host);
-        put_field(&form, "folder", plan->whole_path);
+    buf_printf(&form, "kind=%s", report->kind);
+    if (report->folder != NULL) {
+        put_field(&form, "host", report->host);
+        put_field(&form, "folder", report->folder);
     }
-    if (plan->every_ns > 0)
-        buf_printf(&form, "&every=%lldsecs", (long long)(plan->every_ns / NS_PER_S));
-    if (plan->keep > 0)
-        buf_printf(&form, "&keep=%llu", (unsigned long long)plan->keep);
-    if (failure != NULL)
-        put_field(&form, "failure", failure);
+    if (report->every_ns > 0)
+        buf_printf(&form, "&every=%lldsecs", (long long)(report->every_ns / NS_PER_S));
+    if (report->age_s > 0)
+        buf_printf(&form, "&age=%lldsecs", (long long)report->age_s);
+    if (report->keep > 0)
+        buf_printf(&form, "&keep=%llu", (unsigned long long)report->keep);
+    if (report->failure != NULL)
+        put_field(&form, "failure", report->failure);
     struct cli_request request = {.target = "/troubles/backup",
                                   .content_type = "application/x-www-form-urlencoded",
                                   .body = form.data,
@@ -251,9 +256,31 @@ static void tell_master(struct cli *cli, const struct plan *plan, const char *fa
                                   .timeout_ms = TELL_TIMEOUT_MS};
     struct cli_answer answer;
     struct error why;
-    if (cli_master_ask(cli, &request, &answer, &why) == CLI_ERROR_DENIED && is_schedule)
+    int r = cli_master_ask(cli, &request, &answer, &why);
+    if (r == CLI_ERROR_DENIED && report->folder != NULL)
         fprintf(stderr, "mesos: `mesos status` will not show how this schedule goes: %s\n",
                 why.text);
+    return r;
+}
+
+// Nobody reads the output of a schedule, so the master lists its failures as troubles. A backup by
+// hand makes it forget the schedules. Whether the master takes the news changes nothing here.
+static void tell_master(struct cli *cli, const struct plan *plan, const char *failure)
+{
+    bool is_schedule = plan->every_ns > 0 || plan->keep > 0;
+    char host[256] = "";
+    if ((!is_schedule && failure != NULL) || !cli_knows_master(cli))
+        return;
+    (void)gethostname(host, sizeof(host) - 1);
+    const struct cli_backup_report report = {
+        .kind = cli_group_is_service(cli) ? "service" : "registry",
+        .host = host,
+        .folder = is_schedule ? plan->whole_path : NULL,
+        .every_ns = plan->every_ns,
+        .keep = plan->keep,
+        .failure = failure,
+    };
+    (void)cli_backup_report(cli, &report);
 }
 
 static int save_and_tell(struct cli *cli, const struct plan *plan, struct error *err)

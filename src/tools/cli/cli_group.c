@@ -31,14 +31,14 @@ static bool is_service(const struct cli *cli)
 }
 
 // Finds the leader, or else any member that answers.
-static int find_member(struct cli *cli, int64_t wait_ns, struct address *ret_member,
-                       struct error *err)
+static int find_member(struct cli *cli, bool of_service, int64_t wait_ns,
+                       struct address *ret_member, struct error *err)
 {
     const struct address *service;
     struct master_list list;
     struct cli_answer answer;
     int r;
-    if (is_service(cli)) {
+    if (of_service) {
         r = cli_app_service(cli, &service, err);
         *ret_member = *service;
     } else if (election_is_url(cli->master)) {
@@ -54,8 +54,8 @@ static int find_member(struct cli *cli, int64_t wait_ns, struct address *ret_mem
 }
 
 // Sends a GET, or with `form` a POST, and follows redirects.
-static int ask(struct cli *cli, const struct address *member, const char *target, const char *form,
-               struct cli_answer *ret_answer, struct error *err)
+static int ask(struct cli *cli, bool of_service, const struct address *member, const char *target,
+               const char *form, struct cli_answer *ret_answer, struct error *err)
 {
     struct address at = *member;
     char name[ADDRESS_TEXT_SIZE];
@@ -69,7 +69,7 @@ static int ask(struct cli *cli, const struct address *member, const char *target
         .body = form,
         .body_size = form != NULL ? strlen(form) : 0,
     };
-    if (is_service(cli))
+    if (of_service)
         cli_app_log_in(cli, &request);
     for (int i = 0;; i++) {
         int r = cli_http_ask(cli, &request, ret_answer, err);
@@ -78,16 +78,17 @@ static int ask(struct cli *cli, const struct address *member, const char *target
         if (ret_answer->status != 307 || i == REDIRECTS_MAX || ret_answer->location == NULL ||
             address_parse_location(ret_answer->location, &at, NULL) < 0)
             return cli_http_check(ret_answer, address_text(&at, name),
-                                  is_service(cli) ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN, err);
+                                  of_service ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN, err);
         at.is_tls = member->is_tls;
     }
 }
 
-static int ask_view(struct cli *cli, const struct address *member, const char *target,
-                    const char *form, struct json_tree **ret_view, struct error *err)
+int cli_group_ask_view(struct cli *cli, bool of_service, const struct address *member,
+                       const char *target, const char *form, struct json_tree **ret_view,
+                       struct error *err)
 {
     struct cli_answer answer;
-    int r = ask(cli, member, target, form, &answer, err);
+    int r = ask(cli, of_service, member, target, form, &answer, err);
     if (r == 0 && json_tree_read(cli->arena, answer.body, answer.size, ret_view, err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The member's answer cannot be read");
     return r;
@@ -194,9 +195,9 @@ static int run_status(struct cli *cli, struct error *err)
 {
     struct address member;
     struct json_tree *view, *better;
-    int r = find_member(cli, STATUS_WAIT_NS, &member, err);
+    int r = find_member(cli, is_service(cli), STATUS_WAIT_NS, &member, err);
     if (r == 0)
-        r = ask_view(cli, &member, "/members", NULL, &view, err);
+        r = cli_group_ask_view(cli, is_service(cli), &member, "/members", NULL, &view, err);
     if (r != 0)
         return r;
     // The leader hears from everybody.
@@ -205,7 +206,7 @@ static int run_status(struct cli *cli, struct error *err)
     if (strcmp(leader, json_tree_text(view, "name")) != 0 &&
         address_parse(leader, member.port, &at, NULL) == 0) {
         at.is_tls = member.is_tls;
-        if (ask_view(cli, &at, "/members", NULL, &better, NULL) == 0)
+        if (cli_group_ask_view(cli, is_service(cli), &at, "/members", NULL, &better, NULL) == 0)
             view = better;
     }
     put_view(cli, view);
@@ -263,11 +264,11 @@ static int run_change(struct cli *cli, struct error *err)
         text_percent_encode(&form, cli->words[i]);
     }
     const char *target = arena_printf(cli->arena, "/members/%s", cli_command_word(cli->command));
-    int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
+    int r = find_member(cli, is_service(cli), CHANGE_WAIT_NS, &member, err);
     if (r == 0 && strcmp(cli_command_word(cli->command), "remove") != 0)
         r = check_kind(cli, cli->words[cli->word_count - 1], &member, err);
     if (r == 0)
-        r = ask_view(cli, &member, target, form.data, &view, err);
+        r = cli_group_ask_view(cli, is_service(cli), &member, target, form.data, &view, err);
     if (r != 0)
         return r;
     put_view(cli, view);
@@ -292,7 +293,7 @@ static int run_recover(struct cli *cli, struct error *err)
                     "other members need `mesos group reset%s`.",
                     cli->words[0], is_service(cli) ? " --marathon" : "");
     if (r == 0)
-        r = ask_view(cli, &member, "/members/recover", "", &view, err);
+        r = cli_group_ask_view(cli, is_service(cli), &member, "/members/recover", "", &view, err);
     if (r == 0)
         put_view(cli, view);
     return r;
@@ -307,19 +308,20 @@ bool cli_group_serves(struct cli *cli)
 {
     struct address member;
     struct error ignored;
-    if (find_member(cli, STATUS_WAIT_NS, &member, &ignored) != 0)
+    if (find_member(cli, is_service(cli), STATUS_WAIT_NS, &member, &ignored) != 0)
         return false;
     const struct json_tree *view = probe_view(cli, &member);
     return view != NULL && json_tree_is_true(view, "has_quorum");
 }
 
-int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err)
+int cli_group_fetch_backup(struct cli *cli, bool of_service, struct buf *ret_bytes,
+                           struct error *err)
 {
     struct address member;
     struct cli_answer answer;
-    int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
+    int r = find_member(cli, of_service, CHANGE_WAIT_NS, &member, err);
     if (r == 0)
-        r = ask(cli, &member, is_service(cli) ? "/members/backup" : "/registry/backup", NULL,
+        r = ask(cli, of_service, &member, of_service ? "/members/backup" : "/registry/backup", NULL,
                 &answer, err);
     if (r == 0)
         buf_append(ret_bytes, answer.body, answer.size);
@@ -447,9 +449,10 @@ const struct cli_command cli_group_commands[] = {
      .run = cli_group_reset},
     {.name = "group accept-loss",
      .summary = "Acknowledge a loss of state, once your work is restored (mesos-marathon).",
-     .help = "mesos-marathon cannot know what is missing after it has lost its state. This command "
-             "clears the problems state_lost and undefined_app_down. It starts, ends and deletes "
-             "nothing. Restore your apps and jobs first, as docs/admin/backup.md shows.",
+     .help =
+         "mesos-marathon cannot know what is missing after it has lost its state. This command "
+         "clears the problems state_lost and undefined_app_down. It starts, ends and deletes "
+         "nothing. Restore your apps and jobs first, as docs/troubleshooting/lost-state.md shows.",
      .flags = {AT_SERVICE},
      .examples = {{"group accept-loss", "the apps and jobs are defined again"}},
      .has_output = true,

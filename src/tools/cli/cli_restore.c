@@ -94,19 +94,24 @@ static bool has_time(const struct backup *backup)
     return backup->content.taken_at > BACKUP_TIME_UNKNOWN;
 }
 
-static void describe(struct cli *cli, const struct backup *backup)
+const char *cli_backup_tell_parts(struct cli *cli, const struct backup *backup)
 {
     AUTO_BUF struct buf holds = BUF_INIT;
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
         if (parts[i].kind == backup->kind)
             buf_printf(&holds, "%s%s: %zu", holds.size > 0 ? ", " : "", parts[i].name,
                        count_keys(backup, parts[i].prefix));
+    return arena_strdup(cli->arena, holds.data);
+}
+
+static void describe(struct cli *cli, const struct backup *backup)
+{
     cli_field(cli, "Kind", backup_kind_text(backup->kind));
     cli_field(cli, "Cluster", backup->cluster.id[0] != '\0' ? backup->cluster.id : "not known");
     cli_field(cli, "Taken",
               has_time(backup) ? cli_text_time(cli->arena, (double)backup->content.taken_at / 1000)
                                : "not known");
-    cli_field(cli, "Holds", holds.data);
+    cli_field(cli, "Holds", cli_backup_tell_parts(cli, backup));
     if (cli_backup_find_loss(backup) != 0)
         cli_field(cli, "Warning", "it was taken after a loss of the state, and may lack work");
     cli_field(cli, "Checked",
@@ -252,15 +257,26 @@ static bool is_own_group(struct cli *cli, const struct target *t, const struct b
     return id[0] != '\0' && memmem(framework->value, framework->size, id, strlen(id)) != NULL;
 }
 
-// With a `backup`, only its own group counts. These commands must also work while masters hang, so
-// a process with a time limit looks.
+// A directory without a note, or masters that do not answer, leave that open.
+static bool is_other_cluster(struct cli *cli, const struct target *t)
+{
+    const struct cluster_claim own = find_own_cluster(cli, t);
+    struct error ignored;
+    const char *id = "";
+    return own.id[0] != '\0' && cli_knows_master(cli) &&
+           cli_find_cluster_id(cli, &id, &ignored) == 0 && id[0] != '\0' && strcmp(id, own.id) != 0;
+}
+
+// Only the group of the `backup` counts, or else that of the directory. These commands must also
+// work while masters hang, so a process with a time limit looks.
 static bool group_serves(struct cli *cli, const struct target *t, const struct backup *backup)
 {
     int status = 0;
     pid_t child = fork();
     if (child == 0) {
         alarm(LOOK_SECONDS);
-        bool serves = cli_group_serves(cli) && (backup == NULL || is_own_group(cli, t, backup));
+        bool serves = cli_group_serves(cli) &&
+                      (backup != NULL ? is_own_group(cli, t, backup) : !is_other_cluster(cli, t));
         _exit(serves ? EXIT_SUCCESS : EXIT_FAILURE);
     }
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
@@ -317,15 +333,11 @@ static int keep_former(struct cli *cli, const struct target *t, const char **fol
     return 0;
 }
 
-// The new file is on the disk before anything is moved, so a full disk changes nothing.
-static int replace(struct cli *cli, const struct target *t, const struct backup *backup,
-                   const char **folder, struct error *err)
+int cli_restore_write(const struct backup *backup, const char *work_dir, const char *path,
+                      struct error *err)
 {
-    const char *path = path_in(cli, t, t->file_name, ""),
-               *next = path_in(cli, t, t->file_name, ".next");
     const struct store_batch batch = {.items = backup->content.items,
                                       .count = backup->content.count};
-    AUTO_CLOSE int directory = open(t->work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     AUTO_FREE void *data = NULL;
     struct stat owner;
     size_t size = 0;
@@ -334,10 +346,21 @@ static int replace(struct cli *cli, const struct target *t, const struct backup 
         r = seal_add(&data, &size,
                      has_time(backup) ? backup->content.taken_at : BACKUP_TIME_UNKNOWN, err);
     if (r == 0)
-        r = file_replace(next, data, size, 0600, err);
-    if (r == 0 && geteuid() == 0 && fstat(directory, &owner) == 0 &&
-        lchown(next, owner.st_uid, owner.st_gid) != 0)
-        r = error_errno(err, -errno, "Cannot give %s to the owner of its folder", next);
+        r = file_replace(path, data, size, 0600, err);
+    if (r == 0 && geteuid() == 0 && stat(work_dir, &owner) == 0 &&
+        lchown(path, owner.st_uid, owner.st_gid) != 0)
+        r = error_errno(err, -errno, "Cannot give %s to the owner of its folder", path);
+    return r;
+}
+
+// The new file is on the disk before anything is moved, so a full disk changes nothing.
+static int replace(struct cli *cli, const struct target *t, const struct backup *backup,
+                   const char **folder, struct error *err)
+{
+    const char *path = path_in(cli, t, t->file_name, ""),
+               *next = path_in(cli, t, t->file_name, ".next");
+    AUTO_CLOSE int directory = open(t->work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int r = cli_restore_write(backup, t->work_dir, next, err);
     if (r == 0)
         r = keep_former(cli, t, folder, err);
     if (r == 0 && (rename(next, path) != 0 || fsync(directory) != 0))

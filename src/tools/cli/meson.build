@@ -15,7 +15,11 @@ document_lib = static_library('meseta-document', files('document/document.c', 'd
 document_dep = declare_dependency(link_with: document_lib, include_directories: inc, dependencies: document_deps)
 notes_lib = static_library('meseta-notes', files('cli_notes.c'), include_directories: inc, dependencies: [base_dep])
 notes_dep = declare_dependency(link_with: notes_lib, include_directories: inc, dependencies: [base_dep])
-command_deps = [document_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+# So is what reads the backup of a cluster.
+contents_deps = [backup_dep, access_dep, net_dep, dependency('libcrypto')]
+contents_lib = static_library('meseta-contents', files('backup/archive.c', 'backup/contents.c'), include_directories: inc, dependencies: contents_deps)
+contents_dep = declare_dependency(link_with: contents_lib, include_directories: inc, dependencies: contents_deps)
+command_deps = [contents_dep, document_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
@@ -24,6 +28,7 @@ command_lib = static_library('meseta-command', files(
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_spread.c',
   'access/cli_settings.c', 'access/cli_tokens.c',
+  'backup/local_settings.c', 'backup/recover.c', 'backup/restore.c', 'backup/save.c', 'backup/schedule.c', 'backup/successor.c',
   'join/cli_join.c', 'join/cli_join_alone.c', 'join/cli_join_ask.c',
   'join/cli_join_folder.c', 'join/cli_join_services.c', 'join/cli_leave.c',
   'join/founding.c', 'join/cli_join_again.c', 'join/cli_restore_members.c',

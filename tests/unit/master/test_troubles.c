@@ -566,7 +566,8 @@ static void a_schedule_of_backups_is_watched(void **state)
     round.failure = NULL;
     master_note_backup(c->w.master, &round, c->w.now);
     assert_string_equal(after(c, 45), "");
-    master_note_backup(c->w.master, &(struct master_backup){.is_of_service = true}, c->w.now);
+    master_note_backup(c->w.master, &(struct master_backup){.kind = MASTER_BACKUP_SERVICE},
+                       c->w.now);
     assert_string_equal(after(c, 10), "backup_overdue:h ");
     master_note_backup(c->w.master, &(struct master_backup){0}, c->w.now);
     assert_string_equal(after(c, 1), "");

@@ -76,7 +76,7 @@ export default {
   backup_failed: ['O último backup ({1}) para {2} em {0} falhou: {3}',
     'Corrija isso e salve um backup; um backup salvo em arquivo também encerra este aviso, se a agenda foi abandonada.'],
   backup_overdue: ['A agenda em {0} não salva nenhum backup ({1}) em {2} há mais de dois intervalos.',
-    'Inicie `mesos group backup --every` lá de novo; se a agenda foi abandonada, salve um backup em arquivo.'],
+    'Veja `systemctl status mesos-backup` lá. Ou inicie seu `mesos group backup --every` de novo; se a agenda foi abandonada, salve um backup em arquivo.'],
   no_agents: ['Nenhum agente aceita tarefas.',
     'Inicie ou reative um agente. Se há agentes rodando, os logs deles dizem por que ficam de fora.'],
   agents_unreported: ['Agentes de uma versão anterior ou do Apache Mesos não informam os seus discos, certificados e relógios: {1} ao todo, como {0}.',

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/text_file.h"
 #include "master/troubles.h"
+#include "masterd/usage/ended.h"
 #include "model/trouble_machine.h"
 #include "net/http_origin.h"
 #include "wire/json_tree.h"
@@ -450,6 +451,9 @@ int master_access_open(struct master_server *server, struct error *err)
     api_router_add(server->router, access_issue_routes, s);
     api_router_add(server->router, access_admin_routes, s);
     api_router_add(server->router, access_settings_routes, s);
+    api_router_add(server->router, master_usage_backup_routes, server);
+    s->restored.env = server->env;
+    api_restored_add_route(server->router, &s->restored);
     return read_founding(s, err);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "access/access.h"
+#include "api/restored.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -30,6 +31,8 @@ struct master_access {
     struct list commits;                      // not durable yet, the oldest first
     struct timer chores;
     int64_t next_warning;
+
+    struct api_restored restored;
 
     // roster.c
     struct membership_follower follower;

@@ -10,9 +10,10 @@
 
 struct master_troubles {
     struct master_server *server;
-    struct troubles *set; // the core's
-    char *name;           // of this master: "host:port"
-    bool hides_paths;     // the set names none
+    const struct master_flags *backup_flags; // NULL: backups are off, or are expected already
+    struct troubles *set;                    // the core's
+    char *name;                              // of this master: "host:port"
+    bool hides_paths;                        // the set names none
 
     // survey.c
     struct checkup *checkup;

@@ -8,7 +8,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/access/secure.h"
+#include "masterd/flags.h"
 #include "masterd/troubles/shell.h"
+#include "net/membership.h"
 #include "replica/member/member.h"
 
 #define PAUSE_NS NS_PER_S
@@ -66,6 +68,20 @@ static void go_on(struct env_hook *hook, struct instant now)
     env_timer_set(server->env, &t->timer, pause > PAUSE_NS ? pause : PAUSE_NS);
 }
 
+// So the backups are overdue also if this master's schedule never runs.
+static void expect_backups(struct master_troubles *t, struct instant now)
+{
+    const struct master_flags *flags = t->backup_flags;
+    if (flags == NULL || !t->server->recovered || membership_own_master() == NULL)
+        return;
+    const struct master_backup backup = {.kind = MASTER_BACKUP_CLUSTER,
+                                         .host = membership_own_master()->name,
+                                         .folder = flags->backup_dir,
+                                         .every_ns = flags->backup_interval};
+    master_note_backup(t->server->core, &backup, now);
+    t->backup_flags = NULL;
+}
+
 static void on_survey_due(struct timer *timer, struct instant now)
 {
     struct master_troubles *t = CONTAINER_OF(timer, struct master_troubles, timer);
@@ -73,6 +89,7 @@ static void on_survey_due(struct timer *timer, struct instant now)
                                        .name_machine = master_access_name_machine,
                                        .ctx = t->server};
     t->spent_ns = 0;
+    expect_backups(t, now);
     troubles_begin_survey(t->set);
     go_on(&t->step, now);
 }
@@ -119,13 +136,18 @@ static void take_report(void *ctx, struct http_request *r)
 static const char *read_backup(struct http_request *r, struct master_backup *ret_backup)
 {
     const char *kind = http_form(r, "kind"), *every = http_form(r, "every");
-    const char *keep = http_form(r, "keep");
-    struct master_backup backup = {.is_of_service = text_is_equal(kind, "service"),
-                                   .host = http_form(r, "host"),
+    const char *keep = http_form(r, "keep"), *age = http_form(r, "age");
+    struct master_backup backup = {.host = http_form(r, "host"),
                                    .folder = http_form(r, "folder"),
                                    .failure = http_form(r, "failure")};
-    if (!backup.is_of_service && !text_is_equal(kind, "registry"))
-        return "Parameter 'kind' must be 'registry' or 'service'";
+    while (backup.kind < MASTER_BACKUP_KIND_COUNT &&
+           !text_is_equal(kind, master_backup_kinds[backup.kind]))
+        backup.kind++;
+    if (backup.kind == MASTER_BACKUP_KIND_COUNT)
+        return "Parameter 'kind' must be 'registry' or 'service', or 'cluster' for both";
+    if (age != NULL && (text_parse_duration(age, &backup.age_ns, NULL) < 0 || backup.age_ns < 0 ||
+                        backup.age_ns > INT64_MAX / 4))
+        return "Parameter 'age' must be a duration, such as 1hrs";
     if ((backup.host == NULL) != (backup.folder == NULL))
         return "Give both 'host' and 'folder', or neither";
     if (backup.folder == NULL && (backup.failure != NULL || every != NULL || keep != NULL))
@@ -147,7 +169,7 @@ static void take_backup(void *ctx, struct http_request *r)
     struct master_server *server = ((struct master_troubles *)ctx)->server;
     if (!master_require_recovery(server, r) || !master_require_admin(r) ||
         !api_pass(r, ACTION_VIEW_FLAGS) ||
-        !api_require_understood_form(r, "kind host folder failure every keep"))
+        !api_require_understood_form(r, "kind host folder failure every keep age"))
         return;
     struct master_backup backup;
     const char *fault = read_backup(r, &backup);
@@ -155,6 +177,7 @@ static void take_backup(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "%s", fault);
         return;
     }
+    expect_backups(ctx, env_now(server->env)); // or the next survey would replace this report
     master_note_backup(server->core, &backup, env_now(server->env));
     http_respond_status(r, 202);
 }
@@ -171,7 +194,7 @@ static const struct api_route routes[] = {
 
 static const struct api_route changing_routes[] = {
     {"/troubles/backup", ACTION_VIEW_ROLE, "POST", take_backup,
-     "Where `mesos group backup` says how a round of its schedule went."},
+     "Where a schedule of backups says how a round went."},
     {0},
 };
 
@@ -190,6 +213,9 @@ void master_troubles_new(struct master_server *server, const struct master_serve
                                                        .program = "mesos-master",
                                                        .unit = "mesos-master",
                                                        .work_dir = options->move.work_dir});
+    const struct master_flags *flags = options->flag_values;
+    if (flags != NULL && flags->backup_dir != NULL && flags->backup_dir[0] != '\0')
+        t->backup_flags = flags;
     t->timer.run = on_survey_due;
     t->step.run = go_on;
     list_init(&t->step.link);

@@ -32,4 +32,5 @@ bool master_ended_copy_waiting(const struct master_server *server, uint64_t *unt
 const char *master_ended_path(const struct master_server *server); // NULL: nothing is recorded
 void master_ended_put_metrics(const struct master_server *server, struct api_metric_sink *sink);
 
+extern const struct api_route master_usage_backup_routes[]; // only for a secure cluster
 extern const struct api_route master_usage_routes[];

@@ -383,7 +383,7 @@ static void leave_server(struct zk *zk, const char *path)
 {
     log_error("The ZooKeeper server at %s has missed a change of %s, or the ensemble's leader has. "
               "The %s tries another server. See 'A ZooKeeper server that has missed a change' in "
-              "docs/admin/backup.md",
+              "docs/mesos/backup.md",
               zoo_get_current_server(zk->handle), path, zk->user);
     shutdown(zk->poll_fd, SHUT_RDWR);
 }

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "cli/access/cli_access.h"
 #include "cli/access/cli_settings.h"
+#include "cli/backup/cli_cluster_backup.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_join_rows.h"
@@ -106,16 +107,8 @@ int cli_cluster_authority(struct cli *cli, struct error *err)
     return r;
 }
 
-const struct cli_command cli_cluster_commands[] = {CLI_CLUSTER_INIT,
-                                                   CLI_CLUSTER_JOIN,
-                                                   CLI_CLUSTER_START,
-                                                   CLI_CLUSTER_LOCK,
-                                                   CLI_CLUSTER_LEAVE,
-                                                   CLI_CLUSTER_TOKEN,
-                                                   CLI_CLUSTER_AUTHORITY,
-                                                   CLI_CLUSTER_SET,
-                                                   CLI_CLUSTER_UNSET,
-                                                   CLI_CLUSTER_SETTINGS,
-                                                   CLI_CLUSTER_ADOPT_DEFAULTS,
-                                                   CLI_CLUSTER_READDRESS,
-                                                   {0}};
+const struct cli_command cli_cluster_commands[] = {
+    CLI_CLUSTER_INIT,   CLI_CLUSTER_JOIN,     CLI_CLUSTER_START,          CLI_CLUSTER_LOCK,
+    CLI_CLUSTER_LEAVE,  CLI_CLUSTER_TOKEN,    CLI_CLUSTER_AUTHORITY,      CLI_CLUSTER_SET,
+    CLI_CLUSTER_UNSET,  CLI_CLUSTER_SETTINGS, CLI_CLUSTER_ADOPT_DEFAULTS, CLI_CLUSTER_READDRESS,
+    CLI_CLUSTER_BACKUP, CLI_CLUSTER_RESTORE,  CLI_CLUSTER_RECOVER,        {0}};

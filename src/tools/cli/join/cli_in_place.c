@@ -33,7 +33,7 @@ static const char *find_flag(const struct cli *cli, const char *name)
     return NULL;
 }
 
-static bool is_wanted(const struct cli *cli)
+bool in_place_is_wanted(const struct cli *cli)
 {
     return find_flag(cli, "in-place") != NULL;
 }
@@ -213,7 +213,7 @@ static int read_lock_port(const struct cli *cli, uint16_t *ret_port, struct erro
 {
     const char *text = find_flag(cli, "locksmith-port");
     uint64_t value = LOCKSMITH_PORT;
-    if (text != NULL && !is_wanted(cli))
+    if (text != NULL && !in_place_is_wanted(cli))
         return error_set(err, CLI_ERROR_USAGE, "--locksmith-port is only for --in-place");
     if (text != NULL && (text_parse_u64(text, &value, NULL) < 0 || value - 1 >= UINT16_MAX))
         return error_set(err, CLI_ERROR_USAGE, "--locksmith-port must be from 1 to 65535, not '%s'",
@@ -239,7 +239,7 @@ int in_place_adapt(struct cli *cli, struct member_machine *machine, const char *
 {
     uint16_t port;
     int r = read_lock_port(cli, &port, err);
-    if (r < 0 || !is_wanted(cli) || machine->kind != MEMBER_KIND_MASTER)
+    if (r < 0 || !in_place_is_wanted(cli) || machine->kind != MEMBER_KIND_MASTER)
         return r;
     if (text_is_equal(cli->command->name, "cluster init"))
         r = check_lock_port(port, err);
@@ -250,11 +250,11 @@ int in_place_adapt(struct cli *cli, struct member_machine *machine, const char *
 
 int in_place_check_cluster(const struct cli *cli, const struct json_tree *answer, struct error *err)
 {
-    if (json_tree_is_true(answer, "is_locking") && !is_wanted(cli))
+    if (json_tree_is_true(answer, "is_locking") && !in_place_is_wanted(cli))
         return error_set(err, CLI_ERROR_USAGE,
                          "That cluster is not locked yet. Its own machines join with --in-place. "
                          "Laptops and new machines come after `mesos cluster lock`");
-    if (!json_tree_has(answer, "is_locking") && is_wanted(cli))
+    if (!json_tree_has(answer, "is_locking") && in_place_is_wanted(cli))
         return error_set(err, CLI_ERROR_USAGE,
                          "That cluster was not made by `init --in-place`, so this machine's tasks "
                          "are not its own. Leave --in-place out");
@@ -274,7 +274,7 @@ int in_place_note(struct cli *cli, const struct join_folder *folder,
     (void)rmdir(state);
     uint16_t port;
     int r = read_lock_port(cli, &port, err);
-    if (r < 0 || !is_wanted(cli))
+    if (r < 0 || !in_place_is_wanted(cli))
         return r;
     const char *text =
         token != NULL

@@ -11,6 +11,8 @@
 
 // ---- a machine joins (cli_in_place.c) ----
 
+bool in_place_is_wanted(const struct cli *cli); // false for a command without that flag
+
 // Fits a master's plan to the daemons that run here. `hosts` has room for PKI_HOSTS_MAX.
 int in_place_adapt(struct cli *cli, struct member_machine *machine, const char **hosts,
                    size_t *host_count, struct error *err);

@@ -36,12 +36,6 @@
 enum { SERVICE_PORT = 8080, FURTHER_ADDRESSES_MAX = 8, TOKEN_SIZE_MAX = 8192 };
 enum { FURTHER_MASTERS = 2 }; // for the token that `init` prints
 
-// What the flags and the machine say, before anything is changed.
-struct plan {
-    const char *folder;
-    struct join_request request; // without the keys
-};
-
 // ---- the plan ----
 
 static int read_port(const struct cli *cli, const char *flag, uint16_t *port, struct error *err)
@@ -60,7 +54,7 @@ static int read_port(const struct cli *cli, const char *flag, uint16_t *port, st
     return 0;
 }
 
-static void add_host(struct cli *cli, struct plan *plan, const char *host)
+static void add_host(struct cli *cli, struct join_plan *plan, const char *host)
 {
     for (size_t i = 0; i < plan->request.host_count; i++)
         if (text_is_equal_nocase(plan->request.hosts[i], host))
@@ -70,7 +64,8 @@ static void add_host(struct cli *cli, struct plan *plan, const char *host)
 }
 
 // The others get an IP address, since they may be unable to resolve this machine's name.
-static int find_addresses(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
+static int find_addresses(struct cli *cli, const char *peers, struct join_plan *plan,
+                          struct error *err)
 {
     char own[INET_ADDRSTRLEN];
     int r = own_host_find(peers, own, err);
@@ -86,7 +81,7 @@ static int find_addresses(struct cli *cli, const char *peers, struct plan *plan,
     return 0;
 }
 
-static int find_names(struct cli *cli, const char *peers, struct plan *plan, struct error *err)
+static int find_names(struct cli *cli, const char *peers, struct join_plan *plan, struct error *err)
 {
     struct member_machine *m = &plan->request.machine;
     const char *address = cli_flag_value(cli, "address"), *name = cli_flag_value(cli, "name");
@@ -118,7 +113,7 @@ static int find_names(struct cli *cli, const char *peers, struct plan *plan, str
 }
 
 // `token` is NULL for the first machine.
-static int make_plan(struct cli *cli, const struct join_token *token, struct plan *plan,
+static int make_plan(struct cli *cli, const struct join_token *token, struct join_plan *plan,
                      struct error *err)
 {
     struct member_machine *m = &plan->request.machine;
@@ -164,7 +159,7 @@ static bool has_only_ipv6(void)
 // No other machine could join a cluster on 127.0.0.1.
 static int check_ipv4(struct cli *cli, const struct member_machine *m, struct error *err)
 {
-    if (m->address_is_given || cli_has_flag(cli, "in-place") || !has_only_ipv6())
+    if (m->address_is_given || in_place_is_wanted(cli) || !has_only_ipv6())
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
                      "This machine has only IPv6 addresses, and a master needs IPv4. Give it an "
@@ -183,12 +178,12 @@ static int require_usual_folder(const char *folder, struct error *err)
                      folder);
 }
 
-static int check_services(struct cli *cli, const struct plan *plan, struct error *err)
+static int check_services(struct cli *cli, const struct join_plan *plan, struct error *err)
 {
     if (cli_has_flag(cli, "no-start"))
         return 0;
     int r = require_usual_folder(plan->folder, err);
-    const char *step = cli_has_flag(cli, "in-place") ? "check-in-place" : "check";
+    const char *step = in_place_is_wanted(cli) ? "check-in-place" : "check";
     return r != 0 ? r : join_services_run(cli, step, &plan->request.machine, err);
 }
 
@@ -229,7 +224,8 @@ static int start_and_tell(struct cli *cli, const struct member_machine *m, const
     return 0;
 }
 
-static int finish(struct cli *cli, const struct plan *plan, const char *what, struct error *err)
+static int finish(struct cli *cli, const struct join_plan *plan, const char *what,
+                  struct error *err)
 {
     const struct member_machine *m = &plan->request.machine;
     note_machine(m);
@@ -237,7 +233,7 @@ static int finish(struct cli *cli, const struct plan *plan, const char *what, st
     if (!m->address_is_given && host_is_loopback(m->address))
         fputs("mesos: This machine has no network address, so no other machine can reach it\n",
               stderr);
-    if (cli_has_flag(cli, "in-place"))
+    if (in_place_is_wanted(cli))
         return in_place_start(cli, plan->folder, m, err);
     if (!cli_has_flag(cli, "no-start"))
         return start_and_tell(cli, m, what, err);
@@ -259,6 +255,9 @@ int cli_cluster_start(struct cli *cli, struct error *err)
         return err->code = CLI_ERROR_FAILED;
     if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
         return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
+    if (access(MEMBERSHIP_OF_PACKAGE "/" JOIN_RESTORE_MARK, F_OK) == 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "A restore was interrupted here. Type that `mesos cluster restore` again");
     note_machine(&machine);
     if (locking_is_in_place(MEMBERSHIP_OF_PACKAGE) && !cli_has_flag(cli, "alone"))
         return in_place_start(cli, MEMBERSHIP_OF_PACKAGE, &machine, err);
@@ -315,7 +314,7 @@ static int seed_settings(const struct join_folder *folder, const char *json, str
     return settings_folder_seed(folder->path, founding->settings, founding->n_settings, err);
 }
 
-static int found(const struct plan *plan, const struct join_folder *folder,
+static int found(const struct join_plan *plan, const struct join_folder *folder,
                  struct founding_options *options, bool *is_begun, struct error *err)
 {
     options->name = plan->request.machine.name;
@@ -375,9 +374,9 @@ static int choose_defaults(const struct cli *cli, struct founding_options *o, st
     return 0;
 }
 
-static int make_first_folder(struct cli *cli, const struct plan *plan, struct error *err)
+static int make_first_folder(struct cli *cli, const struct join_plan *plan, struct error *err)
 {
-    struct founding_options options = {.is_locking = cli_has_flag(cli, "in-place")};
+    struct founding_options options = {.is_locking = in_place_is_wanted(cli)};
     int r = read_founding_flags(cli, &options, err);
     if (r == 0)
         r = choose_defaults(cli, &options, err);
@@ -415,9 +414,8 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     return 0;
 }
 
-static int tell_next_steps(struct cli *cli, struct error *err)
+int join_tell_tokens(struct cli *cli, struct error *err)
 {
-    const char *program = cli_access_name_program(cli);
     int r = tell_token(cli, MEMBER_KIND_MASTER,
                        "To add a master, run this there. Three survive the loss of one:", err);
     if (r == 0)
@@ -425,30 +423,40 @@ static int tell_next_steps(struct cli *cli, struct error *err)
     if (r == 0 && cli->output != CLI_JSON)
         cli_print("\nKeep these tokens secret. Where other users can log in, run `sudo %s cluster "
                   "join -`,\nand paste the token then. They last a day, and the first admits two "
-                  "masters.\n`mesos cluster token` makes more.\n\n"
-                  "To let a person in:\n  sudo %s user add NAME\n",
-                  program, program);
+                  "masters.\n`mesos cluster token` makes more.\n",
+                  cli_access_name_program(cli));
     return r;
+}
+
+static int tell_next_steps(struct cli *cli, struct error *err)
+{
+    int r = join_tell_tokens(cli, err);
+    if (r == 0 && cli->output != CLI_JSON)
+        cli_print("\nTo let a person in:\n  sudo %s user add NAME\n", cli_access_name_program(cli));
+    return r;
+}
+
+int join_plan_first_master(struct cli *cli, struct join_plan *plan, struct error *err)
+{
+    int r = make_plan(cli, NULL, plan, err);
+    if (r == 0)
+        r = check_services(cli, plan, err);
+    if (r == 0)
+        r = own_host_confirm(cli, &plan->request.machine, err);
+    return r != 0 ? r : check_ipv4(cli, &plan->request.machine, err);
 }
 
 int cli_cluster_init(struct cli *cli, struct error *err)
 {
-    struct plan plan = {0};
-    int r = make_plan(cli, NULL, &plan, err);
-    if (r == 0)
-        r = check_services(cli, &plan, err);
-    if (r == 0)
-        r = own_host_confirm(cli, &plan.request.machine, err);
-    if (r == 0)
-        r = check_ipv4(cli, &plan.request.machine, err);
+    struct join_plan plan = {0};
+    int r = join_plan_first_master(cli, &plan, err);
     if (r == 0)
         r = make_first_folder(cli, &plan, err);
     if (r == 0)
         r = finish(cli, &plan, "is the first master of a new cluster", err);
     if (r != 0 || cli_has_flag(cli, "no-start"))
         return r;
-    return cli_has_flag(cli, "in-place") ? in_place_tell_next_steps(cli, err)
-                                         : tell_next_steps(cli, err);
+    return in_place_is_wanted(cli) ? in_place_tell_next_steps(cli, err) : tell_next_steps(cli, err);
 }
 
 // ---- join ----
@@ -481,10 +489,10 @@ int join_read_token(const struct cli *cli, bool is_for_person, struct join_token
 }
 
 // In place, the daemons are the cluster's already. With --no-start, no settings are known.
-static int list_settings(struct cli *cli, struct plan *plan, struct error *err)
+static int list_settings(struct cli *cli, struct join_plan *plan, struct error *err)
 {
     if (plan->request.machine.kind != MEMBER_KIND_MASTER || cli_has_flag(cli, "ignore-settings") ||
-        cli_has_flag(cli, "in-place"))
+        in_place_is_wanted(cli))
         return 0;
     plan->request.settings = "";
     if (cli_has_flag(cli, "no-start"))
@@ -511,7 +519,7 @@ static int save_settings(struct cli *cli, const struct join_folder *folder,
     return 0;
 }
 
-static int take_admission(struct cli *cli, const struct plan *plan,
+static int take_admission(struct cli *cli, const struct join_plan *plan,
                           const struct join_folder *folder, const struct json_tree *answer,
                           struct error *err)
 {
@@ -530,7 +538,7 @@ static int take_admission(struct cli *cli, const struct plan *plan,
                             cli_json_text(cli, json_tree_get(answer, "roster")), err);
 }
 
-static int make_further_folder(struct cli *cli, const struct plan *plan,
+static int make_further_folder(struct cli *cli, const struct join_plan *plan,
                                const struct join_token *token, struct error *err)
 {
     int r = join_find_master(cli, token, NULL, err);
@@ -555,7 +563,7 @@ static int make_further_folder(struct cli *cli, const struct plan *plan,
 int cli_cluster_join(struct cli *cli, struct error *err)
 {
     struct join_token token;
-    struct plan plan = {0};
+    struct join_plan plan = {0};
     int r = join_read_token(cli, false, &token, err);
     if (r == 0 && cli_has_flag(cli, "again"))
         return join_again(cli, &token, err);

@@ -12,6 +12,8 @@
 
 // ---- the folder (cli_join_folder.c) ----
 
+#define JOIN_RESTORE_MARK "restoring" // is there until `mesos cluster restore` has finished
+
 struct join_folder {
     const char *path;
     int fd, lock_fd; // -1: not open
@@ -77,6 +79,8 @@ int join_act_as_machine(struct cli *cli, const char *folder, struct error *err);
 
 // ---- after the loss of all masters (cli_join_alone.c) ----
 
+// Whether anything listens at HOST:PORT. It waits for some seconds at most.
+bool join_takes_connections(struct cli *cli, const char *master);
 // Has this master lead alone, and removes the others. join_services_start does the rest.
 int join_go_on_alone(struct cli *cli, const struct member_machine *machine, struct error *err);
 
@@ -112,3 +116,15 @@ struct join_request {
 int join_ask_for_machine(struct cli *cli, const struct join_token *token,
                          const struct join_request *request, struct json_tree **ret_answer,
                          bool *may_be_admitted, struct error *err);
+
+// ---- the first master (cli_join.c) ----
+
+// What the flags and the machine say, before anything is changed.
+struct join_plan {
+    const char *folder;
+    struct join_request request; // without the keys
+};
+// Makes the plan, and refuses a machine that cannot become the only master of a cluster.
+int join_plan_first_master(struct cli *cli, struct join_plan *plan, struct error *err);
+int join_tell_tokens(struct cli *cli,
+                     struct error *err); // prints the commands for further machines

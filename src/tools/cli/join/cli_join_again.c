@@ -2,10 +2,15 @@
 //
 // `mesos cluster join --again`, for an agent machine that a restore has forgotten. It only has the
 // cluster list its key again. The door and the agent keep asking, so they return by themselves.
+// If `mesos cluster restore` has replaced all masters, the door is told the new ones.
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_parts.h"
 #include "cli/join/cli_join.h"
+#include "net/door_pass.h"
+
+enum { ANSWER_MS = 5000 };
 
 static int check_flags(const struct cli *cli, struct error *err)
 {
@@ -35,7 +40,34 @@ static int check_machine(const char *folder, const struct join_token *token,
     return 0;
 }
 
-// A restore may have changed the authority. But the door can only return to a master that it knows.
+// It only keeps a token of another cluster from being used by mistake, so any server will do.
+static bool has_revoked(struct cli *cli, const struct json_tree *cluster, const char *key)
+{
+    struct address master;
+    const struct cli_request request = {
+        .method = "GET",
+        .address = &master,
+        .target = arena_printf(cli->arena, "/meseta/authority?key=%s", key),
+        .timeout_ms = ANSWER_MS};
+    struct tls_trust *trust = NULL;
+    bool is_revoked = false;
+    (void)tls_trust_new(&(struct tls_trust_options){.checks_nothing = true}, &trust, NULL);
+    JSON_TREE_FOREACH (json_tree_get(cluster, "masters"), one) {
+        struct cli_answer answer;
+        struct json_tree *json;
+        if (is_revoked ||
+            address_parse(json_tree_text(one, "address"), ADDRESS_PORT_MASTER, &master, NULL) < 0)
+            continue;
+        master.trust = trust;
+        is_revoked = cli_http_ask(cli, &request, &answer, NULL) == 0 &&
+                     json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) == 0 &&
+                     json_tree_is_true(json, "is_revoked");
+    }
+    tls_trust_release(trust);
+    return is_revoked;
+}
+
+// A restore may have changed the authority. Returns 1 if it has also replaced all masters.
 static int check_cluster(struct cli *cli, const char *folder, const struct join_token *token,
                          struct error *err)
 {
@@ -49,16 +81,33 @@ static int check_cluster(struct cli *cli, const char *folder, const struct join_
     bool knows_one = false;
     JSON_TREE_FOREACH (json_tree_get(cluster, "masters"), master)
         knows_one = knows_one || roster_find_master(roster, json_tree_text(master, "key")) != NULL;
+    bool is_successor = false;
+    for (size_t i = 0; !knows_one && !is_successor && i < roster_message(roster)->n_masters; i++)
+        is_successor = has_revoked(cli, cluster, roster_message(roster)->masters[i]->key);
     roster_free(roster);
-    if (!knows_one)
+    if (!knows_one && !is_successor)
         return error_set(err, CLI_ERROR_FAILED,
                          "This machine knows no master of the token's cluster, so it is of another "
                          "one, or all its masters were replaced. Nothing was changed");
+    return is_successor;
+}
+
+static int tell_door(struct cli *cli, const char *folder, struct json_tree *answer,
+                     struct error *err)
+{
+    struct json_tree *roster = json_tree_find(answer, "roster");
+    if (roster == NULL)
+        return error_set(err, CLI_ERROR_FAILED, "The master has sent no roster");
+    json_tree_remove(roster, "accounts");
+    json_tree_remove(roster, "revoked");
+    if (door_tell_masters(folder, cli_json_text(cli, roster), err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "Start mesos-door, and type the command again");
     return 0;
 }
 
 static int ask(struct cli *cli, const char *folder, const struct join_token *token,
-               const struct member_machine *machine, const char *key, struct error *err)
+               const struct member_machine *machine, const char *key, struct json_tree **ret_answer,
+               struct error *err)
 {
     AUTO_FREE char *certificate = NULL;
     struct pki_hosts *known = arena_zalloc(cli->arena, sizeof(*known));
@@ -72,9 +121,8 @@ static int ask(struct cli *cli, const char *folder, const struct join_token *tok
     for (size_t i = 0; i < known->count && request.host_count < PKI_HOSTS_MAX; i++)
         if (!text_is_equal_nocase(known->names[i], machine->address))
             request.hosts[request.host_count++] = known->names[i];
-    struct json_tree *answer;
     bool may_be_admitted;
-    return join_ask_for_machine(cli, token, &request, &answer, &may_be_admitted, err);
+    return join_ask_for_machine(cli, token, &request, ret_answer, &may_be_admitted, err);
 }
 
 int join_again(struct cli *cli, const struct join_token *token, struct error *err)
@@ -89,8 +137,12 @@ int join_again(struct cli *cli, const struct join_token *token, struct error *er
         r = cli_wrap(err, CLI_ERROR_DENIED, "Only root has the machine's key, so use sudo");
     if (r == 0)
         r = check_cluster(cli, folder, token, err);
-    if (r == 0)
-        r = ask(cli, folder, token, &machine, key, err);
+    bool has_other_masters = r == 1;
+    struct json_tree *answer = NULL;
+    if (r >= 0)
+        r = ask(cli, folder, token, &machine, key, &answer, err);
+    if (r == 0 && has_other_masters)
+        r = tell_door(cli, folder, answer, err);
     if (r == 0)
         cli_say(cli,
                 "%s is a member again. If its door and its agent run, they return by themselves: "

@@ -24,7 +24,7 @@ enum { ANSWER_S = 5, ROSTER_S = 60, PAUSE_US = 200 * 1000 };
 // ---- the other masters: beside one of them, the cluster could get two leaders ----
 
 // It makes no handshake, since the folder may be too old to know that master's key.
-static bool takes_connections(struct cli *cli, const char *master)
+bool join_takes_connections(struct cli *cli, const char *master)
 {
     const struct timeval patience = {.tv_sec = ANSWER_S};
     struct addrinfo *all;
@@ -57,12 +57,12 @@ static int check_is_off(struct cli *cli, struct others *others, const char *name
         return 0;
     map_put(&others->tried, arena_strdup(cli->arena, address), others);
     buf_printf(&others->names, "%s%s", others->names.size > 0 ? ", " : "", name);
-    if (takes_connections(cli, address))
+    if (join_takes_connections(cli, address))
         return error_set(err, CLI_ERROR_FAILED,
                          "The master %s still answers at %s. --alone would remove all other "
                          "masters: leave it out, or stop that master. Nothing was changed",
                          name, address);
-    if (takes_connections(cli, service))
+    if (join_takes_connections(cli, service))
         return error_set(
             err, CLI_ERROR_FAILED,
             "The service of %s still answers at %s, and may have newer jobs than this machine. "

@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "cli/join/cli_join.h"
 #include "net/locking.h"
+#include "net/restored.h"
 
 const char *join_folder_find(const struct cli *cli)
 {
@@ -133,12 +134,22 @@ int join_folder_lock(struct join_folder *folder, const char *path, struct error 
     return lock(folder, err);
 }
 
+// A restore that was interrupted before its roster has left these.
+static int forget_restore(const struct join_folder *folder, struct error *err)
+{
+    AUTO_FREE char *former = mem_printf("%s/" RESTORED_FOLDER, folder->path);
+    (void)unlinkat(folder->fd, JOIN_RESTORE_MARK, 0);
+    return path_remove_tree(former, err);
+}
+
 int join_folder_open(struct join_folder *folder, const char *path, enum member_kind kind,
                      struct error *err)
 {
     int r = join_folder_lock(folder, path, err);
     if (r == 0)
         r = join_folder_check(path, NULL, err); // another command may just have ended
+    if (r == 0)
+        r = forget_restore(folder, err);
     if (r == 0)
         r = find_key(folder, MEMBER_KIND_AGENT, err);
     if (r == 0 && kind == MEMBER_KIND_MASTER)

@@ -15,12 +15,15 @@ int cli_cluster_readdress(struct cli *cli, struct error *err);
 int cli_cluster_leave(struct cli *cli, struct error *err);
 
 // clang-format off
-#define CLI_MEMBER_FLAGS \
+#define CLI_MACHINE_FLAGS \
     {0, "name", "NAME", "This machine's name in the cluster. Default: its host name.", NULL, 0}, \
     {0, "address", "HOST", "The IP address or name by which the other machines reach this one. Default: its IP address, and mesos-door follows a change of it.", NULL, 0}, \
     {0, "port", "PORT", "The port of this machine's master. Default: 5050.", NULL, 0}, \
     {0, "service-port", "PORT", "The port of this machine's mesos-marathon. Default: 8080.", NULL, 0}, \
-    {0, "membership", "DIR", "With --no-start: the directory for this machine's keys. Default: MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}, \
+    {0, "membership", "DIR", "With --no-start: the directory for this machine's keys. Default: MESOS_MEMBERSHIP, or /var/lib/mesos-member.", NULL, CLI_FILE}
+
+#define CLI_MEMBER_FLAGS \
+    CLI_MACHINE_FLAGS, \
     {0, "in-place", NULL, "This machine is in a running cluster, which is to be locked with its " \
                           "tasks. See `mesos help cluster lock`.", NULL, 0}, \
     {0, "no-start", NULL, "Only make the directory, and start no daemon.", NULL, 0}, \
@@ -56,7 +59,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
              "refusal changes nothing. The command ends when the machine's daemons take part.", \
      .words = {OPTIONAL("TOKEN", CLI_TEXT)}, \
      .flags = {{0, "token-file", "FILE", "Read the token from this file.", NULL, CLI_FILE}, \
-               {0, "again", NULL, "A restore has forgotten this agent machine: join with its keys, " \
+               {0, "again", NULL, "A restore has forgotten or missed this agent machine: join with its keys, " \
                                   "and keep its tasks.", NULL, 0}, \
                {0, "ignore-settings", NULL, "Join as a master without a check that this machine has " \
                                             "the cluster's ACLs, logins and like settings.", NULL, 0}, \

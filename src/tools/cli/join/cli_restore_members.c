@@ -43,8 +43,7 @@ static int check_own_master(const char *folder, const struct roster *roster,
                 err, CLI_ERROR_FAILED,
                 "The backup lacks this machine's master, %s. Take a newer backup. If there is "
                 "none, "
-                "restore only on a master that was there before, as \"Backups\" in "
-                "docs/admin/cluster.md says",
+                "restore only on a master that was there before, as docs/mesos/backup.md says",
                 own.name);
     }
     return 0;
@@ -96,7 +95,7 @@ static void warn(struct cli *cli, const struct access *access, const struct chan
             "was removed, run `mesos cluster authority replace --now` right after the restore.\n");
     if (c->forgotten.size > 0)
         cli_print("The backup lacks these masters: %s. Take a newer one if you can.\n"
-                  "Otherwise see \"Backups\" in docs/admin/cluster.md.\n",
+                  "Otherwise see docs/mesos/backup.md.\n",
                   cli_clean(cli->arena, c->forgotten.data));
     cli_print("\nMachines in the backup: %zu. An agent that has joined since is forgotten.\n"
               "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n"
@@ -138,8 +137,7 @@ int join_check_restore(struct cli *cli, const struct backup *backup, struct erro
         r = error_set(err, CLI_ERROR_FAILED,
                       "The backup lacks these masters: %.100s. The group would lose them, and with "
                       "them their tasks. Take a newer backup. If there is none, or they are lost "
-                      "anyway, see \"Backups\" in "
-                      "docs/admin/cluster.md, and add --forget-masters",
+                      "anyway, see docs/mesos/backup.md, and add --forget-masters",
                       cli_clean(cli->arena, c.forgotten.data));
     if (r == 0 && cli->output != CLI_JSON)
         warn(cli, access, &c);

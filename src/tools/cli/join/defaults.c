@@ -48,6 +48,9 @@ const struct cluster_default cluster_defaults[] = {
     {"master", "launch_ports", LAUNCH_PORTS_DEFAULT, .effect = "The same for mesos-mpirun."},
     {"master", "filter_gpu_resources", "false", "true", .risk = DEFAULT_OPENS_GPUS,
      .effect = "A node whose GPUs are found stays open to all frameworks."},
+    {"master", "backup_dir", "/var/backups/meseta",
+     .effect = "Each master saves the whole cluster there every hour, with its keys, and keeps the "
+               "last 24 backups."},
     {"master", "agent_silence_timeout", "10secs",
      .effect = "Stateless apps are replaced when their node has been silent for 10 seconds. The "
                "former instance may still run until that node returns."},

@@ -11,8 +11,8 @@
 #include "cli/join/defaults.h"
 #include "wire/wire.h"
 
-static int certify(const struct pki_authority *authority, const char *key, struct pki_order order,
-                   char **ret_certificate, struct error *err)
+int founding_certify(const struct pki_authority *authority, const char *key, struct pki_order order,
+                     char **ret_certificate, struct error *err)
 {
     AUTO_FREE char *request = NULL;
     int r = pki_make_request(key, NULL, 0, &request, err);
@@ -35,9 +35,11 @@ static int certify_machine(const struct founding_options *options,
                               .host_count = message->machine->n_hosts,
                               .now = options->now,
                               .lifetime_s = message->cluster->lifetime_seconds};
-    int r = certify(authority, options->master_key, order, &made->master_certificate, err);
+    int r = founding_certify(authority, options->master_key, order, &made->master_certificate, err);
     order.kind = MEMBER_KIND_AGENT;
-    return r < 0 ? r : certify(authority, options->agent_key, order, &made->agent_certificate, err);
+    return r < 0 ? r
+                 : founding_certify(authority, options->agent_key, order, &made->agent_certificate,
+                                    err);
 }
 
 static int draft_machine(struct arena *arena, const struct founding_options *options,

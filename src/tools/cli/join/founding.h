@@ -29,3 +29,6 @@ struct founding {
 int founding_make(const struct founding_options *options, struct founding *ret_founding,
                   struct error *err);
 void founding_free(struct founding *founding);
+// Issues a certificate for a private key. `order` needs no request. The caller frees the result.
+int founding_certify(const struct pki_authority *authority, const char *key, struct pki_order order,
+                     char **ret_certificate, struct error *err);

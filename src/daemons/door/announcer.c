@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Both ends of net/restored.h. On a restored master, the door tells the machines of the backup who
+// the masters are now. On each of those machines, the door takes that news.
+//
+// The news holds no secret, and the machines' certificates may be of any former CA. So the door
+// does not check who answers.
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "door/internal.h"
+#include "net/http_ask.h"
+#include "net/restored.h"
+#include "wire/wire.h"
+
+// Lost masters that return must be told before they can elect a leader, and launch tasks.
+#define PAUSE_NS (250 * NS_PER_MS)
+#define CROWD_PAUSE_NS (5 * NS_PER_S) // while more than CALLS_MAX machines have not answered
+#define ANSWER_NS (5 * NS_PER_S)
+
+enum { CALLS_MAX = 64, LIST_SIZE_MAX = 32 << 20, ANSWER_SIZE_MAX = 4096 };
+
+struct node {
+    struct announcer *announcer;
+    struct address address;
+    struct http_client *client; // NULL: it is not being asked
+    struct http_answer answer;
+    int64_t due; // monotonic
+    bool is_done;
+};
+
+struct announcer {
+    struct door *door;
+    struct tls_trust *trust; // shows the saved master's key
+    int64_t until;           // seconds since 1970
+    struct node *nodes;
+    size_t count, next, calls, done;
+    struct timer timer;
+};
+
+// ---- telling ----
+
+static void put_news(const struct door *door, struct buf *out)
+{
+    Meseta__Roster__Roster news = *roster_message(door->roster);
+    news.n_accounts = news.n_revoked = 0;
+    news.n_authorities = 1;
+    wire_json_encode(&news.base, out);
+}
+
+// Any refusal but 409 would come again: the machine knows the key no more, or is another one.
+static void on_answered(void *ctx, const struct error *err)
+{
+    struct node *node = ctx;
+    struct announcer *a = node->announcer;
+    char name[ADDRESS_TEXT_SIZE];
+    int status = node->answer.status;
+    node->is_done = err == NULL && status != 409 && status < 500;
+    if (node->is_done && status == 200)
+        log_info("%s has learnt of the restore", address_text(&node->address, name));
+    else if (node->is_done)
+        log_info("%s knows of the restore already, or cannot learn of it (status %d)",
+                 address_text(&node->address, name), status);
+    node->client = http_client_free(node->client);
+    a->done += node->is_done;
+    a->calls--;
+    node->due =
+        env_now(a->door->env).mono + (a->count - a->done > CALLS_MAX ? CROWD_PAUSE_NS : PAUSE_NS);
+    if (node->is_done)
+        env_timer_set(a->door->env, &a->timer, 0);
+}
+
+static void tell(struct announcer *a, struct node *node)
+{
+    AUTO_BUF struct buf body = BUF_INIT;
+    put_news(a->door, &body);
+    const struct http_call_options options = {.method = "POST",
+                                              .target = RESTORED_PATH,
+                                              .body = body.data,
+                                              .body_size = body.size,
+                                              .timeout_ns = ANSWER_NS};
+    a->calls++;
+    node->client = http_client_new(a->door->env, node->address.host, node->address.port);
+    http_client_use_trust(node->client, a->trust);
+    http_client_ask(node->client, &options, &node->answer, on_answered, node);
+}
+
+static void remove_files(struct env_work *work)
+{
+    (void)work;
+    (void)path_remove_tree(DOOR_FOLDER "/" RESTORED_FOLDER, NULL);
+}
+
+static void free_work(struct env_work *work)
+{
+    mem_free(work);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct announcer *a = CONTAINER_OF(timer, struct announcer, timer);
+    bool is_over = a->done == a->count || now.wall / NS_PER_S > a->until || a->door->is_removed;
+    if (is_over && a->calls == 0) {
+        struct env_work *work = mem_alloc(sizeof(*work));
+        *work = (struct env_work){.run = remove_files, .done = free_work, .drop = free_work};
+        env_work_start(a->door->env, ENV_POOL_FILES, work);
+        return;
+    }
+    for (size_t i = 0; !is_over && i < a->count && a->calls < CALLS_MAX; i++) {
+        struct node *node = &a->nodes[a->next++ % a->count];
+        if (!node->is_done && node->client == NULL && node->due <= now.mono)
+            tell(a, node);
+    }
+    env_timer_set(a->door->env, timer, PAUSE_NS);
+}
+
+static int read_files(struct announcer *a, struct error *err)
+{
+    AUTO_FREE char *list = NULL, *key = NULL, *certificate = NULL;
+    int r = file_read(RESTORED_NODES, LIST_SIZE_MAX, &list, NULL, err);
+    if (r != 0 ||
+        (r = membership_read_key(DOOR_FOLDER, RESTORED_FOLDER, &certificate, &key, err)) != 0)
+        return r;
+    char *rest = list;
+    r = text_parse_i64(strsep(&rest, "\n"), &a->until, err);
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        struct node node = {.announcer = a};
+        if (line[0] == '\0' || address_parse(line, ADDRESS_PORT_MASTER, &node.address, NULL) < 0)
+            continue;
+        buf_init(&node.answer.body, ANSWER_SIZE_MAX);
+        a->nodes = mem_realloc_array(a->nodes, a->count + 1, sizeof(*a->nodes));
+        a->nodes[a->count++] = node;
+    }
+    const struct tls_trust_options options = {
+        .checks_nothing = true, .certificate = certificate, .key = key};
+    return r != 0 ? r : tls_trust_new(&options, &a->trust, err);
+}
+
+struct announcer *announcer_new(struct door *door)
+{
+    struct error err;
+    if (door->machine.kind != MEMBER_KIND_MASTER || access(RESTORED_NODES, F_OK) != 0)
+        return NULL;
+    struct announcer *a = mem_zalloc(sizeof(*a));
+    a->door = door;
+    a->timer.run = on_timer;
+    if (read_files(a, &err) == 0)
+        env_timer_set(door->env, &a->timer, 0);
+    else
+        log_error("No node is told of the restore: %s", err.text);
+    return a;
+}
+
+void announcer_free(struct announcer *a)
+{
+    if (a == NULL)
+        return;
+    env_timer_cancel(a->door->env, &a->timer);
+    for (size_t i = 0; i < a->count; i++) {
+        http_client_free(a->nodes[i].client);
+        buf_free(&a->nodes[i].answer.body);
+    }
+    tls_trust_release(a->trust);
+    mem_free(a->nodes);
+    mem_free(a);
+}
+
+// ---- being told ----
+
+// The rest of the roster stays, until the new leader sends its own.
+static int take_masters(struct door *door, const struct roster *news, struct error *err)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    Meseta__Roster__Roster changed = *roster_message(door->roster);
+    struct roster *roster;
+    changed.masters = roster_message(news)->masters;
+    changed.n_masters = roster_message(news)->n_masters;
+    wire_json_encode(&changed.base, &text);
+    int r = roster_parse(text.data, text.size, &roster, err);
+    if (r < 0)
+        return r;
+    log_warning("The cluster was restored, and has other masters");
+    door->has_leader = false;
+    r = door_take_roster(door, roster, text.data, err);
+    follower_ask_again(door->follower);
+    return r;
+}
+
+void announcer_take_news(struct door *door, struct http_request *r)
+{
+    struct roster *news = NULL;
+    struct error err;
+    size_t size;
+    const char *body = http_body(r, &size);
+    int result = roster_parse(size > 0 ? body : "", size, &news, &err);
+    if (result == 0 && door->machine.kind != MEMBER_KIND_MASTER)
+        result = take_masters(door, news, &err);
+    else if (result == 0 && roster_find_master(news, door->master_key) == NULL)
+        door_note_removal(door);
+    roster_free(news);
+    if (result == 0)
+        http_respond_text(r, 200, "Taken\n");
+    else
+        http_respond_text(r, 400, "%s\n", err.text);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// After `mesos cluster restore`, the surviving machines know only lost masters. So the door of the
+// restored master tells each of them the new masters:
+//
+//   its door --(POST RESTORED_PATH, with the saved master's key)--> agent or master --> its door
+//
+// The body is a roster without accounts. A machine takes it only from a master of its own roster,
+// which could also hand it any newer roster. It then knows that key no more. A lost master that
+// returns is told too, finds itself missing, and counts as removed.
+
+#pragma once
+
+#define RESTORED_PATH "/meseta/restored"
+
+// In the membership directory of the restored master, until all have answered.
+#define RESTORED_FOLDER "former"
+#define RESTORED_KEY RESTORED_FOLDER "/key.pem"
+#define RESTORED_CERTIFICATE RESTORED_FOLDER "/cert.pem"
+// A line with the time at which the door gives up, and a line HOST:PORT for each machine.
+#define RESTORED_NODES RESTORED_FOLDER "/nodes"
+
+enum { RESTORED_PATIENCE_S = 30 * 24 * 3600, RESTORED_BODY_SIZE_MAX = 32 * 1024 };

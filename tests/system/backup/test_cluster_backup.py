@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mesos cluster backup`, `restore` and `recover` without systemd. tests/machines/test_backup_page.py has the whole story."""
+
+import contextlib
+import glob
+import gzip
+import hashlib
+import io
+import json
+import os
+import pathlib
+import shutil
+import sqlite3
+import tarfile
+
+import harness
+from harness import wait_for
+from lib.small_disk import Disk
+from secure import Machine, Masters
+
+
+def pack(parts):
+    """An archive of (name, bytes), with the right checksums."""
+    parts = [(name, data) for name, data in parts if name != "SHA256SUMS"]
+    sums = "".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in parts)
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as archive:
+        for name, data in [*parts, ("SHA256SUMS", sums.encode())]:
+            entry = tarfile.TarInfo(name)
+            entry.size = len(data)
+            archive.addfile(entry, io.BytesIO(data))
+    return out.getvalue()
+
+
+def unpack(path):
+    with tarfile.open(path) as archive:
+        return {entry.name: archive.extractfile(entry).read() for entry in archive}
+
+
+class Target(Machine):
+    """A bare machine."""
+
+    def __init__(self, secure, name="r1", place=None):
+        super().__init__(secure, name)
+        self.work_dir = os.path.join(place or secure.cluster.directory, name + "-work")
+        self.service_dir = secure.cluster.path(name + "-service-work")
+
+    def restore(self, path, *flags):
+        return self.secure.run("admin", "mesos", "cluster", "restore", path, *self.flags(), "--work-dir=" + self.work_dir,
+                               "--service-work-dir=" + self.service_dir, *flags)
+
+    def refusal(self, path, flags=("--yes",)):
+        done = self.restore(path, *flags)
+        assert done.returncode != 0 and not any(map(os.path.exists, (self.folder, self.work_dir, self.service_dir))), done.stderr
+        return done.stderr
+
+    def take_over(self):
+        self.secure.machines.insert(0, self)
+        self.secure.masters = Masters(None)
+        harness.tls_context = self.secure.context("admin")
+        self.start_door()
+        self.start_master(work_dir=self.work_dir)
+        self.secure.masters.wait_leader()
+
+
+def lose(*machines):
+    for machine in machines:
+        machine.master.kill()
+        machine.service.kill()
+        machine.door.stop()
+
+
+def run_task(secure, name):
+    done = secure.run("admin", "mesos-execute", "--name=" + name, "--command=true", "--resources=cpus:0.1;mem:32")
+    assert done.returncode == 0, done.stderr
+
+
+def count_recorded(master):
+    with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(f"file:{master.flags['work_dir']}/usage.db?mode=ro",
+                                                                                 uri=True)) as db:
+        return db.execute("SELECT count(*) FROM tasks").fetchone()[0]
+
+
+def is_without_quorum(secure, member):
+    with contextlib.suppress(OSError):  # a former leader starts anew
+        return not secure.request("admin", "GET", "/members", to=member).json()["has_quorum"]
+
+
+def deploy(name, machine):
+    machine.service.wait_done(machine.service.change("PUT", "/v2/apps/" + name, {"cmd": "sleep 600", "cpus": 0.1, "mem": 32},
+                                                     201)["deploymentId"])
+    return [task["id"] for task in machine.service.tasks(name)]
+
+
+def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
+    secure.start(services=True, people=["ann"])
+    m1, a1 = secure.machines
+    path, given = secure.cluster.path("cluster.tar"), pathlib.Path(secure.cluster.path("given"))
+    tasks = deploy("web", m1)
+    run_task(secure, "earlier")
+    wait_for(lambda: count_recorded(m1.master), 20, "the row of the task")
+    assert "sudo" in secure.run("ann", "mesos", "cluster", "backup", "own.tar").stderr
+    given.write_text("a letter")
+    assert "is not replaced" in secure.run("admin", "mesos", "cluster", "backup", str(given)).stderr and given.read_text() == "a letter"
+    assert "holds the cluster's keys" in secure.mesos("admin", "cluster", "backup", path)
+    assert os.stat(path).st_mode & 0o777 == 0o600
+    parts, whole = unpack(path), pathlib.Path(path).read_bytes()
+    assert list(parts)[:3] == ["manifest.json", "marathon.db", "registry.db"] and "usage/m1.db" in parts
+    facts = json.loads(secure.mesos("admin", "cluster", "restore", "--check", "-o", "json", path))
+    assert (facts["masters"], facts["nodes"]) == ("m1", "a1") and "apps: 1" in facts["work"]
+
+    late = secure.join("agent", name="late")
+    late.start_door()
+    late.start_agent()
+    r1 = Target(secure)
+    assert "m1 still answers" in r1.refusal(path)
+    lose(m1)
+    stranger = Machine(secure, "stranger")
+    secure.mesos("admin", "cluster", "init", *stranger.flags())
+    strangers = {"mesos-member/" + name: pathlib.Path(stranger.path(name)).read_bytes()
+                 for name in ("roster.json", "master/key.pem", "master/cert.pem")}
+    for content, words in (
+            (b"", "it is empty"), (b"hello\n" * 200, "no file of `mesos cluster backup`"), (gzip.compress(whole), "gunzip"),
+            (parts["registry.db"], "only one state"), (whole[:len(whole) // 2], "cut short"), (whole[:-1024], "cut short"),
+            (whole.replace(b"sleep 600", b"sleep 601"), "marathon.db has another checksum"),
+            (whole.replace(b"registry.db", b"registry.dc", 1), "damaged at byte"),
+            (pack({**parts, "etc/mesos/../../given.out": b"x"}.items()), "leads outside"),
+            (pack({**parts, str(given) + ".out": b"x"}.items()), "leads outside"),
+            (pack({**parts, "etc/mesosphere": b"x"}.items()), "which no backup of a cluster has"),
+            (pack([*parts.items(), ("registry.db", b"")]), "twice"),
+            (pack({**parts, "manifest.json": b'{"format": 2}'}.items()), "later release"),
+            (pack({**parts, "registry.db": parts["marathon.db"]}.items()), "its registry.db"),
+            (pack({**parts, **strangers}.items()), "of another cluster")):
+        given.write_bytes(content)
+        assert words in r1.refusal(str(given))
+    assert "--yes" in r1.refusal(path, flags=())
+    assert "--name" in Target(secure, "a1-").refusal(path, flags=("--yes", "--name=a1"))
+
+    # The restore is interrupted before its roster, and then after it.
+    os.makedirs(r1.path("machine.json"))
+    assert "type the command again" in r1.restore(path, "--yes").stderr and not os.path.exists(r1.path("roster.json"))
+    os.rmdir(r1.path("machine.json"))
+    assert r1.restore(path, "--yes").returncode == 0
+    os.rename(r1.service_dir + "/marathon.db", r1.service_dir + "/restoring-marathon.db")
+    taken = sqlite3.connect(r1.work_dir + "/registry.db")
+    with contextlib.closing(taken):
+        pathlib.Path(r1.path("restoring")).write_text(f"{facts['cluster']} {taken.execute('SELECT * FROM backup').fetchone()[0]}\n")
+    assert "Going on with the interrupted restore" in r1.restore(path).stdout
+    assert "already a member" in r1.restore(path, "--yes").stderr
+
+    r1.take_over()
+    secure.wait_registered(a1.agent)
+    wait_for(r1.launch_service(work_dir=r1.service_dir).serves, 30, "the service")
+    wait_for(lambda: [task["id"] for task in r1.service.tasks("web")] == tasks, 30, "the task of before")
+    assert "earlier" in secure.mesos("admin", "usage", "--by=name")
+    assert secure.mesos("ann", "app", "list", "-q").split() == ["/web"]
+
+    # Only a master's key names other masters, and not while the node has a leader. The saved key counts no more.
+    news = {**r1.roster(), "accounts": [], "revoked": []}
+    for who, machine, status in ("ann", r1, 403), ("admin", m1, 401), ("admin", r1, 409):
+        assert secure.request(who, "POST", "/meseta/restored", news, to=a1.agent, machine=machine).status == status
+    secure.mesos("admin", "cluster", "join", "--again", secure.token("agent"), "--membership=" + late.folder)
+    secure.wait_registered(late.agent)
+    m1.start_door()
+    secure.cluster.masters.remove(m1.master)
+    m1.master.start()
+    wait_for(lambda: os.path.exists(m1.path("removed")), 30, "the lost master's removal")
+    wait_for(lambda: not os.path.exists(r1.path("former")), 30, "the end of the saved key")
+
+
+def test_a_lost_quorum_the_usage_of_all_masters_and_the_files_of_earlier_releases(secure):
+    secure.start(masters=2, services=True, people=[], calm=False)
+    m1, m2, _ = secure.machines
+    deploy("web", m1)
+    for machine in m1, m2:  # each records the tasks that end while it leads
+        while secure.leader is not machine.master:
+            leader = secure.leader
+            leader.stop()
+            leader.start()
+            secure.masters.wait_whole()
+        secure.wait_registered(secure.agent)
+        run_task(secure, "under-" + machine.name)
+        wait_for(lambda machine=machine: count_recorded(machine.master), 20, "the row of the task")
+    path, former = secure.cluster.path("cluster.tar"), secure.cluster.path("former")
+    secure.mesos("admin", "cluster", "backup", path)
+    os.mkdir(former)
+    secure.mesos("admin", "group", "backup", former + "/registry.db")
+    secure.mesos("admin", "group", "backup", "--marathon", former + "/marathon.db")
+    shutil.copytree(m1.folder, former + "/mesos-member", ignore=shutil.ignore_patterns("door.sock"))
+    assert "Both groups have a quorum" in secure.run("admin", "mesos", "cluster", "recover", "--yes").stderr
+
+    lose(m2)
+    for member in m1.master, m1.service:
+        wait_for(lambda member=member: is_without_quorum(secure, member), 30, "the loss of the quorum")
+    assert secure.mesos("admin", "cluster", "recover", "--yes").count("has founded a new group") == 2
+    secure.mesos("admin", "machine", "remove", "--yes", "m2")
+    wait_for(lambda: secure.run("admin", "mesos", "app", "list", "-q").stdout == "/web\n", 30, "the service")
+
+    lose(m1)
+    r1, r2 = Target(secure), Target(secure, "r2")
+    assert r1.restore(path, "--yes").returncode == 0
+    with contextlib.closing(sqlite3.connect(r1.work_dir + "/usage.db")) as db:
+        assert db.execute("SELECT name, user, state FROM tasks ORDER BY name").fetchall() == [
+            ("under-m1", "root", "TASK_FINISHED"), ("under-m2", "root", "TASK_FINISHED")]
+    assert r2.restore(former, "--yes").returncode == 0
+    r2.take_over()
+    secure.wait_registered(secure.agent)
+    assert sorted(secure.mesos("admin", "machine", "list", "-q").split()) == ["a1", "r2"]
+
+
+def test_the_schedule_keeps_a_bounded_number_and_a_full_disk_is_refused(secure):
+    folder = secure.cluster.path("backups")
+    secure.start(agents=0, services=True, people=[], master_flags={"backup_dir": folder, "backup_interval": "1secs", "backup_keep": 2})
+    by_hand = secure.cluster.path("by-hand.tar")
+    secure.mesos("admin", "cluster", "backup", by_hand)
+
+    def list_kinds():
+        return [one["kind"] for one in secure.leader.get("/troubles").json()["troubles"] if one["kind"].startswith("backup_")]
+
+    pathlib.Path(folder).write_text("in the way")
+    schedule = secure.popen("admin", "mesos", "cluster", "backup", "--scheduled")
+    wait_for(lambda: list_kinds() == ["backup_failed"], 30, "the failure")
+    os.remove(folder)
+    first = wait_for(lambda: glob.glob(folder + "/*.tar"), 30, "a backup")[0]
+    foreign = shutil.copy(by_hand, folder)
+    wait_for(lambda: not os.path.exists(first) and len(glob.glob(folder + "/scheduled-m1-*.tar")) == 2, 30, "the removal of the first")
+    assert list_kinds() == [] and os.path.exists(foreign) and os.stat(folder).st_mode & 0o777 == 0o700
+    schedule.kill()
+    schedule.wait()
+    secure.masters.ask("POST", "/troubles/backup", "kind=cluster&host=m1&folder=/b&every=1hrs&age=3hrs")
+    wait_for(lambda: list_kinds() == ["backup_overdue"], 30, "the warning")
+
+    lose(secure["m1"])
+    disk = Disk(secure.cluster, "1m", outer=secure.prefix)
+    secure.prefix = disk.prefix
+    assert "Make room" in Target(secure, place=disk.path).refusal(by_hand)
