@@ -24,6 +24,7 @@
     X(18, INVALID_OFFERS, "invalid_offers")                                                        \
     X(19, FEEDBACK_REFUSED, "feedback_refused") /* the agent gives none for operations */          \
     X(20, FETCH_FAILED, "fetch_failed")                                                            \
+    X(21, MEMORY_LIMIT, "memory_limit")                                                            \
     /* The ERROR event of a scheduler. */                                                          \
     X(30, FRAMEWORK_FAILED_OVER, "framework_failed_over")                                          \
     X(31, FRAMEWORK_REMOVED, "framework_removed")                                                  \
@@ -46,7 +47,6 @@
     X(59, UNKNOWN_AUTHORITY, "unknown_authority") /* of a certificate */                           \
     X(60, NEEDS_RESTART, "needs_restart")                                                          \
     X(61, UNKNOWN_FIELD, "unknown_field")                                                          \
-    X(62, NOTHING_CHANGED, "nothing_changed") /* in spite of a status of 500 or more */            \
     X(63, FORBIDDEN, "forbidden")                                                                  \
     /* Warnings. */                                                                                \
     X(80, TAKES_APPS, "takes_apps") /* from members */                                             \

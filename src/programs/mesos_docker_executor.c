@@ -121,6 +121,8 @@ static void on_end(void *ctx, const struct docker_end *end)
     struct docker_executor *e = CHECK_CAST(docker_executor, EXECUTOR_MAGIC, ctx);
     env_timer_cancel(e->one.env, &e->one.completion_timer);
     AUTO_BUF struct buf text = BUF_INIT;
+    e->one.has_wait_status = end->has_status;
+    e->one.wait_status = (end->status & 0xff) << 8; // Docker gives only an exit code
     if (end->has_status)
         buf_printf(&text, "Container exited with status %d", end->status);
     else

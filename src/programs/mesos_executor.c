@@ -90,6 +90,8 @@ static struct task_use measure(void)
 static void report_end(struct command_executor *e)
 {
     e->one.used = measure();
+    e->one.has_wait_status = e->one.phase != TASK_RUNS;
+    e->one.wait_status = e->status;
     AUTO_BUF struct buf message = BUF_INIT;
     buf_puts(&message, "Command ");
     if (e->one.phase == TASK_RUNS)

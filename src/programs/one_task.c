@@ -86,6 +86,8 @@ void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const c
     status.message = (char *)(uintptr_t)message;
     status.has_reason = reason != 0;
     status.reason = reason;
+    status.has_meseta_wait_status = t->has_wait_status;
+    status.meseta_wait_status = (uint32_t)t->wait_status;
     one_task_report(t, &status);
     await_acknowledgement(t);
 }

@@ -50,7 +50,9 @@ struct one_task {
     bool is_out_of_time; // by max_completion_time
     bool is_unhealthy;   // killed by its health check
     bool is_agent_gone;
-    struct task_use used;       // set before the terminal update, if it is known
+    struct task_use used; // set before the terminal update, if it is known
+    bool has_wait_status;
+    int wait_status;            // of the command, as waitpid gives it
     struct task_checks *checks; // NULL: it has none
     int64_t limit_ns;   // max_completion_time, or what a message has replaced it by; 0: none
     int64_t started_at; // monotonic: the limit counts from here; 0: not yet

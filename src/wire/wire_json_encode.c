@@ -133,6 +133,10 @@ static void put_repeated(struct json_writer *w, const ProtobufCMessage *m, struc
     json_array_close(w);
 }
 
+// These numbers are for our additions to messages that Mesos' clients get unasked. Parsers of
+// protobuf skip an unknown field, but some parsers of JSON fail on it.
+enum { PROTOBUF_ONLY_FIRST = 1001, PROTOBUF_ONLY_LAST = 1099 };
+
 // Like field_is_set(). A message that we built ourselves may lack a required field.
 static bool has_value(const struct field_plan *f, const ProtobufCMessage *m)
 {
@@ -145,6 +149,8 @@ static bool has_value(const struct field_plan *f, const ProtobufCMessage *m)
 static void put_field(struct json_writer *w, const ProtobufCMessage *m, struct field_plan *f,
                       unsigned depth)
 {
+    if (f->field->id >= PROTOBUF_ONLY_FIRST && f->field->id <= PROTOBUF_ONLY_LAST)
+        return;
     if (has_value(f, m)) {
         if (f->label == PROTOBUF_C_LABEL_REPEATED) {
             put_repeated(w, m, f, depth);

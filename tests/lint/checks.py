@@ -22,6 +22,7 @@ import links  # noqa: E402
 import linters  # noqa: E402
 import purity  # noqa: E402
 import rooms  # noqa: E402
+import sentences  # noqa: E402
 import tidy  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
@@ -140,6 +141,13 @@ def check_slurm_names():
     return ["%s: no command has the option --%s" % row for row in asked if row[1] not in known]
 
 
+def check_sentences():
+    """No decision depends on the words of a message, outside the files that read old sentences."""
+    paths = [*find_sources(("src",)), *find_sources(("web/assets",), (".js",))]
+    texts = {path: read(path) for path in paths if "/vendor/" not in path}
+    return sentences.find_faults(texts, sentences.FORMATS.keys() | sentences.DEBTS)
+
+
 def check_format():
     """clang-format 19 leaves every file as it is."""
     output = run(["clang-format-19", "--dry-run", "--Werror"] + list(find_sources()))
@@ -236,6 +244,8 @@ CHECKS = {
     "links": links.check_links,
     "plants": check_plants,
     "scripts": check_scripts,
+    "sentences": check_sentences,
+    "sentences-see": sentences.check_sentences_see,
     "slurm-names": check_slurm_names,
     "test-layout": check_test_layout,
     "tidy": check_tidy,

@@ -6,6 +6,7 @@
 // master needed for it (`took_us` in its answer), so that an open page takes a bounded part of the master's time.
 import { useCallback, useEffect, useRef, useState } from './lib.js';
 import { link, overview, versionsOf } from './live.js';
+import { saysNothingChanged } from './sentences.js';
 import { said, t } from './words.js';
 
 const GAP_MIN_MS = 1000;
@@ -31,7 +32,7 @@ export class ApiError extends Error {
 /** The error of a request that changes something. Without an answer, or after a failure on its way, the change may have been made. */
 export function errorOfChange(error) {
   if (error.status === 0) return Object.assign(new ApiError(0, t('No response came. Look before you try again.')), { isUnsure: true });
-  error.isUnsure = error.status >= 500 && !/Nothing was changed/.test(error.text);
+  error.isUnsure = error.status >= 500 && !saysNothingChanged(error.text);
   return error;
 }
 

@@ -343,6 +343,7 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         .executor_id = executor->id,
         .state = MESOS__V1__TASK_STATE__TASK_FAILED,
         .reason = MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED,
+        .cause = termination->cause,
         .limited = termination->limited,
     };
     if (executor->is_generated && termination->used.mem_mb > 0)

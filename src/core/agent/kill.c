@@ -4,6 +4,7 @@
 
 #include "agent/internal.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/end_texts.h"
@@ -33,7 +34,7 @@ void agent_executor_shutdown(struct agent_executor *executor, struct instant now
     agent_executor_arm_shutdown(executor, now);
 }
 
-static void kill_one_queued(struct agent_task *task, const char *message, struct instant now)
+static void kill_one_queued(struct agent_task *task, bool is_for_group, struct instant now)
 {
     struct agent_executor *executor = task->executor;
     struct agent_framework *framework = executor->framework;
@@ -44,28 +45,27 @@ static void kill_one_queued(struct agent_task *task, const char *message, struct
         .executor_id = executor->id,
         .state = MESOS__V1__TASK_STATE__TASK_KILLED,
         .reason = MESOS__V1__TASK_STATUS__REASON__REASON_TASK_KILLED_DURING_LAUNCH,
-        .message = message,
+        .cause = is_for_group ? CODE_OTHER : CODE_UNDELIVERED,
+        .message = is_for_group
+                       ? "A task within the task group was killed before delivery to the executor"
+                       : END_UNDELIVERED_TEXT,
     };
     agent_status_make_own(framework->agent, &update, now);
 }
 
 void agent_kill_queued(struct agent_task *task, struct instant now)
 {
-    static const char alone[] = END_UNDELIVERED_TEXT;
     struct agent_executor *executor = task->executor;
     uint64_t group = task->group;
     if (group == 0) {
-        kill_one_queued(task, alone, now);
+        kill_one_queued(task, false, now);
         return;
     }
-    // Mesos uses this text only while the executor is registering.
-    const char *message =
-        executor->state == EXECUTOR_REGISTERING
-            ? "A task within the task group was killed before delivery to the executor"
-            : alone;
+    // Mesos names the group only while the executor is registering.
+    bool is_for_group = executor->state == EXECUTOR_REGISTERING;
     LIST_FOREACH (&executor->queued, struct agent_task, link, other) {
         if (other->group == group)
-            kill_one_queued(other, message, now);
+            kill_one_queued(other, is_for_group, now);
     }
 }
 

@@ -14,6 +14,7 @@
 #include "model/end_texts.h"
 #include "model/operation.h"
 #include "model/secrets.h"
+#include "model/sentences.h"
 #include "model/task_details.h"
 #include "wire/wire.h"
 
@@ -57,12 +58,24 @@ static const char *find_obstacle(const struct agent *agent)
     return agent->drain != NULL ? "The agent is draining" : agent_shortage_obstacle(agent);
 }
 
+// The cause of what find_obstacle() returns.
+static enum code find_obstacle_cause(const struct agent *agent)
+{
+    if (agent->closing.why != NULL)
+        return CODE_OTHER;
+    if (agent->obstacle != NULL)
+        return code_of_number(agent->obstacle_cause);
+    return agent->drain != NULL ? CODE_OTHER : CODE_NO_CONTAINERS;
+}
+
 void agent_send_obstacle(struct agent *agent)
 {
     if (agent->state != AGENT_REGISTERED)
         return;
     Meseta__Link__ToMaster__Obstacle obstacle = MESETA__LINK__TO_MASTER__OBSTACLE__INIT;
     obstacle.text = (char *)(uintptr_t)find_obstacle(agent);
+    obstacle.has_cause = obstacle.text != NULL;
+    obstacle.cause = find_obstacle_cause(agent);
     agent_send(agent, TO_MASTER(OBSTACLE, .obstacle = &obstacle));
     agent->has_named_obstacle = false;
 }
@@ -170,6 +183,8 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->duplicate_of = agent->duplicate_of;
     d->broken_parts = agent->broken_parts;
     d->obstacle = (char *)(uintptr_t)find_obstacle(agent);
+    d->has_obstacle_cause = d->obstacle != NULL;
+    d->obstacle_cause = find_obstacle_cause(agent);
     d->n_capabilities = ARRAY_COUNT(capability_types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(d->capabilities[0]));
     for (size_t i = 0; i < d->n_capabilities; i++) {
@@ -564,6 +579,7 @@ static void handle_reconcile(struct agent *agent, const Meseta__Link__ToAgent__R
             .task_id = task_id,
             .state = aware ? MESOS__V1__TASK_STATE__TASK_DROPPED : MESOS__V1__TASK_STATE__TASK_LOST,
             .reason = MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION,
+            .cause = has_rebooted(agent, now) ? CODE_UNKNOWN_AFTER_REBOOT : CODE_OTHER,
             .message = has_rebooted(agent, now)
                            ? "Reconciliation: task unknown to the agent" END_AFTER_REBOOT
                            : "Reconciliation: task unknown to the agent",
@@ -686,8 +702,11 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
         break;
     case TYPE(REFUSED):
         log_error("Master refused this agent: %s", message->refused->message);
-        if (agent->state == AGENT_CONNECTED)
+        if (agent->state == AGENT_CONNECTED) {
             set_refusal(agent, message->refused->message);
+            agent->refusal_cause =
+                sentence_code_unless(message->refused->cause, SENTENCE_OF_AGENT, agent->refusal);
+        }
         break;
     case TYPE(SHUTDOWN):
         handle_shutdown(agent, message->shutdown, now);

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "model/causes.h"
 #include "model/task_state.h"
 #include "wire/wire.h"
 
@@ -100,6 +101,7 @@ static Mesos__V1__TaskStatus *make_message(struct agent *agent, const struct own
     s->source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_AGENT;
     s->has_reason = true;
     s->reason = update->reason;
+    STATUS_SET_CAUSE(s, update->cause);
     s->agent_id = WIRE_COPY(arena, Mesos__V1__AgentID, agent->info->id);
     s->has_timestamp = true;
     s->timestamp = (double)now.wall / NS_PER_S;
@@ -275,6 +277,7 @@ static struct agent_status *complete_status(struct agent_executor *executor,
     status->message = s;
     s->has_source = true;
     s->source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR;
+    s->has_meseta_cause = false; // only an agent or a master gives a cause
     if (s->agent_id == NULL)
         s->agent_id = WIRE_COPY(status->arena, Mesos__V1__AgentID, agent->info->id);
     if (s->executor_id == NULL) {

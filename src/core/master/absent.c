@@ -171,13 +171,14 @@ void master_unreachable_end_tasks(struct master *m, struct unreachable_agent *u,
     }
 }
 
-void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, const char *reason)
+void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, bool is_replaced)
 {
+    const char *reason = is_replaced ? AGENT_REPLACED_TEXT : AGENT_DOWN_TEXT;
     if (map_has(&m->marking_gone, u->id))
         return;
     log_info("Removing unreachable agent %s (%s): %s", u->id, u->hostname, reason);
     master_registry_forget_agent(m, u->id);
-    if (strcmp(reason, AGENT_REPLACED_TEXT) == 0) // any other may still run its tasks
+    if (is_replaced) // any other may still run its tasks
         master_note_removed(m, u->id);
     master_unreachable_end_tasks(
         m, u, AGENT_LEFT, arena_printf(m->scratch, "Agent %s removed: %s", u->hostname, reason));
@@ -216,7 +217,7 @@ void master_absent_replace(const struct agent *a)
     for (size_t i = 0; i < ARRAY_COUNT(addresses); i++) {
         struct unreachable_agent *u = map_get(&m->unreachable_at, addresses[i]);
         if (u != NULL && !map_has(&m->writing, u->id) && !master_owner_is_other(m, u->id, machine))
-            master_unreachable_give_up(m, u, AGENT_REPLACED_TEXT);
+            master_unreachable_give_up(m, u, true);
     }
     if (m->recovered.count > 0)
         map_put(&m->newcomers, newcomer_key(m, addresses[1], machine), m);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/causes.h"
 #include "model/check_kind.h"
 
 enum { INFOS_SIZE_MAX = 256 << 20 }; // bytes of FrameworkInfos that one ACCEPT sends to its agent
@@ -37,12 +38,25 @@ static bool is_launch(const Mesos__V1__Offer__Operation *operation)
            (operation->type == OPERATION(LAUNCH) || operation->type == OPERATION(LAUNCH_GROUP));
 }
 
+static enum code find_cause(const struct framework *f, const char *task_id, int reason)
+{
+    if (reason == REASON(INVALID_OFFERS))
+        return CODE_INVALID_OFFERS;
+    if (reason != REASON(TASK_INVALID) && reason != REASON(TASK_GROUP_INVALID))
+        return CODE_OTHER;
+    if (map_has(&f->tasks, task_id))
+        return CODE_DUPLICATE_TASK_ID;
+    return map_has(&f->unreachable, task_id) ? CODE_UNREACHABLE_TASK_ID : CODE_OTHER;
+}
+
 void master_refuse_task(struct framework *f, const Mesos__V1__TaskInfo *task,
                         Mesos__V1__TaskState state, int reason, const char *text)
 {
     struct master *m = f->master;
     Mesos__V1__TaskStatus *status =
         master_make_status(m, task->task_id->value, task->agent_id->value, state, reason, text);
+    enum code cause = find_cause(f, task->task_id->value, reason);
+    STATUS_SET_CAUSE(status, cause);
     log_info("Task %s of framework %s: %s (%s)", task->task_id->value, f->id,
              task_state_name(state), text);
     master_count_task_end(m, status, state);
@@ -83,7 +97,7 @@ static void reject(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call
                          arena_printf(m->scratch, "Task launched with invalid offers: %s", why));
         else if (operation->has_type)
             master_operation_drop(
-                f, operation,
+                f, operation, CODE_INVALID_OFFERS,
                 arena_printf(m->scratch, "Operation attempted with invalid offers: %s", why));
     }
 }

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "master/internal.h"
 #include "master/labels.h"
 #include "model/trouble_machine.h"
@@ -157,8 +158,9 @@ bool master_registry_renew_agent(const struct agent *a)
     return true;
 }
 
-static void refuse(struct master *m, struct master_channel *channel,
-                   const Meseta__Link__AgentDescription *description, const char *text)
+static void refuse_for(struct master *m, struct master_channel *channel,
+                       const Meseta__Link__AgentDescription *description, enum code cause,
+                       const char *text)
 {
     log_warning("Refusing agent at %s (%s): %s", description->pid, description->info->hostname,
                 text);
@@ -166,7 +168,15 @@ static void refuse(struct master *m, struct master_channel *channel,
     message->refused =
         WIRE_NEW(m->scratch, Meseta__Link__ToAgent__Refused, meseta__link__to_agent__refused);
     message->refused->message = arena_strdup(m->scratch, text);
+    message->refused->has_cause = true;
+    message->refused->cause = cause;
     m->ops->send_agent(m->ctx, channel, message);
+}
+
+static void refuse(struct master *m, struct master_channel *channel,
+                   const Meseta__Link__AgentDescription *description, const char *text)
+{
+    refuse_for(m, channel, description, CODE_OTHER, text);
 }
 
 // ---- registration ----
@@ -217,7 +227,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
         return;
     }
     if (master_machine_is_down(m, description)) {
-        refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
+        refuse_for(m, channel, description, CODE_MACHINE_DOWN, REFUSAL_OF_MAINTENANCE);
         return;
     }
     if (master_contest_begin(m, channel, description))
@@ -253,7 +263,7 @@ static void admit_new(struct admission *admission)
     const Meseta__Link__AgentDescription *description = admission->message->register_->agent;
     if (master_machine_is_down(m, description)) {
         master_registry_forget_agent(m, admission->agent_id);
-        refuse(m, channel, description, REFUSAL_OF_MAINTENANCE);
+        refuse_for(m, channel, description, CODE_MACHINE_DOWN, REFUSAL_OF_MAINTENANCE);
         return;
     }
     if (master_contest_begin(m, channel, description)) {
@@ -267,7 +277,7 @@ static void admit_new(struct admission *admission)
     allocator_add_agent(m->allocator, a->id, a->total, NULL, 0);
     allocator_set_agent_info(m->allocator, a->id, a->info);
     a->active = true; // a new id is not deactivated
-    master_agent_connect(a, channel, description->obstacle);
+    master_agent_connect(a, channel, description);
     master_claims_take(a, description);
     master_agent_withhold(a, description->broken_parts);
     master_absent_replace(a);
@@ -307,7 +317,7 @@ static void take_over(struct master *m, struct master_channel *channel,
     a->reregistered = m->now.wall;
     a->returned = m->now.mono;
     a->active = true;
-    a->obstacle = mem_strdup(message->agent->obstacle);
+    master_agent_set_obstacle(a, message->agent->obstacle_cause, message->agent->obstacle);
     a->channel = channel;
     a->channel_number = channel->number;
     channel->agent = a;
@@ -433,7 +443,7 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     if (known != NULL && is_owned &&
         was_sent_before(description->info, known->info, known->labeled)) {
         replace_at(m, description->pid, id);
-        master_agent_connect(known, channel, description->obstacle);
+        master_agent_connect(known, channel, description);
         master_agent_return(known, message->reregister);
         return;
     }
@@ -498,7 +508,7 @@ static void admit_again(struct admission *admission)
     }
     if (known != NULL) {
         replace_at(m, message->agent->pid, id);
-        master_agent_connect(known, channel, message->agent->obstacle);
+        master_agent_connect(known, channel, message->agent);
         master_agent_return(known, message);
         return;
     }
@@ -589,7 +599,7 @@ static void marked(struct admission *admission)
         struct unreachable_agent *u = map_get(&m->unreachable, id);
         bool is_returning = (uintptr_t)map_get(&m->writing, id) > 1;
         if (!is_returning && (is_replaced || master_unreachable_is_down(m, u)))
-            master_unreachable_give_up(m, u, is_replaced ? AGENT_REPLACED_TEXT : AGENT_DOWN_TEXT);
+            master_unreachable_give_up(m, u, is_replaced);
     }
 }
 

@@ -14,6 +14,7 @@
 #include "master/labels.h"
 #include "master/silence.h"
 #include "model/broken_parts.h"
+#include "model/sentences.h"
 
 // ---- accounting ----
 
@@ -339,7 +340,16 @@ void master_agent_free(struct agent *a)
     mem_free(a);
 }
 
-void master_agent_connect(struct agent *a, struct master_channel *channel, const char *obstacle)
+void master_agent_set_obstacle(struct agent *a, unsigned cause, const char *text)
+{
+    mem_free(a->obstacle);
+    a->obstacle = mem_strdup(text);
+    a->obstacle_cause =
+        text != NULL ? sentence_code_unless(cause, SENTENCE_OF_AGENT, text) : CODE_NONE;
+}
+
+void master_agent_connect(struct agent *a, struct master_channel *channel,
+                          const Meseta__Link__AgentDescription *description)
 {
     struct master *m = a->master;
     if (a->channel != NULL && a->channel != channel) {
@@ -356,9 +366,8 @@ void master_agent_connect(struct agent *a, struct master_channel *channel, const
     a->silence_ns = 0;
     master_removal_cancel(m, a->id, "it reregistered");
     master_before_agent(a);
-    mem_free(a->obstacle);
-    a->obstacle = mem_strdup(obstacle);
-    if (obstacle != NULL)
+    master_agent_set_obstacle(a, description->obstacle_cause, description->obstacle);
+    if (a->obstacle != NULL)
         master_agent_deactivate(a);
     else
         master_agent_activate(a);
@@ -681,8 +690,7 @@ static void update_agent(struct agent *a, Meseta__Link__ToMaster__UpdateAgent *m
 static void obstacle(struct agent *a, const Meseta__Link__ToMaster__Obstacle *message)
 {
     master_before_agent(a);
-    mem_free(a->obstacle);
-    a->obstacle = message->text != NULL ? mem_strdup(message->text) : NULL;
+    master_agent_set_obstacle(a, message->cause, message->text);
     if (a->obstacle != NULL) {
         log_warning("Agent %s (%s) is offered to nobody, since it can start no task: %s", a->id,
                     a->info->hostname, a->obstacle);

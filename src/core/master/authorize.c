@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/privileges.h"
+#include "base/codes.h"
 #include "base/text.h"
 #include "master/internal.h"
 
@@ -94,13 +95,30 @@ int master_authorize_framework(const struct master *m, const Mesos__V1__Framewor
         return 0;
     // Our text then names the refused roles; Mesos' does not.
     bool is_partly = refused_count < count;
-    return error_set(
+    int r = error_set(
         err, -EACCES, "Not authorized to register framework %s with roles { %s }%s%s%s%s",
         info->id != NULL ? info->id->value : "", master_join_texts(m->scratch, roles, count),
         is_partly ? ", of which it may not have { " : "",
         is_partly ? master_join_texts(m->scratch, refused, refused_count) : "",
         is_partly ? " }" : "",
         explain_rank(m, info->principal, ACTION_REGISTER_FRAMEWORK, refused[0]));
+    return error_tag(err, CODE_FRAMEWORK_UNAUTHORIZED, r);
+}
+
+size_t master_find_refused_roles(struct master *m, const Mesos__V1__FrameworkInfo *info,
+                                 unsigned cause, char ***ret_roles)
+{
+    if (cause != CODE_ROLES_REFUSED && cause != CODE_FRAMEWORK_UNAUTHORIZED)
+        return 0;
+    const char **roles;
+    size_t count = framework_roles(info, m->scratch, &roles), refused = 0;
+    *ret_roles = arena_calloc(m->scratch, count + 1, sizeof(**ret_roles));
+    for (size_t i = 0; i < count; i++)
+        if (cause == CODE_ROLES_REFUSED
+                ? !master_role_is_allowed(m, roles[i])
+                : !allows(m, info->principal, ACTION_REGISTER_FRAMEWORK, roles[i], info->name))
+            (*ret_roles)[refused++] = arena_strdup(m->scratch, roles[i]);
+    return refused;
 }
 
 // What a member's task asks for beyond her rights, or NULL.

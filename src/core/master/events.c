@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/causes.h"
 
 static void notice(const struct master *m, const struct master_notice *what)
 {
@@ -111,6 +112,7 @@ Mesos__V1__TaskStatus *master_make_status(struct master *m, const char *task_id,
         status->reason = (Mesos__V1__TaskStatus__Reason)reason;
     }
     status->message = arena_strdup(m->scratch, message);
+    STATUS_SET_CAUSE(status, CODE_OTHER);
     status->has_timestamp = true;
     status->timestamp = (double)m->now.wall / (double)NS_PER_S;
     return status;
@@ -169,18 +171,20 @@ void master_framework_send_update(struct framework *f, Mesos__V1__TaskStatus *st
     master_framework_send(f, event);
 }
 
-static Mesos__V1__Scheduler__Event *make_error(struct arena *arena, const char *message)
+static Mesos__V1__Scheduler__Event *make_error(struct arena *arena, unsigned cause,
+                                               const char *message)
 {
     Mesos__V1__Scheduler__Event *event = master_make_event(arena, EVENT(ERROR));
     event->error =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Event__Error, mesos__v1__scheduler__event__error);
     event->error->message = arena_strdup(arena, message);
+    STATUS_SET_CAUSE(event->error, cause);
     return event;
 }
 
-void master_framework_send_error(struct framework *f, const char *message)
+void master_framework_send_error(struct framework *f, unsigned cause, const char *message)
 {
-    master_framework_send(f, make_error(f->master->scratch, message));
+    master_framework_send(f, make_error(f->master->scratch, cause, message));
 }
 
 void master_framework_send_failure(struct framework *f, const char *agent_id,
@@ -202,10 +206,13 @@ void master_framework_send_failure(struct framework *f, const char *agent_id,
 }
 
 void master_subscriber_refuse(struct master *m, struct master_subscriber *subscriber,
-                              const char *message)
+                              const Mesos__V1__FrameworkInfo *info, const struct error *why)
 {
     CHECK(subscriber->framework == NULL);
-    m->ops->send_event(m->ctx, subscriber, make_error(m->scratch, message));
+    Mesos__V1__Scheduler__Event *event = make_error(m->scratch, why->cause, why->text);
+    event->error->n_meseta_roles =
+        master_find_refused_roles(m, info, why->cause, &event->error->meseta_roles);
+    m->ops->send_event(m->ctx, subscriber, event);
     m->ops->close_subscriber(m->ctx, subscriber);
 }
 

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "allocator/constraints.h"
+#include "base/codes.h"
 #include "master/internal.h"
 #include "master/silence.h"
 
@@ -69,8 +70,10 @@ int master_framework_check_info(struct master *m, const Mesos__V1__FrameworkInfo
         allowed[allowed_count++] = "*"; // as in master_role_is_allowed
         const char *strangers = list_strangers(m->scratch, roles, count, allowed, allowed_count);
         if (strangers != NULL)
-            return error_set(err, -EINVAL, "Roles %s are not present in the master's --roles",
-                             strangers);
+            return error_tag(err, CODE_ROLES_REFUSED,
+                             error_set(err, -EINVAL,
+                                       "Roles %s are not present in the master's --roles",
+                                       strangers));
     }
     if (strcmp(info->user, "root") == 0 && !m->options.root_submissions)
         return error_set(err, -EINVAL,
@@ -78,7 +81,8 @@ int master_framework_check_info(struct master *m, const Mesos__V1__FrameworkInfo
                          "--root_submissions set");
     if (info->id != NULL && (map_has(&m->completed_ids, info->id->value) ||
                              map_has(&m->orders.teardowns, info->id->value)))
-        return error_set(err, -EINVAL, "Framework has been removed");
+        return error_tag(err, CODE_FRAMEWORK_REMOVED,
+                         error_set(err, -EINVAL, "Framework has been removed"));
     return 0;
 }
 
@@ -445,7 +449,7 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
     struct error err;
     if (master_framework_check_update(f, info, &err) < 0) {
         constraints_free(constraints);
-        master_subscriber_refuse(m, subscriber, err.text);
+        master_subscriber_refuse(m, subscriber, info, &err);
         return;
     }
     master_framework_update(f, info, (const char *const *)call->suppressed_roles,
@@ -457,7 +461,7 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
         f->registered = m->now.wall;
     if (f->subscriber != NULL) {
         log_info("Framework %s (%s) failed over", f->id, f->info->name);
-        master_framework_send_error(f, "Framework failed over");
+        master_framework_send_error(f, CODE_FRAMEWORK_FAILED_OVER, "Framework failed over");
         master_framework_close_stream(f);
     }
     // The new scheduler knows nothing of the old one's offers and filters.
@@ -494,7 +498,7 @@ void master_subscribe(struct master *m, Mesos__V1__Scheduler__Call__Subscribe *c
     }
     if (r < 0) {
         log_info("Refusing subscription of framework '%s': %s", info->name, err.text);
-        master_subscriber_refuse(m, subscriber, err.text);
+        master_subscriber_refuse(m, subscriber, info, &err);
         return;
     }
     log_info("Subscribing framework '%s' with checkpointing %s", info->name,

@@ -168,12 +168,15 @@ const char *master_json_text(struct arena *arena, const ProtobufCMessage *messag
 // Sends and counts the event. Does nothing while the framework is disconnected.
 void master_framework_send(struct framework *f, Mesos__V1__Scheduler__Event *event);
 void master_framework_send_update(struct framework *f, Mesos__V1__TaskStatus *status);
-void master_framework_send_error(struct framework *f, const char *message);
+void master_framework_send_error(struct framework *f, unsigned cause, const char *message);
 void master_framework_send_failure(struct framework *f, const char *agent_id,
                                    const char *executor_id, const int *status);
 // Refuses a subscription: sends an ERROR event and closes the stream.
 void master_subscriber_refuse(struct master *m, struct master_subscriber *subscriber,
-                              const char *message);
+                              const Mesos__V1__FrameworkInfo *info, const struct error *why);
+// The roles for which a subscription was refused with that cause, in m->scratch (authorize.c).
+size_t master_find_refused_roles(struct master *m, const Mesos__V1__FrameworkInfo *info,
+                                 unsigned cause, char ***ret_roles);
 // Also works before the agent is admitted. With `ends` the agent exits instead of registering anew.
 void master_channel_send_shutdown(struct master *m, struct master_channel *channel,
                                   const char *message, bool ends);
@@ -299,7 +302,10 @@ int master_agent_read_total(const Meseta__Link__AgentDescription *description,
 void master_agent_set_total(struct agent *a, struct resources *total);
 // Takes the agent's list of broken parts, which may be NULL.
 void master_agent_withhold(struct agent *a, const char *parts);
-void master_agent_connect(struct agent *a, struct master_channel *channel, const char *obstacle);
+void master_agent_connect(struct agent *a, struct master_channel *channel,
+                          const Meseta__Link__AgentDescription *description);
+// `text` is NULL if the agent can start tasks. `cause` is 0 if it has given none.
+void master_agent_set_obstacle(struct agent *a, unsigned cause, const char *text);
 // Disconnects an agent that is about to return on another link. It keeps all its tasks.
 void master_agent_detach(struct agent *a);
 enum agent_removal {
@@ -356,7 +362,7 @@ void master_unreachable_end_tasks(struct master *m, struct unreachable_agent *u,
                                   enum agent_removal how, const char *reason);
 // Forgets an unreachable agent that will not return, and reports its tasks as lost. Its
 // reregistration must not be pending.
-void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, const char *reason);
+void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, bool is_replaced);
 // Gives up the agents that are away and had the address of this new agent.
 void master_absent_replace(const struct agent *a);
 // Whether a new agent has registered at the address of this recovered one.
@@ -556,7 +562,7 @@ void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Off
 void master_operation_refuse_call(struct operation *o);
 // Rejects an operation with OPERATION_ERROR.
 void master_operation_drop(struct framework *f, const Mesos__V1__Offer__Operation *operation,
-                           const char *text);
+                           unsigned cause, const char *text);
 // Reports `state` for each operation on the agent that has an id. The records stay.
 void master_operations_tell(struct agent *a, Mesos__V1__OperationState state, const char *text);
 void master_operations_remove(struct agent *a);

@@ -182,7 +182,7 @@ enum limit_result master_limit_call(struct framework *f, Mesos__V1__Scheduler__C
         log_warning("Dropping a call from framework %s%s%s%s: capacity(%llu) exceeded", f->id,
                     principal != NULL ? " (" : "", principal != NULL ? principal : "",
                     principal != NULL ? ")" : "", (unsigned long long)l->capacity);
-        master_framework_send_error(f, err->text);
+        master_framework_send_error(f, err->cause, err->text);
         return LIMIT_DROPPED;
     }
     if (list_is_empty(&l->held) && l->next <= m->now.mono) {

@@ -189,7 +189,7 @@ static void take_effect(struct master *m, struct maintenance *next)
     }
     MAP_FOREACH (&m->unreachable, entry) {
         if (master_unreachable_is_down(m, entry->value) && !map_has(&m->writing, entry->key))
-            master_unreachable_give_up(m, entry->value, AGENT_DOWN_TEXT);
+            master_unreachable_give_up(m, entry->value, false);
     }
     master_maintenance_free(before);
 }

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/codes.h"
 #include "master/internal.h"
 
 enum { MAKING_SIZE_MAX = 4 << 20 }; // bytes of a RESERVE or CREATE
@@ -105,7 +106,7 @@ static void convert(struct accepting *c, Mesos__V1__Offer__Operation *operation)
         rescind_with_volumes(a, &conversions);
     const char *why;
     if (convert_remaining(c, operation->type, &conversions, &why) < 0) {
-        master_operation_drop(f, operation, why);
+        master_operation_drop(f, operation, CODE_OTHER, why);
         return;
     }
     for (size_t i = 0; i < conversions.count; i++)
@@ -174,7 +175,7 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
                       "Reservation updates are not yet implemented for the scheduler API.");
     if (r < 0) {
         master_operation_drop(
-            f, operation,
+            f, operation, CODE_OTHER,
             arena_printf(arena, "Operation attempted with invalid resources: %s", err.text));
         return;
     }
@@ -185,14 +186,16 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
     if (why == NULL)
         why = master_authorize_operation(f->master, f->info->principal, operation);
     if (why != NULL) {
-        master_operation_drop(f, operation, why);
+        bool gives_feedback = CAN(a, RESOURCE_PROVIDER) && CAN(a, AGENT_OPERATION_FEEDBACK);
+        master_operation_drop(f, operation, gives_feedback ? CODE_OTHER : CODE_FEEDBACK_REFUSED,
+                              why);
         return;
     }
     operation_allocate(operation, c->role, arena);
     if (validate(a, f->info, f->info->principal, operation, &why) < 0) {
         why = arena_printf(arena, "%s; on agent %s at %s (%s)", why, a->id, a->pid,
                            a->info->hostname);
-        master_operation_drop(f, operation, why);
+        master_operation_drop(f, operation, CODE_OTHER, why);
         return;
     }
     if (operation_is_speculative(operation->type)) {
@@ -206,7 +209,7 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
                                                             : &operation->destroy_disk->source,
                              1, &source, NULL);
     CHECK(r == 0);
-    master_operation_drop(f, operation,
+    master_operation_drop(f, operation, CODE_OTHER,
                           arena_printf(arena, "Invalid %s Operation: %s does not contain %s",
                                        operation_type_name(operation->type),
                                        resources_text(c->remaining, arena),

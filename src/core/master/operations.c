@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/causes.h"
 
 // How long orphans wait for their framework after the agent has returned, as in Mesos.
 #define ORPHAN_WAIT_NS (10 * 60 * NS_PER_S)
@@ -275,7 +276,7 @@ static void send_status(struct framework *f, Mesos__V1__OperationStatus *status)
 }
 
 void master_operation_drop(struct framework *f, const Mesos__V1__Offer__Operation *operation,
-                           const char *text)
+                           unsigned cause, const char *text)
 {
     struct master *m = f->master;
     const char *name = operation_type_name(operation->type);
@@ -290,6 +291,7 @@ void master_operation_drop(struct framework *f, const Mesos__V1__Offer__Operatio
     status->operation_id = operation->id;
     status->state = OPERATION_STATE(ERROR);
     status->message = arena_strdup(m->scratch, text);
+    STATUS_SET_CAUSE(status, cause);
     send_status(f, status);
 }
 

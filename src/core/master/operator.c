@@ -16,6 +16,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "master/internal.h"
 
 // ---- deactivation records ----
@@ -282,9 +283,10 @@ int master_reactivate_agent(struct master *m, const char *agent_id, void *waiter
     master_enter(m, now);
     const struct deactivation *d = find(m, agent_id);
     if (d == NULL || !d->wanted.is_deactivated)
-        return REFUSE(400, err, "Agent is not deactivated");
+        return error_tag(err, CODE_AGENT_ACTIVE, REFUSE(400, err, "Agent is not deactivated"));
     if (is_state(&d->wanted, MESOS__V1__DRAIN_STATE__DRAINING))
-        return REFUSE(400, err, "Agent is still in the DRAINING state");
+        return error_tag(err, CODE_AGENT_DRAINING,
+                         REFUSE(400, err, "Agent is still in the DRAINING state"));
     struct deactivation_state none = {.is_deactivated = false};
     return write_state(m, agent_id, &none, waiter, err);
 }

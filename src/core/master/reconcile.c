@@ -9,6 +9,7 @@
 // while the framework keeps reading.
 
 #include "master/internal.h"
+#include "model/causes.h"
 #include "model/end_texts.h"
 #include "model/framework.h"
 
@@ -35,18 +36,21 @@ static void send_known(struct framework *f, const struct task *t)
     struct master *m = f->master;
     Mesos__V1__TaskStatus *status = master_make_task_status(
         t, t->has_update ? t->update_state : t->state, REASON(RECONCILIATION), END_LATEST_TEXT);
+    STATUS_SET_CAUSE(status, CODE_LATEST_STATE);
     master_task_copy_condition(t, m->scratch, status);
     master_framework_send_update(f, status);
 }
 
 static void send_unknown(struct framework *f, const char *task_id, const char *agent_id,
-                         Mesos__V1__TaskState state, const char *message, int64_t since_ns)
+                         Mesos__V1__TaskState state, enum code cause, const char *message,
+                         int64_t since_ns)
 {
     struct master *m = f->master;
     if (!FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE))
         state = STATE(LOST);
     Mesos__V1__TaskStatus *status =
         master_make_status(m, task_id, agent_id, state, REASON(RECONCILIATION), message);
+    STATUS_SET_CAUSE(status, cause);
     if (since_ns != 0) {
         status->unreachable_time = WIRE_NEW(m->scratch, Mesos__V1__TimeInfo, mesos__v1__time_info);
         status->unreachable_time->nanoseconds = since_ns;
@@ -78,22 +82,23 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
     if (agent_id != NULL && a == NULL && u == NULL && framework_is_service(f->info))
         note_missed(m, agent_id);
     if (a != NULL && a->rebooted_at != 0) // a task from before that time may have run
-        send_unknown(f, task_id, agent_id, STATE(GONE),
+        send_unknown(f, task_id, agent_id, STATE(GONE), CODE_UNKNOWN_AFTER_REBOOT,
                      "Reconciliation: Task is unknown to the agent" END_AFTER_REBOOT,
                      a->rebooted_at);
     else if (a != NULL)
-        send_unknown(f, task_id, agent_id, STATE(GONE),
+        send_unknown(f, task_id, agent_id, STATE(GONE), CODE_OTHER,
                      "Reconciliation: Task is unknown to the agent", 0);
     else if (u != NULL)
-        send_unknown(f, task_id, agent_id, STATE(UNREACHABLE),
+        send_unknown(f, task_id, agent_id, STATE(UNREACHABLE), CODE_OTHER,
                      "Reconciliation: Task is unreachable", u->since_ns);
     else if (agent_id != NULL && map_has(&m->gone, agent_id))
-        send_unknown(f, task_id, agent_id, STATE(GONE_BY_OPERATOR), "Reconciliation: Task is gone",
-                     0);
+        send_unknown(f, task_id, agent_id, STATE(GONE_BY_OPERATOR), CODE_OTHER,
+                     "Reconciliation: Task is gone", 0);
     else if (agent_id != NULL && map_has(&m->removed, agent_id) && framework_is_service(f->info))
-        send_unknown(f, task_id, agent_id, STATE(UNKNOWN), END_REMOVED_TEXT, 0);
+        send_unknown(f, task_id, agent_id, STATE(UNKNOWN), CODE_AGENT_REMOVED, END_REMOVED_TEXT, 0);
     else
-        send_unknown(f, task_id, agent_id, STATE(UNKNOWN), "Reconciliation: Task is unknown", 0);
+        send_unknown(f, task_id, agent_id, STATE(UNKNOWN), CODE_OTHER,
+                     "Reconciliation: Task is unknown", 0);
 }
 
 // ---- pacing of the answers ----

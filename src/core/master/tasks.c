@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "master/internal.h"
 #include "master/labels.h"
+#include "model/causes.h"
 #include "model/end_texts.h"
 
 enum { STATUS_COUNT_MAX = 32 };
@@ -357,7 +358,8 @@ static bool is_unknown_after_reboot(const Mesos__V1__TaskStatus *status)
 {
     if (status->state != STATE(DROPPED) && status->state != STATE(LOST))
         return false;
-    return status->message != NULL && text_ends_with(status->message, END_AFTER_REBOOT);
+    enum code cause = status_cause(status);
+    return cause == CODE_UNKNOWN_AFTER_REBOOT || cause == CODE_REBOOTED;
 }
 
 void master_task_copy_condition(const struct task *t, struct arena *arena,
@@ -374,8 +376,10 @@ void master_task_copy_condition(const struct task *t, struct arena *arena,
     // An answer may overtake the update of an end, and is then all that a framework reads of it.
     if (last->state == status->state && task_state_is_terminal(last->state) && last->has_timestamp)
         status->timestamp = last->timestamp;
-    if (last->state == status->state && is_unknown_after_reboot(last))
+    if (last->state == status->state && is_unknown_after_reboot(last)) {
         status->message = arena_printf(arena, "%s" END_AFTER_REBOOT, status->message);
+        STATUS_SET_CAUSE(status, CODE_UNKNOWN_AFTER_REBOOT);
+    }
     status->has_healthy = last->has_healthy;
     status->healthy = last->healthy;
     status->check_status = last->check_status;

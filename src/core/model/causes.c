@@ -19,6 +19,16 @@ enum code operation_cause(const Mesos__V1__OperationStatus *status)
                                 SENTENCE_OF_OPERATION, status->message);
 }
 
+bool status_has_memory_report(const Mesos__V1__TaskStatus *status)
+{
+    if (!status->has_reason ||
+        status->reason != MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LIMITATION_MEMORY)
+        return false;
+    return status->limitation != NULL ||
+           (!status->has_meseta_cause &&
+            sentence_code(SENTENCE_OF_TASK, status->message) == CODE_MEMORY_LIMIT);
+}
+
 int status_wait_status(const Mesos__V1__TaskStatus *status)
 {
     return status->has_meseta_wait_status ? (int)(status->meseta_wait_status & 0xffff)

@@ -21,7 +21,6 @@ static const struct {
     const char *pattern;
 } rows[] = {
     {SENTENCE_OF_TASK, CODE_LATEST_STATE, "Reconciliation: Latest task state"},
-    {SENTENCE_OF_TASK, CODE_UNKNOWN_AFTER_REBOOT, "Reconciliation: *" RESTARTED},
     {SENTENCE_OF_TASK, CODE_UNDELIVERED, "Killed before delivery to the executor"},
     {SENTENCE_OF_TASK, CODE_AGENT_REMOVED, "Its agent was removed"},
     {SENTENCE_OF_TASK, CODE_DUPLICATE_TASK_ID, "Task has duplicate ID*"},
@@ -29,9 +28,11 @@ static const struct {
     {SENTENCE_OF_TASK, CODE_INVALID_OFFERS, "Task launched with invalid offers*"},
     {SENTENCE_OF_TASK, CODE_FETCH_FAILED, "Failed to launch container: *Failed to fetch*"},
     {SENTENCE_OF_TASK, CODE_OTHER, "Failed to launch container*"}, // it may end with a user's text
+    {SENTENCE_OF_TASK, CODE_MEMORY_LIMIT, "*Memory limit exceeded: Requested: *"},
     {SENTENCE_OF_TASK, CODE_REBOOTED, "*" UNKNOWN_CONTAINER RESTARTED},
     {SENTENCE_OF_TASK, CODE_VANISHED,
      "*" UNKNOWN_CONTAINER "; it vanished while the agent was down"},
+    {SENTENCE_OF_TASK, CODE_UNKNOWN_AFTER_REBOOT, "*" RESTARTED},
 
     {SENTENCE_OF_OPERATION, CODE_INVALID_OFFERS, "Operation attempted with invalid offers*"},
     {SENTENCE_OF_OPERATION, CODE_FEEDBACK_REFUSED, "Operation requested feedback*"},
@@ -49,7 +50,6 @@ static const struct {
 
     {SENTENCE_OF_REFUSAL, CODE_INVALID_ID, "There is nothing at '*': each part *"},
     {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_PATH, "There is nothing at '*"},
-    {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_FRAMEWORK, "No framework *"},
     {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_STATE, "There is no state '*"},
     {SENTENCE_OF_REFUSAL, CODE_AGENT_AWAY, "Agent removed while processing the call*"},
     {SENTENCE_OF_REFUSAL, CODE_AGENT_ACTIVE, "Agent is not deactivated*"},

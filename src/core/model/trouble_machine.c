@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/text.h"
 
 // A disk counts as full below 64 MiB or 16,384 inodes free; a small one below 1/50 of its size, or
@@ -150,15 +151,15 @@ void trouble_judge_clock(struct troubles *set, const char *subject, int64_t apar
     troubles_raise(set, &trouble, now);
 }
 
-void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key,
+void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key, unsigned cause,
                             const char *obstacle, const char *work_dir, struct instant now)
 {
     struct trouble trouble = {.subject = host, .key = key};
-    if (obstacle != NULL && text_starts_with(obstacle, OBSTACLE_OF_DISK)) {
+    if (obstacle != NULL && cause == CODE_DISK_FULL) {
         trouble.kind = TROUBLE_AGENT_DISK_FULL;
         trouble.values[0] = work_dir;
         troubles_raise(set, &trouble, now);
-    } else if (obstacle != NULL && text_starts_with(obstacle, OBSTACLE_OF_CONTAINERS)) {
+    } else if (obstacle != NULL && cause == CODE_NO_CONTAINERS) {
         trouble.kind = TROUBLE_AGENT_CANNOT_START_TASKS;
         trouble.values[0] = obstacle;
         troubles_raise(set, &trouble, now);

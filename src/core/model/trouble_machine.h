@@ -7,7 +7,7 @@
 
 #include "model/trouble.h"
 
-// An agent's obstacles begin with one of these, in all releases, unless it is drained or ends.
+// How an agent's obstacles begin. Masters of earlier releases match these words.
 #define OBSTACLE_OF_DISK "The disk of the agent's work directory "
 #define OBSTACLE_OF_CONTAINERS "No container can be started: "
 
@@ -50,7 +50,7 @@ void trouble_judge_machine(struct troubles *set, const struct machine_facts *fac
 void trouble_judge_clock(struct troubles *set, const char *subject, int64_t apart_ns,
                          int64_t wait_ns, struct instant now);
 // Raises the trouble that an agent's obstacle is, if it is one. `obstacle` may be NULL.
-void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key,
+void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key, unsigned cause,
                             const char *obstacle, const char *work_dir, struct instant now);
 // Whether any daemon may report this kind of its own machine.
 bool trouble_is_of_machine(enum trouble_kind kind);

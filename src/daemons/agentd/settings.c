@@ -78,21 +78,26 @@ static void put_checks(const struct agent_flags *flags, struct buf *out)
 
 // An agent that has run before starts although an isolator does not, but then refuses tasks. It
 // also refuses them while a health check fails, and only that may be what the operator wants.
-static void put_faults(void *ctx, bool is_meant, struct buf *out)
+static void put_faults(void *ctx, bool is_meant, struct settings_faults *out)
 {
     const struct agent_daemon *d = ctx;
+    AUTO_BUF struct buf text = BUF_INIT;
     if (!is_meant && agent_health_obstacle(d->health) != NULL) {
-        buf_puts(out, "The check of ");
-        put_checks(d->flags, out);
-        buf_puts(out, " would block it, which only --force allows: ");
-        text_put_visible(out, is_checking(ctx) ? "The check has not finished in two minutes"
-                                               : agent_health_failure(d->health));
-        buf_putc(out, '\n');
+        AUTO_BUF struct buf part = BUF_INIT;
+        buf_puts(&part, "check ");
+        put_checks(d->flags, &part);
+        buf_puts(&text, "The check of ");
+        put_checks(d->flags, &text);
+        buf_puts(&text, " would block it, which only --force allows: ");
+        text_put_visible(&text, is_checking(ctx) ? "The check has not finished in two minutes"
+                                                 : agent_health_failure(d->health));
+        settings_add_fault(out, part.data, text.data);
     }
     MAP_FOREACH (parts_broken(d->containerizer), entry) {
-        buf_printf(out, "%s: ", entry->key);
-        text_put_visible(out, ((const struct broken_part *)entry->value)->why.text);
-        buf_putc(out, '\n');
+        buf_clear(&text);
+        buf_printf(&text, "%s: ", entry->key);
+        text_put_visible(&text, ((const struct broken_part *)entry->value)->why.text);
+        settings_add_fault(out, entry->key, text.data);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "agentd/fitness/filler.h"
 #include "agentd/fitness/health.h"
 #include "api/checkup.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/parts.h"
@@ -45,7 +46,7 @@ static void judge_link(struct agent_troubles *t, const char *host, struct instan
         return;
     const char *refusal =
         agent->refusal != NULL ? agent->refusal : agent_link_refusal(t->daemon->link);
-    if (text_is_equal(refusal, REFUSAL_OF_MAINTENANCE)) {
+    if (agent->refusal != NULL && agent->refusal_cause == CODE_MACHINE_DOWN) {
         t->away_since = 0;
         return;
     }
@@ -119,7 +120,8 @@ static void on_survey_due(struct timer *timer, struct instant now)
     checkup_raise(t->checkup, t->set, host, true);
     const char *obstacle =
         d->agent->obstacle != NULL ? d->agent->obstacle : agent_shortage_obstacle(d->agent);
-    trouble_judge_obstacle(t->set, host, NULL, obstacle, d->work_dir, now);
+    unsigned cause = d->agent->obstacle != NULL ? d->agent->obstacle_cause : CODE_NO_CONTAINERS;
+    trouble_judge_obstacle(t->set, host, NULL, cause, obstacle, d->work_dir, now);
     agent_filler_judge(t->filler, t->set, host, now);
     judge_health(t, host, now);
     judge_parts(t, host, now);

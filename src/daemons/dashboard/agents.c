@@ -8,6 +8,7 @@
 
 #include "api/v0_json.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "dashboard/internal.h"
@@ -94,7 +95,7 @@ const char *dashboard_agent_state(const struct agent *a)
         return "active";
     if (a->channel == NULL)
         return "disconnected";
-    bool is_full = a->obstacle != NULL && text_starts_with(a->obstacle, OBSTACLE_OF_DISK);
+    bool is_full = a->obstacle_cause == CODE_DISK_FULL;
     return is_full ? "disk_full" : "blocked";
 }
 

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/text.h"
 #include "door/internal.h"
 
@@ -21,6 +22,7 @@ struct errand {
     unsigned attempts;
     int64_t pause_ns;
     struct http_client *client;
+    enum code code;
     int status;
     struct buf answer;
     char *location;
@@ -46,7 +48,10 @@ void errand_cancel(struct errand *e)
 
 static void finish(struct errand *e, int status, const char *text)
 {
-    const struct errand_result result = {.status = status, .text = text, .location = e->location};
+    const struct errand_result result = {.status = status,
+                                         .text = text,
+                                         .code = status != 0 ? e->code : CODE_NONE,
+                                         .location = e->location};
     e->order.on_result(e->order.ctx, &result);
     errand_cancel(e);
 }
@@ -55,6 +60,7 @@ static void on_head(void *ctx, struct http_call *call, int status)
 {
     struct errand *e = ctx;
     e->status = status;
+    e->code = code_of_name(http_call_header(call, CODE_HEADER));
     if (status == 307) {
         mem_free(e->location);
         e->location = mem_strdup(http_call_header(call, "Location"));

@@ -98,6 +98,7 @@ struct errand;
 struct errand_result {
     int status;           // 0: no leader has answered
     const char *text;     // the body; or why there is none
+    unsigned code;        // of a refusal, from base/codes.h; 0: the leader has given none
     const char *location; // of the last redirect, or NULL
 };
 struct errand_order {

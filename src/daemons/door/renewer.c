@@ -16,6 +16,7 @@
 #include "door/internal.h"
 #include "door/mover.h"
 #include "env/own_address.h"
+#include "model/sentences.h"
 #include "net/membership.h"
 #include "wire/json_tree.h"
 
@@ -359,7 +360,8 @@ static void on_result(void *ctx, const struct errand_result *result)
         return;
     // --firewall_rules refuse with the same status. So does a leader from the past, which does not
     // know the key.
-    if (result->status == 403 && text_starts_with(result->text, ACCESS_REVOKED_TEXT))
+    if (result->status == 403 &&
+        sentence_code_unless(result->code, SENTENCE_OF_REFUSAL, result->text) == CODE_KEY_REVOKED)
         door_note_removal(n->door);
     if (result->status != 200) {
         fail(n, result->text);

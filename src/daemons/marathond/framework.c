@@ -16,6 +16,7 @@
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "model/framework.h"
+#include "model/sentences.h"
 #include "model/site_label.h"
 #include "net/membership.h"
 #include "settings/compare.h"
@@ -42,6 +43,33 @@ static void join_cluster(struct marathon_server *server)
     marathon_join_cluster(server->core, now);
 }
 
+// The master may refuse an app's role. Such apps wait, and all others go on. Returns false for any
+// other error.
+static bool note_refused_roles(struct marathon_server *server,
+                               const Mesos__V1__Scheduler__Event__Error *error)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    char **roles, **refused = error->meseta_roles;
+    size_t count = marathon_roles(server->core, arena, &roles), found = 0;
+    size_t refused_count = error->has_meseta_cause
+                               ? error->n_meseta_roles
+                               : sentence_roles(arena, error->message, &refused);
+    for (size_t at = 0; at < refused_count; at++) {
+        const char *one = refused[at];
+        bool is_wanted = false;
+        for (size_t i = 0; i < count; i++)
+            is_wanted = is_wanted || strcmp(roles[i], one) == 0;
+        if (!is_wanted || strcmp(one, server->flags->mesos_role) == 0 ||
+            map_put(&server->refused_roles, one, server) != NULL)
+            continue;
+        log_warning("The master refuses the role '%s': apps that have it get no offers until "
+                    "another master, or this one after a restart, allows it: %s",
+                    one, error->message);
+        found++;
+    }
+    return found > 0;
+}
+
 static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
 {
     struct marathon_server *server = ctx;
@@ -57,38 +85,10 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
         predecessor_ask(server);
         name_server_note_master(server, event->subscribed->master_info);
     }
+    if (event->error != NULL)
+        server->has_new_refused_roles = note_refused_roles(server, event->error);
     marathon_take_event(server->core, event, env_now(server->env));
     server_touch(server);
-}
-
-// The master may refuse an app's role. Such apps wait, and all others go on. The error's text ends
-// with the roles: "Roles { a, b } are not ...". Returns false for any other error.
-static bool note_refused_roles(struct marathon_server *server, const char *text)
-{
-    const char *begin = strstr(text, "{ ");
-    for (const char *next = begin; next != NULL; next = strstr(next + 1, "{ "))
-        begin = next;
-    const char *end = begin != NULL ? strstr(begin, " }") : NULL;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    char **roles;
-    size_t count = marathon_roles(server->core, arena, &roles), found = 0;
-    if (end == NULL || end < begin + 2)
-        return false;
-    char *list = arena_strndup(arena, begin + 2, (size_t)(end - begin) - 2);
-    for (char *rest = NULL, *one = strtok_r(list, ", ", &rest); one != NULL;
-         one = strtok_r(NULL, ", ", &rest)) {
-        bool is_wanted = false;
-        for (size_t i = 0; i < count; i++)
-            is_wanted = is_wanted || strcmp(roles[i], one) == 0;
-        if (!is_wanted || strcmp(one, server->flags->mesos_role) == 0 ||
-            map_put(&server->refused_roles, one, server) != NULL)
-            continue;
-        log_warning("The master refuses the role '%s': apps that have it get no offers until "
-                    "another master, or this one after a restart, allows it: %s",
-                    one, text);
-        found++;
-    }
-    return found > 0;
 }
 
 // Returns the core's roles, without those that the master refuses.
@@ -157,17 +157,17 @@ static void subscribe_by_key(struct marathon_server *server, const char *why)
     server_touch(server);
 }
 
-static void log_refusal(const struct marathon_server *server, const char *why)
+static void log_refusal(const struct marathon_server *server, const struct error *why)
 {
     const char *principal = marathon_principal(server->core);
-    log_error("The master refuses this framework: %s", why);
+    log_error("The master refuses this framework: %s", why->text);
     if (!is_secure(server))
         return;
     if (ranks_is_limited(server, principal))
         log_error("Its principal '%s' is an account, and no admin. Restart all services with "
                   "another --mesos_authentication_principal",
                   principal);
-    else if (strstr(why, "Not authorized") != NULL)
+    else if (why->cause == CODE_FRAMEWORK_UNAUTHORIZED)
         log_error("Its principal is '%s'. Restart all services with a "
                   "--mesos_authentication_principal that register_frameworks in the master's "
                   "--acls allows for their --mesos_role, or change that rule at all masters",
@@ -177,23 +177,23 @@ static void log_refusal(const struct marathon_server *server, const char *why)
 static void on_refused(void *ctx, const struct error *why)
 {
     struct marathon_server *server = ctx;
-    if (note_refused_roles(server, why->text)) {
+    if (server->has_new_refused_roles) {
+        server->has_new_refused_roles = false;
         marathon_disconnected(server->core, env_now(server->env));
         server->is_refused = true;
         server_touch(server);
         return;
     }
-    if (strstr(why->text, "Framework failed over") != NULL) {
+    if (why->cause == CODE_FRAMEWORK_FAILED_OVER) {
         give_way(server);
         return;
     }
-    if (strstr(why->text, "has been removed") == NULL ||
-        marathon_framework_id(server->core)[0] == '\0') {
+    if (why->cause != CODE_FRAMEWORK_REMOVED || marathon_framework_id(server->core)[0] == '\0') {
         if (is_secure(server) && has_login(server)) {
             subscribe_by_key(server, why->text);
             return;
         }
-        log_refusal(server, why->text);
+        log_refusal(server, why);
         server_give_up(server);
         return;
     }
@@ -244,8 +244,10 @@ static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, in
                             const char *text)
 {
     struct marathon_server *server = ctx;
+    Mesos__V1__Scheduler__Event__Error error = MESOS__V1__SCHEDULER__EVENT__ERROR__INIT;
+    error.message = (char *)(uintptr_t)text; // the refusal of a call has nothing but its text
     if (type == MESOS__V1__SCHEDULER__CALL__TYPE__UPDATE_FRAMEWORK &&
-        note_refused_roles(server, text)) {
+        note_refused_roles(server, &error)) {
         subscribe_with_roles(server, true);
         server_touch(server);
         return;

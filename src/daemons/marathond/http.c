@@ -8,6 +8,7 @@
 
 #include "api/prometheus.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -113,6 +114,10 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
         headers[count++] = (struct http_header){"Location", answer->location};
     if (answer->warning != NULL)
         headers[count++] = (struct http_header){"Warning", answer->warning};
+    if (answer->warning_codes != NULL)
+        headers[count++] = (struct http_header){CODE_WARNINGS_HEADER, answer->warning_codes};
+    if (answer->code != CODE_NONE && answer->status >= 400)
+        headers[count++] = (struct http_header){CODE_HEADER, code_name(answer->code)};
     if (answer->allow != NULL)
         headers[count++] = (struct http_header){"Allow", answer->allow};
     CHECK(count <= HTTP_OWN_HEADERS_MAX);

@@ -82,10 +82,11 @@ struct marathon_server {
     struct search *search;          // for the framework of a lost state; NULL: it is over
     struct name_server *names;      // NULL: DNS is off
     struct service_troubles *troubles;
-    bool lacks_listing;       // the query about agents fails, which has been logged
-    bool is_blind;            // the query about guarantees fails, which has been logged
-    struct map refused_roles; // roles that the current master refuses to this framework
-    struct repeat repeat;     // calls that the master has refused
+    bool lacks_listing;         // the query about agents fails, which has been logged
+    bool is_blind;              // the query about guarantees fails, which has been logged
+    struct map refused_roles;   // roles that the current master refuses to this framework
+    bool has_new_refused_roles; // from the ERROR event until the refusal that follows it
+    struct repeat repeat;       // calls that the master has refused
     char *removed_id; // the framework id that a master has last refused as removed; may be NULL
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged

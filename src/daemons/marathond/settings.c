@@ -25,13 +25,16 @@ static void put_obstacle(void *ctx, bool is_forced, struct buf *out)
                       "Repeat the command with --force to take that risk");
 }
 
-static void put_faults(void *ctx, bool is_meant, struct buf *out)
+static void put_faults(void *ctx, bool is_meant, struct settings_faults *out)
 {
     (void)is_meant;
     const struct marathon_server *server = ctx;
-    if (name_server_failure(server) != NULL) // Another port is another fault.
-        buf_printf(out, "--dns_port=%u: %s\n", (unsigned)server->flags->dns_port,
-                   name_server_failure(server));
+    if (name_server_failure(server) == NULL)
+        return;
+    // Another port is another fault.
+    AUTO_FREE char *part = mem_printf("--dns_port=%u", (unsigned)server->flags->dns_port);
+    AUTO_FREE char *text = mem_printf("%s: %s", part, name_server_failure(server));
+    settings_add_fault(out, part, text);
 }
 
 void marathon_server_follow_settings(struct marathon_server *server)

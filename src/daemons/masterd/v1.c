@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "proto/master.pb-c.h"
 #include "wire/wire.h"
 
@@ -45,6 +46,8 @@ void master_v1_answer(void *ctx, void *waiter, int status, const char *text)
 void master_v1_finish(struct master_server *server, struct http_request *r, int status,
                       const struct error *err)
 {
+    if (status >= 400 && err->cause != CODE_NONE)
+        http_add_answer_header(r, CODE_HEADER, code_name(err->cause));
     if (status > 0)
         master_v1_answer(server, r, status, status == 200 ? NULL : err->text);
     master_server_touch(server);

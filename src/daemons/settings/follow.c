@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "model/sentences.h"
 #include "net/membership.h"
 #include "settings/ask.h"
 #include "settings/own.h"
@@ -190,29 +191,52 @@ static void on_saved(struct env_work *work)
 
 // ---- new values ----
 
-static char *list_faults(struct arena *arena, const Meseta__Settings__Values *values)
+struct settings_faults {
+    struct buf parts;         // as `former_parts`
+    const char *former_parts; // NULL: no fault is new
+    char *first_new;          // its text
+};
+
+void settings_add_fault(struct settings_faults *faults, const char *part, const char *text)
 {
-    AUTO_BUF struct buf faults = BUF_INIT;
-    buf_putc(&faults, '\n');
-    if (follow.part.put_faults != NULL)
-        follow.part.put_faults(follow.part.ctx, values->is_forced || values->is_confirmed, &faults);
-    utf8_repair(faults.data, faults.size);
-    return arena_strdup(arena, faults.data);
+    AUTO_FREE char *line = mem_printf("\n%s\n", part);
+    utf8_repair(line, strlen(line));
+    buf_puts(&faults->parts, line + 1);
+    if (faults->former_parts == NULL || faults->first_new != NULL ||
+        strstr(faults->former_parts, line) != NULL)
+        return;
+    faults->first_new = mem_strdup(text);
+    utf8_repair(faults->first_new, strlen(text));
 }
 
-// Returns the line of a part that the values on trial have broken, or NULL. The caller frees it.
+static void find_faults(const Meseta__Settings__Values *values, struct settings_faults *faults)
+{
+    buf_putc(&faults->parts, '\n');
+    if (follow.part.put_faults != NULL)
+        follow.part.put_faults(follow.part.ctx, values->is_forced || values->is_confirmed, faults);
+}
+
+static char *list_broken_parts(struct arena *arena, const Meseta__Settings__Values *values)
+{
+    struct settings_faults faults = {.parts = BUF_INIT};
+    find_faults(values, &faults);
+    char *parts = arena_strdup(arena, faults.parts.data);
+    buf_free(&faults.parts);
+    return parts;
+}
+
+// Returns the text of a part that the values on trial have broken, or NULL. The caller frees it.
 static char *find_new_fault(const struct settings_own *own)
 {
-    if (own->phase != SETTINGS_ON_TRIAL || own->values->former_faults == NULL)
+    if (own->phase != SETTINGS_ON_TRIAL)
         return NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    for (char *rest = list_faults(arena, own->values), *line;
-         (line = strsep(&rest, "\n")) != NULL;) {
-        const char *part = arena_printf(arena, "\n%.*s:", (int)strcspn(line, ":"), line);
-        if (line[0] != '\0' && strstr(own->values->former_faults, part) == NULL)
-            return mem_strdup(line);
-    }
-    return NULL;
+    struct settings_faults faults = {.parts = BUF_INIT, .former_parts = own->values->former_parts};
+    if (faults.former_parts == NULL && own->values->former_faults != NULL)
+        faults.former_parts = sentence_former_parts(arena, own->values->former_faults);
+    find_faults(own->values, &faults);
+    buf_free(&faults.parts);
+    return faults.first_new;
 }
 
 // Whether `one` has a value that counts here, and that `other` lacks.
@@ -241,7 +265,7 @@ void settings_follow_take(const char *text, size_t size)
         return;
     }
     Meseta__Settings__Values *values = (Meseta__Settings__Values *)(void *)message;
-    values->former_faults = list_faults(arena, values);
+    values->former_parts = list_broken_parts(arena, values);
     follow.revision = values->revision;
     follow.is_forced = values->is_forced;
     if (settings_check_values(&own->program, values, &err) < 0)

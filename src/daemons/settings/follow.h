@@ -8,15 +8,20 @@
 
 #include "env/service.h"
 
+struct settings_faults;
+// A fault is new if no part of that name was broken before the restart. The name is stored, so it
+// must stay the same in later releases. `text` is for people. Neither may have a newline.
+void settings_add_fault(struct settings_faults *faults, const char *part, const char *text);
+
 struct settings_part {
     service_describe_fn *describe; // tells when the daemon is ready
     void (*leave)(void *ctx);      // stops the loop in order, and keeps the tasks
     // Appends a sentence if a restart would do harm now. `is_forced`: it may kill tasks.
     void (*put_obstacle)(void *ctx, bool is_forced, struct buf *out);
-    // Appends a line "PART: why" for each part that does not work, or is still being checked.
+    // Calls settings_add_fault() for each part that does not work, or is still being checked.
     // `is_meant`: the values are no typo, so a fault that they may ask for is left out. May be
     // NULL.
-    void (*put_faults)(void *ctx, bool is_meant, struct buf *out);
+    void (*put_faults)(void *ctx, bool is_meant, struct settings_faults *out);
     bool (*is_checking)(void *ctx); // a part has no first result yet; may be NULL
     bool (*leads)(void *ctx);       // may be NULL
     // Sends a report, or drops it while there is no connection. NULL: ask.c sends it.

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -410,6 +411,8 @@ static void on_fetched(void *ctx, const char *failure)
     CHECK(container->state == CONTAINER_FETCHING);
     container->fetch = NULL;
     if (failure != NULL) {
+        if (!container->end.has_reason)
+            container->end.cause = CODE_FETCH_FAILED;
         container_fail(container, "%s", failure);
         return;
     }

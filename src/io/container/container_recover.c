@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -316,10 +317,13 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     log_info("Container %s is not running any more", id);
     note_status(container, &file);
-    if (is_rebooted && (!file.has_status || is_end_by_shutdown(file.status)))
+    if (is_rebooted && (!file.has_status || is_end_by_shutdown(file.status))) {
+        container->end.cause = CODE_REBOOTED;
         container->end.message = END_REBOOTED_TEXT;
-    else if (!file.has_status) // a supervisor notes each end that it lives to see
+    } else if (!file.has_status) { // a supervisor notes each end that it lives to see
+        container->end.cause = CODE_VANISHED;
         container->end.message = END_VANISHED_TEXT;
+    }
     // A supervisor writes its pid before it does anything else.
     container->end.never_began = !is_rebooted && !file.is_alive && file.pid == 0;
     container->is_swept = file.is_gone;

@@ -15,6 +15,7 @@
 #include "cli/cli_parts.h"
 #include "model/attributes.h"
 #include "model/node_name.h"
+#include "model/sentences.h"
 #include "model/task_state.h"
 #include "model/trouble_machine.h"
 #include "wire/json_tree.h"
@@ -46,21 +47,21 @@ static void find_obstacles(struct cli *cli, agent_message *const *agents, size_t
         return;
     JSON_TREE_FOREACH (json_tree_get(all, "slaves"), one)
         if (json_tree_has(one, "obstacle") && !json_tree_is_true(one, "disconnected"))
-            map_put(obstacles, json_tree_text(one, "id"),
-                    arena_strdup(cli->arena, json_tree_text(one, "obstacle")));
+            map_put(obstacles, json_tree_text(one, "id"), (void *)(uintptr_t)one);
 }
 
-static const char *find_obstacle(struct cli *cli, agent_message *agent)
+// Returns the agent as /slaves has it, if it has an obstacle; or NULL.
+static const struct json_tree *find_obstacle(struct cli *cli, agent_message *agent)
 {
     struct map obstacles = MAP_INIT;
     find_obstacles(cli, &agent, 1, &obstacles);
-    const char *obstacle = map_get(&obstacles, id_of(agent));
+    const struct json_tree *obstacle = map_get(&obstacles, id_of(agent));
     map_free(&obstacles);
     return obstacle;
 }
 
-// `obstacle` may be NULL.
-static const char *state_of(const agent_message *agent, const char *obstacle)
+// `obstacle` is from find_obstacle().
+static const char *state_of(const agent_message *agent, const struct json_tree *obstacle)
 {
     if (agent->drain_info != NULL)
         return agent->drain_info->state == MESOS__V1__DRAIN_STATE__DRAINED ? "drained" : "draining";
@@ -70,7 +71,9 @@ static const char *state_of(const agent_message *agent, const char *obstacle)
         return "active";
     if (obstacle == NULL)
         return "disconnected";
-    return text_starts_with(obstacle, OBSTACLE_OF_DISK) ? "disk_full" : "blocked";
+    enum code cause = sentence_code_unless(code_of_name(json_tree_text(obstacle, "obstacle_code")),
+                                           SENTENCE_OF_AGENT, json_tree_text(obstacle, "obstacle"));
+    return cause == CODE_DISK_FULL ? "disk_full" : "blocked";
 }
 
 static const char *used_of(struct cli *cli, const agent_message *agent, const char *name,
@@ -105,7 +108,8 @@ static const char *version_of(struct cli *cli, const agent_message *agent, const
 // ---- list ----
 
 static void add_agent(struct cli *cli, struct cli_table *table, const agent_message *agent,
-                      const size_t *task_count, const struct map *old, const char *obstacle)
+                      const size_t *task_count, const struct map *old,
+                      const struct json_tree *obstacle)
 {
     cli_table_add(table, id_of(agent));
     cli_table_add(table, agent->agent_info->hostname);
@@ -219,10 +223,11 @@ static void put_agent(struct cli *cli, agent_message *agent)
     cli_field(cli, "Node", node_name_find(info->attributes, info->n_attributes));
     cli_field(cli, "Host", info->hostname);
     cli_field(cli, "Address", at != NULL ? at + 1 : NULL);
-    const char *obstacle = find_obstacle(cli, agent);
+    const struct json_tree *obstacle = find_obstacle(cli, agent);
     cli_field(cli, "State", state_of(agent, obstacle));
     if (obstacle != NULL)
-        cli_fieldf(cli, "Takes no tasks", "%s. `mesos status` says what helps.", obstacle);
+        cli_fieldf(cli, "Takes no tasks", "%s. `mesos status` says what helps.",
+                   json_tree_text(obstacle, "obstacle"));
     put_drain(cli, agent);
     struct map old = MAP_INIT;
     find_old_agents(cli, &old);
@@ -347,7 +352,7 @@ static int run_agent_reactivate(struct cli *cli, struct error *err)
     r = send_call(cli, call, id.value, "is active again", err);
     // As Mesos does, the master answers so for an agent that is away, though it has stored the
     // change.
-    if (r == 0 || cli->status != 409 || strstr(err->text, "removed while processing") == NULL)
+    if (r == 0 || cli->status != 409 || err->cause != CODE_AGENT_AWAY)
         return r;
     cli_done(cli, "agent_id", id.value, cli_command_word(cli->command),
              "Agent %s is away, and takes tasks once it is back", id.value);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -222,9 +223,10 @@ static int explain_absence(struct cli *cli, const struct node_search *absent, st
     struct error several;
     bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
     if (absent->count == 0)
-        return error_set(err, CLI_ERROR_NOT_FOUND,
-                         CLI_NO_AGENT " '%s'. `mesos agent list` has their ids and hosts",
-                         absent->word);
+        return error_tag(err, CODE_NO_SUCH_AGENT,
+                         error_set(err, CLI_ERROR_NOT_FOUND,
+                                   CLI_NO_AGENT " '%s'. `mesos agent list` has their ids and hosts",
+                                   absent->word));
     if (node_search_end(absent, &several) != 0)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s", several.text);
     const char *title = make_title(cli, absent->candidates[0].id, absent->candidates[0].name);

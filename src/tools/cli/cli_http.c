@@ -16,6 +16,8 @@
 #include "cli/cli_curl.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_progress.h"
+#include "cli/cli_warning_codes.h"
+#include "model/sentences.h"
 #include "net/libcurl.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
@@ -364,6 +366,7 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
     *ret_answer = (struct cli_answer){
         .status = cli_curl_status(curl),
         .warning = arena_strdup(cli->arena, libcurl_find_header(&received, "Warning", 0)),
+        .code = code_of_name(libcurl_find_header(&received, CODE_HEADER, 0)),
         .location = arena_strdup(cli->arena, location),
         .size = taking.body.size,
         .body = arena_dup(cli->arena, taking.body.size > 0 ? taking.body.data : "",
@@ -373,6 +376,8 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
         .has_timed_out = code == CURLE_OPERATION_TIMEDOUT,
     };
     cli->status = ret_answer->status;
+    cli_warning_codes_note_header(cli->arena,
+                                  libcurl_find_header(&received, CODE_WARNINGS_HEADER, 0));
     buf_free(&taking.body);
     curl_slist_free_all(headers);
     if (taking.result < 0) {
@@ -390,7 +395,8 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
 static bool lags_behind_authority(const struct cli_answer *answer)
 {
     return answer->status == 401 && membership_is_used() &&
-           strstr(answer->body, TLS_UNKNOWN_AUTHORITY) != NULL;
+           sentence_code_unless(answer->code, SENTENCE_OF_REFUSAL, answer->body) ==
+               CODE_UNKNOWN_AUTHORITY;
 }
 
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
@@ -506,6 +512,9 @@ int cli_http_check(const struct cli_answer *answer, const char *who, const char 
                                ? mem_printf(". To log in, %s", login)
                                : mem_strdup("");
     if (text[0] == '\0')
-        return error_set(err, code, "%s answers with status %d%s", who, status, hint);
-    return error_set(err, code, "%s: %s (status %d)%s", who, text, status, hint);
+        error_set(err, code, "%s answers with status %d%s", who, status, hint);
+    else
+        error_set(err, code, "%s: %s (status %d)%s", who, text, status, hint);
+    enum code cause = sentence_code_unless(answer->code, SENTENCE_OF_REFUSAL, text);
+    return error_tag(err, cause == CODE_OTHER && status == 403 ? CODE_FORBIDDEN : cause, code);
 }

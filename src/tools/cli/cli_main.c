@@ -393,7 +393,7 @@ static void choose_master(struct cli *cli)
                cli_default_port_is_open()) {
         // A master that runs here, such as that of mesos-local, wins over the package's settings.
         cli->master = MASTER_DEFAULT;
-        cli->master_source = "the default";
+        cli->master_source = CLI_FROM_DEFAULT;
     }
 }
 

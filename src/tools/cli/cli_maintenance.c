@@ -9,6 +9,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -256,7 +257,7 @@ static int find_down_machine(struct cli *cli, const char *text, Mesos__V1__Machi
         freeaddrinfo(addresses);
     if (status->n_down_machines > NAMED_MAX)
         buf_puts(&names, ", and more in `mesos maintenance status`");
-    if (match.count == 0 && !text_starts_with(err->text, CLI_NO_AGENT))
+    if (match.count == 0 && err->cause != CODE_NO_SUCH_AGENT)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s. Down: %s",
                          arena_strdup(cli->arena, err->text), names.data);
     if (match.count == 0)

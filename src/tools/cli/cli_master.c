@@ -45,7 +45,7 @@ const char *cli_master_shown(struct cli *cli)
 
 bool cli_knows_master(const struct cli *cli)
 {
-    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, "the default");
+    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, CLI_FROM_DEFAULT);
 }
 
 // ---- the election ----

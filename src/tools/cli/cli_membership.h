@@ -7,7 +7,9 @@
 
 #include "cli/cli.h"
 
-#define CLI_FROM_ROSTER "the cluster's roster" // a value of cli.master_source
+// Values of cli.master_source.
+#define CLI_FROM_ROSTER "the cluster's roster"
+#define CLI_FROM_DEFAULT "the default"
 
 // Takes the roster's masters as the default. False: there is no membership.
 bool cli_membership_choose_master(struct cli *cli);

@@ -22,7 +22,7 @@ contents_dep = declare_dependency(link_with: contents_lib, include_directories: 
 command_deps = [contents_dep, document_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
-  'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
+  'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_warning_codes.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
   'cli_main.c', 'cli_maintenance.c', 'cli_master.c', 'cli_membership.c', 'cli_output.c', 'cli_race.c', 'cli_roles.c', 'cli_sandbox.c',
   'cli_lines.c', 'cli_progress.c', 'cli_story.c', 'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',

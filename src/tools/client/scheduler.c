@@ -18,6 +18,7 @@
 #include "client/poster.h"
 #include "client/reporter.h"
 #include "client/stream.h"
+#include "model/sentences.h"
 #include "net/address.h"
 #include "net/http_client.h"
 #include "net/launch_ports.h"
@@ -248,8 +249,11 @@ static void scheduler_on_event(void *ctx, const ProtobufCMessage *message)
     if (s->silence_max_ns > 0)
         env_timeout_set(s->env, &s->heartbeat_timer, s->silence_max_ns);
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__ERROR) {
-        scheduler_break(s, -ECONNREFUSED,
-                        event->error != NULL ? event->error->message : "no reason given");
+        const char *text = event->error != NULL ? event->error->message : "no reason given";
+        scheduler_break(s, -ECONNREFUSED, text);
+        s->broken.cause =
+            sentence_code_unless(event->error != NULL ? event->error->meseta_cause : CODE_NONE,
+                                 SENTENCE_OF_SCHEDULER, text);
     }
     s->callbacks.on_event(s->ctx, event);
 }

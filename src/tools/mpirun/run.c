@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "execute/execute.h"
+#include "model/causes.h"
 #include "model/task_state.h"
 #include "mpirun/job.h"
 #include "net/membership.h"
@@ -364,13 +365,15 @@ static void lose_beginning(struct job *job, const struct seat *seat,
     if (status->state == MESOS__V1__TASK_STATE__TASK_FAILED ||
         status->state == MESOS__V1__TASK_STATE__TASK_ERROR) {
         // Copying the files counts against the executor's registration timeout.
-        bool is_slow = job->files->count > 0 && strstr(message, "did not register") != NULL;
+        bool is_slow =
+            job->files->count > 0 && status->has_reason &&
+            status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_REGISTRATION_TIMEOUT;
         job_say("the agent on %s could not begin: %s%s", seat->node, message,
                 is_slow ? "; the files were not there in time, for which agents have "
                           "--executor_registration_timeout"
                         : "");
         if (!serve_has_come(job->serve, (size_t)(seat - job->seats)) &&
-            strstr(message, "fetch") != NULL)
+            status_cause(status) == CODE_FETCH_FAILED)
             job_say("%s could not connect to %s port %u; a firewall may block that port, and --ip "
                     "sets the address",
                     seat->node, job->ip, serve_port(job->serve));
@@ -382,12 +385,18 @@ static void lose_beginning(struct job *job, const struct seat *seat,
     pause_job(job);
 }
 
+// Returns -1 if the status tells none.
+static int exit_code_of(const Mesos__V1__TaskStatus *status)
+{
+    int end = status_wait_status(status);
+    return end >= 0 && WIFEXITED(end) ? WEXITSTATUS(end) : -1;
+}
+
 // Returns true if the proxy started and exited by itself. 126 and 127 mean that it didn't start.
 static bool is_usual_end(const Mesos__V1__TaskStatus *status)
 {
-    const char *message = status->message != NULL ? status->message : "";
-    return strstr(message, "exited with status") != NULL && strstr(message, "status 126") == NULL &&
-           strstr(message, "status 127") == NULL;
+    int code = exit_code_of(status);
+    return code >= 0 && code != 126 && code != 127;
 }
 
 // Records why a running place ended. It is printed unless the proxy told mpiexec itself.
@@ -398,9 +407,9 @@ static void lose_running(struct job *job, const struct seat *seat,
         return;
     const char *message = status->message != NULL ? status->message : "";
     const char *advice = "";
-    if (strstr(message, "exited with status 127") != NULL)
+    if (exit_code_of(status) == 127)
         advice = "; is the same MPI installed there?";
-    else if (seat->has_name && strstr(message, "exited with status 126") != NULL)
+    else if (seat->has_name && exit_code_of(status) == 126)
         advice = "; several agents on one machine must be able to make namespaces for Open MPI 5, "
                  "but not for MPICH";
     job->is_loss_usual = is_usual_end(status);

@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "env/own_address.h"
+#include "model/sentences.h"
 #include "net/launch_ports.h"
 #include "net/membership_client.h"
 #include "slurm/submit.h"
@@ -184,7 +185,7 @@ static void explain_failure(const struct waiting *w)
         find_element(w->s, arena_printf(w->s->arena, "%" PRId64, w->number));
     const char *message = element != NULL ? json_tree_text(element, "message") : "";
     // The executor first says how mesos-slurm-node has ended, which is no program of the user's.
-    const char *reason = text_starts_with(message, "Command ") ? strstr(message, ": ") : NULL;
+    const char *reason = sentence_wait_status(message) >= 0 ? strstr(message, ": ") : NULL;
     if (message[0] != '\0')
         slurm_say(w->s, "error: %s", reason != NULL ? reason + 2 : message);
 }

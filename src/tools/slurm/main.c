@@ -15,6 +15,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_membership.h"
 #include "env/machine.h"
 #include "slurm/slurm.h"
 
@@ -94,7 +95,7 @@ static int open_cli(struct slurm *s, struct error *err)
     s->cli.flags[0] = getenv("MESOS_SLURM_SERVICE");
     int r = cli_config_read(s->arena, &s->cli.config, err);
     cli_apply_config(&s->cli);
-    if (getenv(SLURM_MASTER) != NULL && strcmp(s->cli.master_source, "the default") == 0) {
+    if (getenv(SLURM_MASTER) != NULL && strcmp(s->cli.master_source, CLI_FROM_DEFAULT) == 0) {
         s->cli.master = getenv(SLURM_MASTER);
         s->cli.master_source = "$" SLURM_MASTER;
     }

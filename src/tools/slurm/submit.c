@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/codes.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -514,7 +515,8 @@ static int put_master(struct job *job, struct error *err)
     // An agent's own setting is better than the default, because it knows all masters.
     if (info != NULL && info->address != NULL && info->address->ip != NULL)
         words_putf(&job->variables, "%s=%s:%d",
-                   strcmp(cli->master_source, "the default") == 0 ? SLURM_MASTER : "MESOS_MASTER",
+                   strcmp(cli->master_source, CLI_FROM_DEFAULT) == 0 ? SLURM_MASTER
+                                                                     : "MESOS_MASTER",
                    info->address->ip, info->address->port);
     return r;
 }
@@ -713,7 +715,7 @@ static bool suit_earlier_service(struct job *job)
 
 static bool is_too_new(const struct job *job, int r, const struct error *err)
 {
-    return r < 0 && job->s->cli.status == 422 && strstr(err->text, "is no field of a run") != NULL;
+    return r < 0 && job->s->cli.status == 422 && err->cause == CODE_UNKNOWN_FIELD;
 }
 
 static int send_job(struct job *job, int64_t *ret_number, struct error *err)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "fixture.h"
 
 #define STATE(name) MESOS__V1__TASK_STATE__TASK_##name
@@ -392,6 +393,31 @@ static void test_update_refused(void **state)
                         "Failed to update resources for container: cgroup is gone");
 }
 
+static void test_only_the_agent_gives_a_cause(void **state)
+{
+    struct fixture *f = *state;
+    int stream;
+    f_register(f);
+    f_run_custom(f, "a", "ex");
+    assert_int_equal(f_subscribe(f, "ex", &stream), 0);
+    assert_int_equal(
+        f_call(f, NULL,
+               "{'executor_id':{'value':'ex'},'framework_id':{'value':'F'},'type':'UPDATE',"
+               "'update':{'status':{'task_id':{'value':'a'},'state':'TASK_RUNNING',"
+               "'source':'SOURCE_EXECUTOR','uuid':'AAAAAAAAQAAAAAAAAA01AA==','meseta_cause':%d}}}",
+               CODE_REBOOTED),
+        0);
+    assert_int_equal(f_last_status(f)->state, STATE(RUNNING));
+    assert_false(f_last_status(f)->has_meseta_cause);
+    f_acknowledge(f, "a");
+    size_t at = f->sent_count;
+    f_terminate(f, 0, &(struct container_termination){.cause = CODE_VANISHED, .message = "Any"});
+    while (at + 1 < f->sent_count && f->sent[at]->status_update == NULL)
+        at++;
+    assert_non_null(f->sent[at]->status_update);
+    assert_int_equal(f->sent[at]->status_update->status->meseta_cause, CODE_VANISHED);
+}
+
 static void kill_task(struct fixture *f, const char *task_id)
 {
     f_receive(f,
@@ -631,6 +657,7 @@ int main(void)
         TEST(registration_timeout),
         TEST(pull_is_no_part_of_registration),
         TEST(update_refused),
+        TEST(only_the_agent_gives_a_cause),
         TEST(kill),
         TEST(kill_while_the_executor_is_away),
         TEST(shutdown_framework),

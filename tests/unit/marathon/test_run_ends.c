@@ -2,6 +2,7 @@
 //
 // The state and the end of an element, when reports come late, in any order, or not at all.
 
+#include "base/codes.h"
 #include "marathon/scheduler/status.h"
 #include "model/end_texts.h"
 #include "run_stories.h"
@@ -340,12 +341,15 @@ static void test_only_what_has_not_begun_is_launched_again(void **state)
         const char *message;
         int reboot_s; // from now; 0: the status has no such time
         const char *letters;
+        enum code cause;
     } rows[] = {
-        {TASK(DROPPED), "Unknown", 0, "R"},
-        {TASK(DROPPED), "Unknown" END_AFTER_REBOOT, 0, "N"},
-        {TASK(GONE), "Unknown", 0, "R"}, // after a master's failover
-        {TASK(GONE), "Unknown" END_AFTER_REBOOT, 1, "N"},
-        {TASK(GONE), "Unknown" END_AFTER_REBOOT, -60, "R"},
+        {TASK(DROPPED), "Unknown", 0, "R", CODE_NONE},
+        {TASK(DROPPED), "Unknown" END_AFTER_REBOOT, 0, "N", CODE_NONE},
+        {TASK(GONE), "Unknown", 0, "R", CODE_NONE}, // after a master's failover
+        {TASK(GONE), "Unknown" END_AFTER_REBOOT, 1, "N", CODE_NONE},
+        {TASK(GONE), "Unknown" END_AFTER_REBOOT, -60, "R", CODE_NONE},
+        {TASK(DROPPED), "Other words", 0, "N", CODE_UNKNOWN_AFTER_REBOOT},
+        {TASK(DROPPED), "A user's words" END_AFTER_REBOOT, 0, "R", CODE_OTHER},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct world w;
@@ -362,6 +366,8 @@ static void test_only_what_has_not_begun_is_launched_again(void **state)
         status.task_id = &id;
         status.state = rows[i].state;
         status.message = TEXT(rows[i].message);
+        status.has_meseta_cause = rows[i].cause != CODE_NONE;
+        status.meseta_cause = rows[i].cause;
         status.has_reason = true;
         status.reason = REASON(RECONCILIATION);
         status.unreachable_time = rows[i].reboot_s != 0 ? &time : NULL;

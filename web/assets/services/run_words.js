@@ -4,6 +4,7 @@
 import { html } from '../lib.js';
 import { href, seg } from '../router.js';
 import { duration, megabytes } from '../format.js';
+import { codeOfElement } from '../sentences.js';
 import { said, t } from '../words.js';
 import { Pill } from '../parts/bits.js';
 
@@ -76,8 +77,8 @@ export function why(run, element) {
   if (element.reason) return [REASONS[reasonOf(element)] ?? element.reason, message].filter(Boolean).join(': ');
   if (element.state === 'TIMEOUT') return run.timeLimit ? t('Timeout (limit {0})', duration(run.timeLimit)) : t('Timeout');
   if (element.state === 'OUT_OF_MEMORY') return t('Out of memory (asked for {0})', megabytes(run.mem));
-  if (element.state === 'NODE_FAIL' && !/^The service lost its framework/.test(element.message ?? '')) return [t('Node lost'), message].filter(Boolean).join(': ');
-  if (element.notStarted && !/^Not started/.test(element.message ?? '')) return [t('Not started'), message].filter(Boolean).join(': ');
+  if (element.state === 'NODE_FAIL' && codeOfElement(element) !== 'framework_lost') return [t('Node lost'), message].filter(Boolean).join(': ');
+  if (element.notStarted && codeOfElement(element) !== 'not_started') return [t('Not started'), message].filter(Boolean).join(': ');
   if (message) return message;
   if (element.cancelledBy) return t('By {0}', element.cancelledBy);
   if (element.signal) return t('Signal {0}', element.signal);

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "base/codes.h"
 #include "base/text.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/show.h"
@@ -345,6 +346,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     if (plan_ports(m, set, &err) < 0 || plan_keep_volumes(m, set, &err) < 0 ||
         (set->keeps_tasks && plan_keep_tasks(m, set, &err) < 0)) {
         marathon_answer_error(answer, 422, "%s", err.text);
+        if (err.cause != CODE_NONE)
+            answer->code = err.cause;
         return false;
     }
     plan_daemons(m, set);

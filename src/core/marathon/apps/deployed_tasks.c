@@ -17,6 +17,7 @@
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/volumes/reservation.h"
+#include "model/causes.h"
 #include "model/task_state.h"
 
 // ---- placing ----
@@ -92,7 +93,7 @@ static char *explain_memory(const struct instance *i, const Mesos__V1__TaskStatu
                                           : i->app->current.definition;
     if (definition == NULL || definition->resource_limits != NULL)
         return NULL; // with a limit of its own, `mem` is not what it has exceeded
-    return outcome_tell_memory(status->message, definition->mem);
+    return status_has_memory_report(status) ? outcome_tell_memory(definition->mem) : NULL;
 }
 
 static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)

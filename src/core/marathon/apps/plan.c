@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/change.h"
 #include "marathon/apps/group.h"
@@ -310,10 +311,12 @@ int plan_keep_tasks(const struct marathon *m, const struct change_set *set, stru
                                                          change->definition, true)
                                  : NULL;
         if (member != NULL)
-            return error_set(err, -EINVAL,
-                             "'%s' of app '%s' cannot change without a restart: ask without "
-                             "restart=false",
-                             member, change->id);
+            return error_tag(
+                err, CODE_NEEDS_RESTART,
+                error_set(err, -EINVAL,
+                          "'%s' of app '%s' cannot change without a restart: ask without "
+                          "restart=false",
+                          member, change->id));
     }
     return 0;
 }

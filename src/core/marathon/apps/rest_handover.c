@@ -3,6 +3,7 @@
 // An admin's request that takes apps from their users. A member's own file usually has no `user`,
 // and an admin may take her id, or her group, for unused.
 
+#include "base/codes.h"
 #include "marathon/apps/rest_rights.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
@@ -158,8 +159,8 @@ static bool check_takings(struct rest_call *c, const struct change *changes, siz
         buf_printf(&takings, "; and %zu more", taken - NAMED_MAX);
     if (taken > 0 && !may_go_on)
         return refuse(c, takings.data, deleted > 0, deleted < taken);
-    if (taken > 0) // `mesos app deploy` knows these first words
-        rest_warn(c, "This change takes apps from members: %s", takings.data);
+    if (taken > 0) // `mesos app deploy` of earlier releases knows these first words
+        rest_warn_of(c, CODE_TAKES_APPS, "This change takes apps from members: %s", takings.data);
     return true;
 }
 

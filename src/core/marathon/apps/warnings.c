@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/roster.h"
+#include "base/codes.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
 #include "marathon/apps/group.h"
@@ -140,10 +141,11 @@ static void warn_of_doubt(struct rest_call *c, const struct app *app)
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         count += health_is_spared(i);
     if (count > 0)
-        rest_warn(c,
-                  "%s: all health checks fail at once, so the service spares %zu of its instances "
-                  "for now; check that it can reach their ports",
-                  app->id, count);
+        rest_warn_of(
+            c, CODE_HEALTH_CHECKS_FAIL,
+            "%s: all health checks fail at once, so the service spares %zu of its instances "
+            "for now; check that it can reach their ports",
+            app->id, count);
 }
 
 // This is no entry of `healthCheckResults`, because clients would take the task for unhealthy.
@@ -155,8 +157,8 @@ static void warn_of_early_failures(struct rest_call *c, const struct app *app)
         if (health_early_cause(i) != NULL && count++ == 0)
             first = i;
     if (first != NULL)
-        rest_warn(
-            c,
+        rest_warn_of(
+            c, CODE_HEALTH_CHECKS_FAIL,
             "%s: %zu of its instances fail a health check within the grace period; on %s: %.200s",
             app->id, count, instance_node_name(first), health_early_cause(first));
 }

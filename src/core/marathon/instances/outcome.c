@@ -2,26 +2,26 @@
 //
 // Reads from a final status how a task has ended. Its owner decides what follows from that.
 
-#include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "marathon/instances/outcome.h"
 #include "marathon/instances/owner.h"
-#include "model/end_texts.h"
-#include "model/task_message.h"
+#include "model/causes.h"
 #include "model/task_start.h"
 
 // A power cut may take all that an agent knew of a task. The master tells when the agent returned.
 static bool may_be_lost_in_reboot(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (status->message == NULL || !text_ends_with(status->message, END_AFTER_REBOOT))
+    enum code cause = status_cause(status);
+    if (cause != CODE_UNKNOWN_AFTER_REBOOT && cause != CODE_REBOOTED)
         return false;
     if (status->unreachable_time == NULL)
         return true;
     return i->staged_at <= status->unreachable_time->nanoseconds / NS_PER_MS;
 }
 
-// A drain or a shutdown replaces the reason of a kill, so only the agent's text tells.
+// A drain or a shutdown replaces the reason of a kill, so only the cause tells.
 static bool was_drained_undelivered(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state != TASK(KILLED) || !status_has_reason(status, REASON(AGENT_DRAINING)))
@@ -30,12 +30,12 @@ static bool was_drained_undelivered(const struct instance *i, const Mesos__V1__T
         return false;
     if (i->started_at != 0 || i->state == INSTANCE_STARTING)
         return false;
-    return text_is_equal(status->message, END_UNDELIVERED_TEXT);
+    return status_cause(status) == CODE_UNDELIVERED;
 }
 
 bool status_tells_of_removal(const Mesos__V1__TaskStatus *status)
 {
-    return status->state == TASK(UNKNOWN) && text_is_equal(status->message, END_REMOVED_TEXT);
+    return status->state == TASK(UNKNOWN) && status_cause(status) == CODE_AGENT_REMOVED;
 }
 
 static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -53,7 +53,7 @@ static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *sta
         return i->is_killing && i->started_at == 0;
     if (i->state != INSTANCE_PROVISIONED)
         return false; // an agent has had it
-    if (text_is_equal(status->message, END_LATEST_TEXT))
+    if (status_cause(status) == CODE_LATEST_STATE)
         return false; // so it has, and its earlier updates are still to come
     if (status->state == TASK(GONE) || status->state == TASK(LOST)) // the master has no such task
         return status_has_reason(status, REASON(RECONCILIATION));
@@ -102,15 +102,10 @@ static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__Ta
     return status->state == TASK(KILLED) ? OUTCOME_KILLED : OUTCOME_FAILED;
 }
 
-// Only an agent can know that. An executor's message may quote its task.
 static bool has_died_with_agent(const Mesos__V1__TaskStatus *status)
 {
-    if (status->message == NULL)
-        return false;
-    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
-        return false;
-    return text_ends_with(status->message, END_REBOOTED_TEXT) ||
-           text_ends_with(status->message, END_VANISHED_TEXT);
+    enum code cause = status_cause(status);
+    return cause == CODE_REBOOTED || cause == CODE_VANISHED;
 }
 
 static bool is_lost(const Mesos__V1__TaskStatus *status)
@@ -151,21 +146,14 @@ static bool may_linger(const struct instance *i, const Mesos__V1__TaskStatus *st
                              app->task_kill_grace_period_seconds);
 }
 
-// Reads an executor's "Command exited with status 7".
-static void read_exit(struct outcome *outcome)
+static void read_exit(const Mesos__V1__TaskStatus *status, struct outcome *outcome)
 {
-    static const char exited[] = " exited with status ", signalled[] = " terminated with signal ";
-    const char *message = outcome->message, *rest = message + strcspn(message, " ");
-    if (!text_starts_with(message, "Command ") && !text_starts_with(message, "Container "))
+    int end = status_wait_status(status);
+    if (end < 0)
         return;
-    if (text_starts_with(rest, exited)) {
-        outcome->exit = EXIT_WITH_CODE;
-        outcome->number = (uint8_t)strtol(rest + strlen(exited), NULL, 10);
-    } else if (text_starts_with(rest, signalled)) {
-        outcome->exit = EXIT_BY_SIGNAL;
-        outcome->number = (uint8_t)signal_of_description(rest + strlen(signalled));
-    }
-    outcome->is_only_exit = outcome->number != 0 && strchr(message, ':') == NULL;
+    outcome->exit = WIFEXITED(end) ? EXIT_WITH_CODE : EXIT_BY_SIGNAL;
+    outcome->number = (uint8_t)(WIFEXITED(end) ? WEXITSTATUS(end) : WTERMSIG(end));
+    outcome->is_only_exit = outcome->number != 0 && strchr(outcome->message, ':') == NULL;
 }
 
 char *outcome_mark(const struct instance *i, enum start_mark which)
@@ -202,16 +190,15 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
         .is_lost = is_lost(status),
         .may_linger = may_linger(i, status),
         .is_unstartable = was_not_started(i, status) || was_refused(i, status),
+        .has_memory_report = status_has_memory_report(status),
         .message = status->message != NULL ? status->message : "",
     };
-    read_exit(&outcome);
+    read_exit(status, &outcome);
     read_mark(i, &outcome);
     return outcome;
 }
 
-char *outcome_tell_memory(const char *message, double mem)
+char *outcome_tell_memory(double mem)
 {
-    if (message == NULL || strstr(message, "Requested: ") == NULL)
-        return NULL;
     return mem_printf("Memory limit exceeded: it asked for %.12g MB", mem);
 }

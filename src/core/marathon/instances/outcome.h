@@ -34,9 +34,10 @@ struct outcome {
     bool is_unstartable;
     bool may_linger; // its agent was only told to shut down, so it may be in its grace period
     enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;
-    uint8_t number;      // that code or signal
-    const char *message; // the status's; "": none
-    bool is_only_exit;   // the message says no more than how it exited
+    uint8_t number;         // that code or signal
+    const char *message;    // the status's; "": none
+    bool is_only_exit;      // the message says no more than how it exited
+    bool has_memory_report; // see status_has_memory_report()
 };
 
 // A task has two marks, by which it can prove that its program has not begun (model/task_start.h).
@@ -49,7 +50,7 @@ bool status_tells_of_removal(const Mesos__V1__TaskStatus *status);
 // Returns how long a task can outlast the order that its agent shall shut down.
 int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds);
 // The agent's message of a kill for memory counts the executor's allowance as requested. Returns
-// one with `mem`, which the caller frees, or NULL for any other message.
-char *outcome_tell_memory(const char *message, double mem);
+// a message with `mem`, which the caller frees.
+char *outcome_tell_memory(double mem);
 // Tells how the instance's task has ended. `status` is terminal, or TASK_UNKNOWN.
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);

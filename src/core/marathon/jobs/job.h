@@ -18,8 +18,6 @@ enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
 #define JOB_RESTORED                                                                               \
     "the state was restored, and " // begins the message of a run that a restore ends
 
-#define JOB_STOPPED_BY_USER "it was stopped by a user"
-
 struct schedule {
     bool is_there;
     bool is_enabled;
@@ -74,6 +72,7 @@ struct job_run {
     struct app *app; // NULL: it has ended
     bool is_success; // valid once it has ended
     bool is_stopping;
+    bool is_stopped_by_user;
     int64_t created_at, completed_at; // ms
     int64_t start_by;                 // the deadline for launching its first task; 0: none
     int64_t failures;                 // tasks that failed
@@ -123,6 +122,7 @@ void job_forget_misses(struct job *job);
 // problems.
 struct job_run *job_run_start(struct job *job, const char *arguments, int64_t start_by,
                               struct problems *problems);
+void job_run_stop_for_user(struct job_run *run);
 void job_run_stop(struct job_run *run, const char *why);
 void job_run_free(struct job_run *run);
 struct job_run *job_run_find(const struct job *job, const char *id); // finds ended runs, too

@@ -311,9 +311,8 @@ static void await_former_task(struct app *app)
 static char *tell_failure(const struct instance *i, const Mesos__V1__TaskStatus *status,
                           const struct outcome *outcome)
 {
-    char *memory = outcome->kind == OUTCOME_OUT_OF_MEMORY
-                       ? outcome_tell_memory(outcome->message, i->app->current.definition->mem)
-                       : NULL;
+    char *memory =
+        outcome->has_memory_report ? outcome_tell_memory(i->app->current.definition->mem) : NULL;
     if (memory != NULL)
         return memory;
     return mem_strdup(outcome->message[0] != '\0' ? outcome->message
@@ -400,6 +399,13 @@ void job_run_stop(struct job_run *run, const char *why)
         instance_kill(m, i, true); // frees an instance that has no task
     if (!has_task)
         finish(run, false);
+}
+
+void job_run_stop_for_user(struct job_run *run)
+{
+    if (run->app != NULL && !run->is_stopping)
+        run->is_stopped_by_user = true;
+    job_run_stop(run, "it was stopped by a user");
 }
 
 // ---- deadlines ----

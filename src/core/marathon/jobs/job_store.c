@@ -10,6 +10,7 @@
 
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "model/sentences.h"
 
 // ---- writing ----
 
@@ -51,8 +52,10 @@ static char *job_run_store(const struct job_run *run)
     JSON_KEY_I64(&w, "startBy", run->start_by);
     JSON_KEY_I64(&w, "failures", run->failures);
     DOC_KEY_OPTIONAL(&w, "message", run->message);
-    if (run->is_stopping)
+    if (run->is_stopping) {
         JSON_KEY_BOOL(&w, "stopping", true);
+        JSON_KEY_BOOL(&w, "byUser", run->is_stopped_by_user);
+    }
     if (run->app != NULL) {
         DOC_KEY_RAW(&w, "app", run->app->current.stored);
         JSON_KEY_I64(&w, "version", run->app->current.time);
@@ -144,6 +147,11 @@ static int read_run(struct marathon *m, const struct stored_record *record, stru
     run->is_success = json_tree_is_true(json, "success");
     run->is_stopping = json_tree_is_true(json, "stopping");
     run->message = mem_strdup(doc_filled(json_tree_text(json, "message")));
+    run->is_stopped_by_user =
+        json_tree_has(json, "byUser")
+            ? json_tree_is_true(json, "byUser")
+            : run->is_stopping &&
+                  sentence_code(SENTENCE_OF_ELEMENT, run->message) == CODE_STOPPED_BY_USER;
     run->tasks = mem_calloc(tasks->count + 1, sizeof(*run->tasks));
     JSON_TREE_FOREACH (tasks, one)
         run->tasks[run->task_count++] = (struct job_task){

@@ -59,7 +59,7 @@ static void count_failed_runs(struct findings *f, const struct job *job, struct 
             break;
         if (run->is_stopping && run->failures == 0)
             continue;
-        if (run->is_stopping && text_is_equal(run->message, JOB_STOPPED_BY_USER))
+        if (run->is_stopped_by_user)
             continue;
         add_failure(all, run->completed_at);
     }

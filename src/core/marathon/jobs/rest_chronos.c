@@ -221,7 +221,7 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
 static void stop_runs(struct rest_call *c, struct job *job)
 {
     LIST_FOREACH (&job->active, struct job_run, in_job, run)
-        job_run_stop(run, JOB_STOPPED_BY_USER);
+        job_run_stop_for_user(run);
     c->answer->status = 204;
 }
 

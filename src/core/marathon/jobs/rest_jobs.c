@@ -374,7 +374,7 @@ static void handle_run(const struct jobs_call *c, struct job *job)
     else {
         AUTO_FREE char *id = mem_strdup(run->id);
         if (is_stop)
-            job_run_stop(run, JOB_STOPPED_BY_USER);
+            job_run_stop_for_user(run);
         run = job_run_find(job, id);
         if (run != NULL)
             answer_run(c, run, 200);

@@ -13,7 +13,8 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/runs/run_fate.h"
 #include "marathon/scheduler/status.h"
-#include "model/end_texts.h"
+#include "model/causes.h"
+#include "model/sentences.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
 
@@ -179,7 +180,7 @@ static void set_cause(struct run *run, struct element *e, const char *text)
     if (general.size > 0 && keep_message(run, e, general.data, 2 * MESSAGES_MAX))
         return;
     // Only its message tells that an element has not started.
-    if (text_starts_with(text, TASK_UNSTARTED_TEXT))
+    if (sentence_code(SENTENCE_OF_ELEMENT, text) == CODE_NOT_STARTED)
         run_set_note(run, &e->message,
                      TASK_UNSTARTED_TEXT "the run has too many different messages");
 }
@@ -305,8 +306,8 @@ static void take_exit(struct element *e, const struct outcome *outcome)
 // The agent's message of a kill for memory differs for each task.
 static void take_message(struct run *run, struct element *e, const struct outcome *outcome)
 {
-    AUTO_FREE char *text = e->fate == ELEMENT_OUT_OF_MEMORY
-                               ? outcome_tell_memory(outcome->message, (double)run->mem / 1000)
+    AUTO_FREE char *text = e->fate == ELEMENT_OUT_OF_MEMORY && outcome->has_memory_report
+                               ? outcome_tell_memory((double)run->mem / 1000)
                                : NULL;
     if (text != NULL)
         set_message(run, e, text);
@@ -405,7 +406,7 @@ static bool precedes_update(const Mesos__V1__TaskStatus *status)
     if (status->state == TASK(FINISHED))
         return status_has_reason(status, REASON(AGENT_REREGISTERED));
     if (status->state == TASK(GONE)) // only the agent knows whether it had begun
-        return text_is_equal(status->message, END_LATEST_TEXT);
+        return status_cause(status) == CODE_LATEST_STATE;
     if (status->state != TASK(FAILED) && status->state != TASK(KILLED))
         return false;
     return status_has_reason(status, REASON(AGENT_REREGISTERED)) ||
@@ -521,7 +522,7 @@ static void take_absence(struct run *run, const struct element *now, const struc
     struct cause cause = fate_cause_of_absence(away);
     if (now->state == ELEMENT_RUNNING) {
         struct element *e = take_first_cause(run, away->position, ELEMENT_NODE_FAIL, &cause);
-        // The command and the page know a teardown by these first words.
+        // model/sentences.c knows a teardown by these first words.
         set_message(run, e,
                     away->is_torn_down ? "The service lost its framework, as by a teardown"
                                        : "Its agent was away for too long");

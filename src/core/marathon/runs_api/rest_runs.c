@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/codes.h"
 #include "marathon/definition/maker.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/runs_api/run_views.h"
@@ -50,8 +51,10 @@ static bool add_state(struct rest_call *c, const char *word, unsigned *states)
     unsigned found = text_is_equal_nocase(word, "active") ? ACTIVE_STATES : 0;
     for (unsigned i = 0; i < ELEMENT_STATES; i++)
         found |= text_is_equal_nocase(word, element_state_names[i]) ? 1U << i : 0;
-    if (found == 0)
+    if (found == 0) {
         marathon_answer_error(c->answer, 400, "There is no state '%s'", word);
+        c->answer->code = CODE_NO_SUCH_STATE;
+    }
     *states |= found;
     return found != 0;
 }

@@ -7,6 +7,7 @@
 
 #include "marathon/queue/order.h"
 #include "marathon/runs_api/runs_api.h"
+#include "model/sentences.h"
 #include "model/task_start.h"
 
 // The elements that an id names.
@@ -15,13 +16,13 @@ struct span {
     uint32_t begin, end; // positions; `end` is not included
 };
 
-// Whether it has failed before its program began. The second text is an agent's.
+// Whether it has failed before its program began. Its record has only the message to tell that.
 static inline bool element_has_not_started(const struct element *e)
 {
     if (e->state != ELEMENT_FAILED || e->message == NULL)
         return false;
-    return text_starts_with(e->message->text, TASK_UNSTARTED_TEXT) ||
-           text_starts_with(e->message->text, "Failed to launch container");
+    enum code code = sentence_code(SENTENCE_OF_ELEMENT, e->message->text);
+    return code == CODE_NOT_STARTED || code == CODE_LAUNCH_FAILED;
 }
 
 // How an element has ended. Elements with equal causes are shown together.

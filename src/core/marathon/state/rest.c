@@ -16,12 +16,14 @@ void marathon_answer_free(struct marathon_answer *answer)
     buf_free(&answer->body);
     mem_free(answer->location);
     mem_free(answer->warning);
+    mem_free(answer->warning_codes);
     *answer = (struct marathon_answer){0};
 }
 
 void answer_open(struct marathon_answer *answer, int status, struct json_writer *w)
 {
     answer->status = status;
+    answer->code = CODE_OTHER;
     buf_clear(&answer->body);
     doc_begin(w, &answer->body);
 }
@@ -88,6 +90,7 @@ bool rest_is_get(const struct rest_call *c)
 void rest_refuse_path(struct rest_call *c)
 {
     marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
+    c->answer->code = CODE_NO_SUCH_PATH;
 }
 
 void rest_refuse_method(struct rest_call *c, const char *allowed)
@@ -151,9 +154,11 @@ bool rest_read_id(struct rest_call *c, const char *path)
 {
     struct error err;
     int r = id_resolve(c->arena, "/", path, &c->id, &err);
-    if (r < 0)
+    if (r < 0) {
         marathon_answer_error(c->answer, 404, "There is nothing at '%s': each part %s",
                               c->request->path, err.text);
+        c->answer->code = CODE_INVALID_ID;
+    }
     return r == 0;
 }
 
@@ -291,6 +296,7 @@ void rest_add_warnings(struct rest_call *c)
     struct buf *body = &c->answer->body;
     if (c->warnings != NULL)
         c->answer->warning = make_header(c->warnings);
+    c->answer->warning_codes = mem_strdup(c->warning_codes);
     // The Python client fails on an app with a member that it does not know.
     bool is_app = rest_is(c, "POST") && text_starts_with(c->request->path, "/v2/apps");
     if (c->warnings == NULL || c->answer->status >= 300 || body->size <= 2 ||
@@ -305,5 +311,6 @@ void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree
 {
     for (const struct json_tree *one = WIRE_GET(unknown, first); one != NULL; one = one->next)
         if (one->text != NULL)
-            rest_warn(c, "%.300s: an unknown field is ignored: %s", id, one->text);
+            rest_warn_of(c, CODE_UNKNOWN_FIELD, "%.300s: an unknown field is ignored: %s", id,
+                         one->text);
 }

@@ -16,6 +16,7 @@
 #include "base/uuid.h"
 #include "container/run_file.h"
 #include "env/env.h"
+#include "model/sentences.h"
 #include "model/task_state.h"
 #include "wire/wire.h"
 
@@ -82,7 +83,7 @@ static void keep_end(struct handover *h, const struct mesos_container *container
     Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
     if (task->state == MESOS__V1__TASK_STATE__TASK_KILLING)
         task->state = MESOS__V1__TASK_STATE__TASK_KILLED;
-    else if (text_ends_with(message, "exited with status 0"))
+    else if (sentence_wait_status(message) == 0)
         task->state = MESOS__V1__TASK_STATE__TASK_FINISHED;
     else
         task->state = MESOS__V1__TASK_STATE__TASK_FAILED;

@@ -5,6 +5,7 @@
 //   thread: verify the requests -> loop: the core decides -> thread: sign -> loop: respond
 
 #include "auth/roster_address.h"
+#include "base/codes.h"
 #include "masterd/access/shell.h"
 
 #define ROSTER_SPREAD_NS (2 * NS_PER_S) // until the daemons of all nodes know a new account
@@ -260,9 +261,11 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
     issue->object = issue->keys[0];
     // The core may hold a removal that is not durable. The published roster never does.
     if (roster_is_revoked(membership_roster(), issue->keys[0]))
-        return error_set(&job->err, -EACCES,
-                         ACCESS_REVOKED_TEXT ", since its machine or laptop was removed: join "
-                                             "again, with a new token from an admin");
+        return error_tag(&job->err, CODE_KEY_REVOKED,
+                         error_set(&job->err, -EACCES,
+                                   ACCESS_REVOKED_TEXT
+                                   ", since its machine or laptop was removed: join "
+                                   "again, with a new token from an admin"));
     if (access_check_move(s, issue->keys[0], issue->hosts, &job->err) < 0)
         return job->err.code;
     // A laptop has no door that follows the roster.

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/text_file.h"
 #include "master/troubles.h"
 #include "masterd/usage/ended.h"
@@ -162,6 +163,8 @@ static int find_status(int code)
 void access_refuse(struct http_request *r, const char *object, const struct error *err)
 {
     api_audit(r, object, err->text);
+    if (err->cause != CODE_NONE)
+        http_add_answer_header(r, CODE_HEADER, code_name(err->cause));
     http_respond_text(r, find_status(err->code), "%s", err->text);
 }
 

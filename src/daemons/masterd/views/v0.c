@@ -6,6 +6,7 @@
 
 #include "api/v0_json.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/broken_parts.h"
@@ -238,6 +239,12 @@ static void put_agent_resources(struct json_writer *w, struct v0_texts *texts,
     put_text(w, v0_texts_resources(texts, unreserved));
 }
 
+static void put_obstacle(struct json_writer *w, const struct agent *a)
+{
+    JSON_KEY_STRING(w, "obstacle", a->obstacle);
+    JSON_KEY_STRING(w, "obstacle_code", code_name(a->obstacle_cause));
+}
+
 void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
                                  const struct agent *a, bool full)
 {
@@ -254,7 +261,7 @@ void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
     JSON_KEY_BOOL(w, "active", a->active);
     JSON_KEY_BOOL(w, "deactivated", master_agent_is_deactivated(a));
     if (a->obstacle != NULL && !master_agent_is_deactivated(a)) // else "deactivated" says why
-        JSON_KEY_STRING(w, "obstacle", a->obstacle);
+        put_obstacle(w, a);
     JSON_KEY_STRING(w, "version", a->version);
     if (a->is_mesos)
         JSON_KEY_STRING(w, "kind", "mesos");
@@ -283,7 +290,7 @@ void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, co
     if (master_agent_is_deactivated(a))
         JSON_KEY_BOOL(w, "deactivated", true);
     else if (a->obstacle != NULL)
-        JSON_KEY_STRING(w, "obstacle", a->obstacle);
+        put_obstacle(w, a);
     if (a->channel == NULL) // its obstacle may be outdated
         JSON_KEY_BOOL(w, "disconnected", true);
     // Whoever waits for a closed agent to be empty must not be misled, as by a drain's state.

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/document/document_parts.h"
+#include "model/sentences.h"
 #include "wire/wire.h"
 
 enum { MIB = 1024 * 1024, DIRECTIVES_MAX = 100 };
@@ -38,19 +39,19 @@ static unsigned line_of(const struct reader *r)
 // Explains the most common mistakes, which libyaml names in the words of its grammar.
 static const char *find_hint(const struct reader *r)
 {
-    const char *problem = r->parser.problem;
+    enum yaml_mistake mistake = sentence_yaml_mistake(r->parser.problem);
     bool has_fence = text_starts_with(r->text, "```") || strstr(r->text, "\n```") != NULL;
-    if (has_fence && strstr(problem, "cannot start any token") != NULL)
+    if (has_fence && mistake == YAML_MISTAKE_TOKEN)
         return ". Remove the lines with Markdown's ```";
-    if (strstr(problem, "mapping values are not allowed") != NULL)
+    if (mistake == YAML_MISTAKE_COLON)
         return ". Check the indentation, and put a text with ': ' in quotes";
-    if (strstr(problem, "cannot start any token") != NULL || strstr(problem, "tab char") != NULL)
+    if (mistake == YAML_MISTAKE_TOKEN || mistake == YAML_MISTAKE_TAB)
         return ". Indent with spaces, not tabs, and quote a text that begins with @, ` or %";
-    if (strstr(problem, "expected key") != NULL || strstr(problem, "expected '-'") != NULL)
+    if (mistake == YAML_MISTAKE_INDENT)
         return ". Check the indentation, and quote a text as a whole";
-    if (strstr(problem, "unknown escape") != NULL)
+    if (mistake == YAML_MISTAKE_ESCAPE)
         return ". A backslash stays as it is between single quotes";
-    if (strstr(problem, "alphabetic or numeric") != NULL)
+    if (mistake == YAML_MISTAKE_ANCHOR)
         return ". Quote a text that begins with * or &";
     return "";
 }

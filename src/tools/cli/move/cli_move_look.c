@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -132,7 +133,7 @@ static const char *advise_rule(const struct move *m, const char *kind)
 
 static bool is_forbidden(int r, const struct error *err)
 {
-    return r == CLI_ERROR_DENIED && strstr(err->text, "status 403") != NULL;
+    return r == CLI_ERROR_DENIED && err->cause == CODE_FORBIDDEN;
 }
 
 // Returns NULL after a finding. `kind` is the kind of rules that allows the request.

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -191,16 +192,14 @@ static int reactivate(struct cli *cli, const struct node_agent *agent, struct er
     body.agent_id = &id;
     int r =
         cli_master_call(cli, MASTER_CALL(REACTIVATE_AGENT, .reactivate_agent = &body), NULL, err);
-    // The master lists no state of an agent that is away, so only Mesos' texts tell it.
-    if (r != 0 && cli->status == 400 && strstr(err->text, "not deactivated") != NULL)
+    // The master lists no state of an agent that is away, so only its refusal tells it.
+    if (r != 0 && cli->status == 400 && err->cause == CODE_AGENT_ACTIVE)
         return 1;
-    if (r != 0 && cli->status == 400 && strstr(err->text, "DRAINING") != NULL)
+    if (r != 0 && cli->status == 400 && err->cause == CODE_AGENT_DRAINING)
         return error_set(err, r,
                          "The drain has not finished. Try again when `mesos node list` shows the "
                          "node as drained");
-    return r != 0 && cli->status == 409 && strstr(err->text, "removed while processing") != NULL
-               ? 0
-               : r;
+    return r != 0 && cli->status == 409 && err->cause == CODE_AGENT_AWAY ? 0 : r;
 }
 
 // Returns whether mesos-marathon had quarantined the agent. The cluster may have no such service.

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/node/cli_node.h"
+#include "model/sentences.h"
 #include "model/trouble_machine.h"
 
 struct survey {
@@ -202,8 +203,11 @@ static const char *state_of(const struct node_agent *agent)
     if (json_tree_is_true(json, "deactivated"))
         return "deactivated";
     if (json_tree_has(json, "obstacle"))
-        return text_starts_with(json_tree_text(json, "obstacle"), OBSTACLE_OF_DISK) ? "disk_full"
-                                                                                    : "blocked";
+        return sentence_code_unless(code_of_name(json_tree_text(json, "obstacle_code")),
+                                    SENTENCE_OF_AGENT,
+                                    json_tree_text(json, "obstacle")) == CODE_DISK_FULL
+                   ? "disk_full"
+                   : "blocked";
     return json_tree_is_true(json, "active") ? "active" : "disconnected";
 }
 

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 
 enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024 };
@@ -84,7 +86,7 @@ static void warn_of_kept(struct cli *cli, const struct json_tree *file)
 static bool takes_from_members(const struct json_tree *plan)
 {
     JSON_TREE_FOREACH (json_tree_get(plan, "warnings"), one)
-        if (one->text != NULL && text_starts_with(one->text, "This change takes apps from members"))
+        if (cli_warning_code(one) == CODE_TAKES_APPS)
             return true;
     return false;
 }
@@ -212,14 +214,14 @@ static int explain_refusal(struct cli *cli, const struct json_tree *file, int co
     const char *text = arena_strdup(cli->arena, err->text);
     // The id is part of the request's path, so a bad one gets 404.
     if (code == CLI_ERROR_NOT_FOUND && cli->status == 404 &&
-        strstr(text, "There is nothing at") != NULL) {
+        (err->cause == CODE_INVALID_ID || err->cause == CODE_NO_SUCH_PATH)) {
         const char *rule = strstr(text, "': ");
         return error_set(err, CLI_ERROR_FAILED, "%s, line %u: the id is not valid%s", cli->words[0],
                          cli_app_line_of_id(), rule != NULL ? rule + 1 : "");
     }
-    const char *advice = strstr(text, "ask without restart=false");
+    const char *advice = err->cause == CODE_NEEDS_RESTART ? strrchr(text, ':') : NULL;
     if (advice != NULL)
-        return error_set(err, code, "%.*sleave out --no-restart", (int)(advice - text), text);
+        return error_set(err, code, "%.*s: leave out --no-restart", (int)(advice - text), text);
     if (code == CLI_ERROR_FAILED && cli->status == 422 &&
         json_tree_get(file, "run")->type == JSON_TREE_OBJECT)
         return cli_wrap(err, code, "%s looks like a job, which `mesos job add` takes",

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_progress.h"
+#include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 
 enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
@@ -197,7 +198,7 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
     size_t plain = out->size;
     put_failure(view, out);
     JSON_TREE_FOREACH (view->warnings, one)
-        if (one->text != NULL && strstr(one->text, "health check") != NULL)
+        if (cli_warning_code(one) == CODE_HEALTH_CHECKS_FAIL)
             buf_printf(out, "; %s", one->text);
     why->is_held = why->is_held || waiting != NULL || out->size > plain;
     put_ending_tasks(cli, view, has_only_surplus, why);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
@@ -30,7 +31,8 @@ static int ask(struct cli *cli, const char *method, const char *target,
     int r = cli_app_ask(cli, method, target, body != NULL ? cli_json_text(cli, body) : NULL,
                         ret_json, err);
     // An older service takes these paths for Metronome's queue.
-    bool is_unknown = r == CLI_ERROR_NOT_FOUND && strstr(err->text, "There is nothing at") != NULL;
+    bool is_unknown = r == CLI_ERROR_NOT_FOUND &&
+                      (err->cause == CODE_NO_SUCH_PATH || err->cause == CODE_INVALID_ID);
     if (is_unknown || (r == 0 && ret_json != NULL && (*ret_json)->type != JSON_TREE_OBJECT))
         return error_set(err, CLI_ERROR_FAILED,
                          "This service has no shared queue: upgrade mesos-marathon");

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/service/cli_runs.h"
+#include "model/sentences.h"
 
 static const char *const reasons[][2] = {
     {"Resources", "waits for resources"},
@@ -126,9 +127,15 @@ const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
     return reason;
 }
 
+static enum code code_of_message(const struct json_tree *element)
+{
+    return sentence_code(SENTENCE_OF_ELEMENT, json_tree_text(element, "message"));
+}
+
 bool cli_run_is_doubted(const struct json_tree *element)
 {
-    return text_ends_with(json_tree_text(element, "message"), " after the backup");
+    enum code code = code_of_message(element);
+    return code == CODE_MAY_HAVE_RUN || code == CODE_HAS_RUN;
 }
 
 static const char *tell_reason(struct cli *cli, const struct json_tree *element)
@@ -140,7 +147,7 @@ static const char *tell_reason(struct cli *cli, const struct json_tree *element)
     if (!json_tree_has(element, "message"))
         return text;
     const char *message = cli_run_text(cli, element, "message");
-    if (text_ends_with(message, "it may have run after the backup"))
+    if (code_of_message(element) == CODE_MAY_HAVE_RUN)
         return arena_printf(cli->arena, "%s, and may have run after the backup", text);
     if (cli_run_is_doubted(element))
         return arena_printf(cli->arena, "%s. %s", text, message);
@@ -162,10 +169,9 @@ const char *cli_run_why(struct cli *cli, const struct json_tree *run,
     if (strcmp(state, "OUT_OF_MEMORY") == 0)
         return arena_printf(cli->arena, "out of memory (asked for %s)",
                             cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
-    if (strcmp(state, "NODE_FAIL") == 0 &&
-        !text_starts_with(message, "The service lost its framework"))
+    if (strcmp(state, "NODE_FAIL") == 0 && code_of_message(element) != CODE_FRAMEWORK_LOST)
         return arena_printf(cli->arena, "node lost%s%s", message[0] != '\0' ? ": " : "", message);
-    if (json_tree_is_true(element, "notStarted") && !text_starts_with(message, "Not started"))
+    if (json_tree_is_true(element, "notStarted") && code_of_message(element) != CODE_NOT_STARTED)
         return arena_printf(cli->arena, "not started%s%s", message[0] != '\0' ? ": " : "", message);
     if (message[0] != '\0')
         return message;

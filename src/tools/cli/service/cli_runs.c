@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
@@ -60,7 +61,7 @@ static int get_pages(struct cli *cli, const char *target, const char *list,
             cli, "GET",
             arena_printf(cli->arena, "%s&limit=10000&from=%lld", target, (long long)from), NULL,
             &page, err);
-        if (r != 0 && cli->status == 400 && strstr(err->text, "no state") != NULL)
+        if (r != 0 && cli->status == 400 && err->cause == CODE_NO_SUCH_STATE)
             return cli_wrap(err, r,
                             "--state takes pending, running, completing, completed, failed, "
                             "cancelled, active, timeout, out_of_memory and node_fail");

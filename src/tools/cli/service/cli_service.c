@@ -13,8 +13,10 @@
 #include "base/text_file.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_features.h"
+#include "model/sentences.h"
 #include "net/membership_client.h"
 #include "net/tls.h"
 
@@ -73,9 +75,11 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
             address_parse_location(info->webui_url, ret_service, NULL) == 0)
             return 0;
     }
-    return error_set(err, CLI_ERROR_NOT_FOUND,
-                     "No framework called 'marathon' is active: start mesos-marathon, or say where "
-                     "it is by --service. If it runs, its log says why it has not subscribed");
+    return error_tag(
+        err, CODE_NO_SUCH_FRAMEWORK,
+        error_set(err, CLI_ERROR_NOT_FOUND,
+                  "No framework called 'marathon' is active: start mesos-marathon, or say where "
+                  "it is by --service. If it runs, its log says why it has not subscribed"));
 }
 
 // Turns an error response, {"message", "details": [{"path", "errors"}]}, into a sentence.
@@ -276,6 +280,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, body != NULL, &text);
+        enum code cause = sentence_code_unless(answer.code, SENTENCE_OF_REFUSAL, text.data);
         if (answer.status == 401 && request.principal != NULL)
             buf_printf(&text, ". It does not take the login of '%s'", request.principal);
         if (answer.status == 401 && request.principal != NULL && membership_is_used())
@@ -283,14 +288,17 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
                             "and " CLI_SERVICE_VARIABLE);
         if (answer.status == 401 && !membership_is_used())
             buf_puts(&text, ". To log in, " CLI_SERVICE_LOGIN);
-        return error_set(err,
-                         answer.status == 404                           ? CLI_ERROR_NOT_FOUND
-                         : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
-                                                                        : CLI_ERROR_FAILED,
-                         "The service refuses: %s", cli_clean(cli->arena, text.data));
+        r = error_set(err,
+                      answer.status == 404                           ? CLI_ERROR_NOT_FOUND
+                      : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
+                                                                     : CLI_ERROR_FAILED,
+                      "The service refuses: %s", cli_clean(cli->arena, text.data));
+        return error_tag(err, cause, r);
     }
     if (ret_json != NULL && json_tree_read(cli->arena, answer.body, answer.size, ret_json, err) < 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The service's answer cannot be read");
+    if (ret_json != NULL)
+        cli_warning_codes_note_body(*ret_json);
     return 0;
 }
 

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the sentences of servers that give no code into codes, as src/core/model/sentences.c does. No other script may
+// match English (tests/lint/sentences.py).
+
+/** The code of an element's message. */
+export function codeOfElement({ message = '' }) {
+  if (message.startsWith('The service lost its framework')) return 'framework_lost';
+  return message.startsWith('Not started') ? 'not_started' : 'other';
+}
+
+/** Whether a refusal promises that the request had no effect. */
+export const saysNothingChanged = (text) => /Nothing was changed/.test(text);
