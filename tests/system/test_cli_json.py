@@ -22,7 +22,7 @@ PLAIN = [
     "agent list", "agent rests", "cluster authority", "cluster-id", "events", "flags", "framework list", "group status", "help",
     "job list", "job runs", "logins list", "machine list", "maintenance status", "move", "offer list", "package list", "queue list",
     "queue nodes", "queue reservations", "queue shares", "quota list", "role list", "state", "status", "task list", "usage",
-    "node list", "user list", "weight list", "whoami",
+    "node list", "user list", "volume list", "weight list", "whoami",
 ]
 # These run in this order, as root of a secure cluster. Then comes a part of the last value that the command prints. A text in its place
 # is a part of its error. The tests of `mesos app` have its rows.
@@ -48,6 +48,10 @@ ROWS = [
     ("job run", "night --wait", {"jobId": "night", "status": "SUCCESS"}),
     ("job stop", "night", []),
     ("job remove", "night --yes", {"done": "removed"}),
+    ("volume create", "data --size=10", {"volume": "data", "done": "created"}), ("volume info", "data", {"size": 10}),
+    ("volume resize", "data 20", {"done": "resized"}), ("volume export", "data {folder}/data.tar", {"done": "exported"}),
+    ("volume import", "data {folder}/data.tar", {"done": "imported"}), ("volume move", "data a1", {"done": "unchanged"}),
+    ("volume use", "data", {"done": "chosen"}), ("volume remove", "data --yes", {"done": "removed"}),
     ("queue user", "root --weight=2", {}),
     ("queue account", "lab --users=root", {}),
     ("queue reserve", "course --hosts={host} --start=48hrs --duration=1hrs --users=root", {}),
@@ -132,7 +136,7 @@ def find_fault(done, wanted):
 
 
 def test_every_command_prints_json(secure):
-    secure.start(services=True, people=())
+    secure.start(services=True, people=(), service_flags={"mesos_role": "services"})
     folder = pathlib.Path(secure.cluster.path("files"))
     write(str(folder), "tiny", PACKAGE, GROUP)
     (folder / "job.json").write_text(json.dumps(JOB))

@@ -430,7 +430,8 @@ static void start_slot(CURLM *multi, struct slot *slot, const struct cli_request
     slot->headers = prepare(&slot->taking);
     curl_easy_setopt(curl, CURLOPT_PRIVATE, slot);
     curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)ONE_OF_MANY_S);
+    if (request->timeout_ms == 0)
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)ONE_OF_MANY_S);
     CHECK(curl_multi_add_handle(multi, curl) == CURLM_OK);
 }
 

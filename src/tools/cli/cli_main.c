@@ -232,6 +232,9 @@ static const char *find_synonym(const char *line)
         {"mesos app start", "app deploy"},
         {"mesos job delete", "job remove"},
         {"mesos job rerun", "job requeue"},
+        {"mesos volume delete", "volume remove"},
+        {"mesos volume backup", "volume export"},
+        {"mesos volume restore", "volume import"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(synonyms); i++)
         if (strcmp(line, synonyms[i][0]) == 0)
@@ -245,7 +248,7 @@ static const char *find_in_groups(struct arena *arena, const char *word)
     const char *earlier = NULL, *last = NULL;
     for (const struct cli_group *group = cli_groups; group->name != NULL; group++) {
         const struct cli_command *one = cli_command_find(group, word);
-        if (one == NULL)
+        if (one == NULL || strcmp(cli_command_word(one), word) != 0)
             continue;
         earlier = earlier != NULL ? arena_printf(arena, "%s, %s", earlier, last) : last;
         last = arena_printf(arena, "`mesos %s`", one->name);

@@ -186,7 +186,8 @@ static const char *colour_of(const char *state)
         {"completed", "32"},    {"pending", "33"},     {"completing", "33"},
         {"cancelled", "33"},    {"timeout", "31"},     {"out_of_memory", "31"},
         {"node_fail", "31"},    {"disk_full", "31"},   {"blocked", "31"},
-        {"failing", "31"},
+        {"failing", "31"},      {"missing", "31"},     {"undecided", "31"},
+        {"moving", "33"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(colours); i++)
         if (strcmp(colours[i].state, state) == 0)

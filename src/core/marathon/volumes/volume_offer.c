@@ -175,7 +175,10 @@ static void resize(struct order *o, struct volume *v, const Mesos__V1__Resource 
         body->addition = disk_of(offered, (double)more, o->arena);
     } else {
         note_no_room(o, v, more);
+        return;
     }
+    mem_free(TAKE_PTR(v->message));
+    volume_keep(o->m, v);
 }
 
 // ---- an offer ----

@@ -201,10 +201,12 @@ static void show_row(struct rest_call *c, const struct volume_row *row, struct m
     JSON_KEY_STRING(w, "state", volume_row_state(m, row));
     const char *message = v != NULL ? v->message : map_get(&m->volumes->messages, id_of(row));
     DOC_KEY_OPTIONAL(w, "message", message);
-    if (r != NULL)
+    if (r != NULL) {
         JSON_KEY_STRING(w, "app", r->app->id);
-    else if (v == NULL)
+        JSON_KEY_STRING(w, "reservation", r->id);
+    } else if (v == NULL) {
         JSON_KEY_STRING(w, "copyOf", row->copy->name);
+    }
     if (v != NULL && v->target != NULL)
         show_move(v, w);
     struct json_tree *users =

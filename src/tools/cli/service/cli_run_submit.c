@@ -231,6 +231,26 @@ static int add_file(struct order *o, const char *path, struct error *err)
     return 0;
 }
 
+// "NAME:PATH", perhaps followed by ":ro" or ":rw". The service checks the name.
+static int add_volume(const struct order *o, const char *text, struct error *err)
+{
+    char *mode = arena_strdup(o->cli->arena, text);
+    const char *name = strsep(&mode, ":"), *path = strsep(&mode, ":");
+    if (name[0] == '\0' || strchr(name, '/') != NULL || path == NULL || path[0] == '\0' ||
+        (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--volume: '%s' is nothing like results:/data or results:/data:ro. The "
+                         "first part is a volume's name, and no directory",
+                         text);
+    struct json_tree *list = json_tree_find(o->run, "volumes");
+    list = list != NULL ? list : add_member(o, o->run, "volumes", JSON_TREE_ARRAY);
+    struct json_tree *entry = add_member(o, list, NULL, JSON_TREE_OBJECT);
+    json_tree_set(entry, "volume", text_of(o, name));
+    json_tree_set(entry, "containerPath", text_of(o, path));
+    json_tree_set(entry, "mode", text_of(o, text_is_equal(mode, "ro") ? "RO" : "RW"));
+    return 0;
+}
+
 static int add_repeated(struct order *o, struct error *err)
 {
     struct json_tree *artifacts = add_member(o, o->run, "artifacts", JSON_TREE_ARRAY);
@@ -241,6 +261,8 @@ static int add_repeated(struct order *o, struct error *err)
             r = add_variable(o, text, err);
         } else if (strcmp(flag, "copy") == 0) {
             r = add_file(o, text, err);
+        } else if (strcmp(flag, "volume") == 0) {
+            r = add_volume(o, text, err);
         } else if (strcmp(flag, "fetch") == 0) {
             struct json_tree *artifact = add_member(o, artifacts, NULL, JSON_TREE_OBJECT);
             json_tree_set(artifact, "uri", text_of(o, text));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/service/cli_volume_transfer.h"
+#include "cli/volume/volume_transfer.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of `mesos volume` share. A *row* is a volume as /v2/volumes shows it: a named
+// volume, a further copy of a volume, or an app's own volume.
+
+#pragma once
+
+#include "cli/cli_parts.h"
+
+// ---- asking the service and the agents (volume_ask.c) ----
+
+int cli_volume_read_rows(struct cli *cli, const struct json_tree **ret_rows, struct error *err);
+// Returns the row whose `key` has that value, or NULL.
+const struct json_tree *cli_volume_row_with(const struct json_tree *rows, const char *key,
+                                            const char *value);
+// Resolves the first word: a name, an id, the beginning of an id, or the id of an app. A word that
+// could be a name is never taken for a beginning, so that a slip hits no other volume.
+int cli_volume_match(struct cli *cli, const struct json_tree *rows,
+                     const struct json_tree **ret_row, struct error *err);
+int cli_volume_find(struct cli *cli, const struct json_tree **ret_row, struct error *err); // both
+bool cli_volume_is(const struct json_tree *row, const char *state);
+// The apps and jobs that mount the volume, separated by commas, or NULL.
+const char *cli_volume_users(struct cli *cli, const struct json_tree *row);
+
+struct volume_change {
+    const char *method;
+    const char *name; // NULL for a new volume
+    const char *verb; // follows the name in the path; may be NULL
+    struct json_tree *body;
+    int status_if_done; // the refusal that a repeated request gets if the first has arrived
+};
+// Sends the change, and repeats it during an election. `ret_row` may be NULL. It gets a null value
+// if the answer was lost.
+int cli_volume_change(struct cli *cli, const struct volume_change *change,
+                      const struct json_tree **ret_row, struct error *err);
+
+int cli_volume_find_agent(struct cli *cli, const struct json_tree *row, struct address *ret_agent,
+                          struct error *err);
+// Gets the agent's own entry for the volume, or NULL if the agent has no such volume.
+int cli_volume_ask_agent(struct cli *cli, const struct json_tree *row,
+                         const struct json_tree **ret_entry, struct error *err);
+// Adds "used", in bytes, and "path" to the rows whose agents answer within seconds.
+void cli_volume_measure(struct cli *cli, const struct json_tree *rows);
+
+// ---- changes (volume_change.c) ----
+
+int cli_volume_read_size(const char *text, int64_t *ret_megabytes, struct error *err);
+// Creates the volume that the first word names, by --node and --user, and waits until it exists.
+int cli_volume_make(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
+                    struct error *err);
+
+// ---- commands ----
+
+int cli_volume_list(struct cli *cli, struct error *err);
+int cli_volume_info(struct cli *cli, struct error *err);
+int cli_volume_create(struct cli *cli, struct error *err);
+int cli_volume_resize(struct cli *cli, struct error *err);
+int cli_volume_use(struct cli *cli, struct error *err);
+int cli_volume_remove(struct cli *cli, struct error *err);
+int cli_volume_move(struct cli *cli, struct error *err);
+int cli_volume_run_export(struct cli *cli, struct error *err);
+int cli_volume_run_import(struct cli *cli, struct error *err);

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos volume export` and `import`. The archive passes between this program and the volume's
+// agent, and the service only says where the volume is.
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "base/mem.h"
+#include "cli/cli_progress.h"
+#include "cli/volume/cli_volume.h"
+#include "cli/volume/volume_transfer.h"
+#include "marathon/definition/volume.h"
+
+enum { BUFFER_SIZE = 128 * 1024 };
+
+// The agent knows that a task has the volume, and the service knows whose task that is.
+static int name_users(struct cli *cli, const struct json_tree *row, int code, struct error *err)
+{
+    const char *users = cli_volume_users(cli, row);
+    if (cli->status != 409 || users == NULL)
+        return code;
+    return cli_wrap(err, code,
+                    "The volume '%s' is mounted by %s (`mesos app scale APP 0` stops an app)",
+                    json_tree_text(row, "name"), users);
+}
+
+int cli_volume_run_export(struct cli *cli, struct error *err)
+{
+    const struct json_tree *row;
+    struct address agent;
+    uint64_t bytes;
+    int r = cli_volume_find(cli, &row, err);
+    if (r == 0)
+        r = cli_volume_find_agent(cli, row, &agent, err);
+    if (r != 0)
+        return r;
+    const char *name = json_tree_text(row, "name");
+    const struct cli_volume_transfer transfer = {.agent = &agent,
+                                                 .id = json_tree_text(row, "id"),
+                                                 .file = cli->words[1],
+                                                 .is_live = cli_has_flag(cli, "live"),
+                                                 .replaces = cli_has_flag(cli, "replace")};
+    struct stat file, out;
+    bool takes_output = strcmp(transfer.file, "-") == 0 ||
+                        (stat(transfer.file, &file) == 0 && fstat(STDOUT_FILENO, &out) == 0 &&
+                         file.st_dev == out.st_dev && file.st_ino == out.st_ino);
+    r = cli_volume_export(cli, &transfer, &bytes, err);
+    if (r != 0)
+        return name_users(cli, row, r, err);
+    if (!takes_output)
+        cli_done(cli, "volume", name, "exported", "Exported %s to %s (%s)", name, transfer.file,
+                 cli_text_bytes(cli->arena, bytes));
+    return 0;
+}
+
+// A gzip file notes its size only modulo 4 GB, so it is read to its end.
+static int measure_archive(struct cli *cli, const char *path, uint64_t *ret_bytes,
+                           struct error *err)
+{
+    struct stat there;
+    bool is_input = strcmp(path, "-") == 0;
+    if ((is_input ? fstat(STDIN_FILENO, &there) : stat(path, &there)) < 0 ||
+        (!is_input && access(path, R_OK) < 0))
+        return error_set(err, CLI_ERROR_USAGE, "Failed to open '%s': %s", path, strerror(errno));
+    *ret_bytes = S_ISREG(there.st_mode) ? (uint64_t)there.st_size : 0;
+    gzFile file = *ret_bytes > 0 ? gzopen(is_input ? "/proc/self/fd/0" : path, "rbe") : NULL;
+    if (file == NULL)
+        return 0;
+    AUTO_FREE char *buffer = mem_alloc(BUFFER_SIZE);
+    uint64_t bytes = 0;
+    for (int got; !gzdirect(file) && (got = gzread(file, buffer, BUFFER_SIZE)) > 0;) {
+        bytes += (uint64_t)got;
+        cli_progress(cli, "Measuring the archive");
+    }
+    cli_progress_end();
+    gzclose(file);
+    *ret_bytes = bytes > *ret_bytes ? bytes : *ret_bytes;
+    return 0;
+}
+
+// The volume gets half as much again as the archive holds, in whole GB.
+static int make_for_archive(struct cli *cli, const struct json_tree **ret_row, struct error *err)
+{
+    const char *given = cli_flag_value(cli, "size");
+    uint64_t bytes = 0;
+    int r = measure_archive(cli, cli->words[1], &bytes, err);
+    if (r != 0)
+        return r;
+    int64_t size = (int64_t)(((bytes + bytes / 2) >> 30) + 1) * 1024;
+    r = given != NULL ? cli_volume_read_size(given, &size, err) : 0;
+    return r != 0 ? r : cli_volume_make(cli, size, ret_row, err);
+}
+
+// After a refusal the new volume is empty, and would only be in the way of the next attempt.
+static int undo_creation(struct cli *cli, int code, struct error *err)
+{
+    struct volume_change change = {.method = "DELETE", .name = cli->words[0]};
+    struct error ignored;
+    int status = cli->status;
+    bool is_empty = code == CLI_ERROR_USAGE || (status >= 400 && status != 409);
+    if (!is_empty || cli_volume_change(cli, &change, NULL, &ignored) != 0)
+        return cli_wrap(err, code, "The volume '%s' was created, but the import has failed",
+                        change.name);
+    return cli_wrap(err, code, "No volume was created%s",
+                    status == 413 ? " (give a larger --size)" : "");
+}
+
+static int check_flags_of_new(struct cli *cli, const struct json_tree *row, struct error *err)
+{
+    static const char *const flags[] = {"size", "node", "user"};
+    for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
+        if (cli_has_flag(cli, flags[i]))
+            return error_set(err, CLI_ERROR_USAGE,
+                             "--%s is for a new volume, but '%s' exists. Leave the flag out",
+                             flags[i], json_tree_text(row, "name"));
+    return 0;
+}
+
+int cli_volume_run_import(struct cli *cli, struct error *err)
+{
+    const struct json_tree *rows, *row;
+    struct address agent;
+    uint64_t bytes;
+    int r = cli_volume_read_rows(cli, &rows, err);
+    if (r != 0)
+        return r;
+    r = cli_volume_match(cli, rows, &row, err);
+    bool is_new = r == CLI_ERROR_NOT_FOUND && volume_name_is_valid(cli->words[0]);
+    if (is_new)
+        r = make_for_archive(cli, &row, err);
+    else if (r == 0)
+        r = check_flags_of_new(cli, row, err);
+    if (r == 0)
+        r = cli_volume_find_agent(cli, row, &agent, err);
+    if (r != 0)
+        return r;
+    const char *name = json_tree_text(row, "name");
+    const struct cli_volume_transfer transfer = {.agent = &agent,
+                                                 .id = json_tree_text(row, "id"),
+                                                 .file = cli->words[1],
+                                                 .replaces =
+                                                     !is_new && cli_has_flag(cli, "replace")};
+    r = cli_volume_import(cli, &transfer, &bytes, err);
+    if (r != 0)
+        return is_new ? undo_creation(cli, r, err) : name_users(cli, row, r, err);
+    if (is_new)
+        cli_say(cli, "Created the volume %s of %s on %s", name,
+                cli_text_megabytes(cli->arena, json_tree_number(row, "size")),
+                json_tree_text(row, "node"));
+    cli_done(cli, "volume", name, "imported", "Imported %s into %s",
+             cli_text_bytes(cli->arena, bytes), name);
+    return 0;
+}
