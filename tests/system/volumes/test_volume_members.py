@@ -25,7 +25,7 @@ def test_two_members(secure):
     admin, ann, bob, vic, machine = (node_of(secure, who, first) for who in ("admin", "ann", "bob", "vic", "agent"))
     hers, roots = admin.create("hers", "ann"), admin.create("roots")
     admin.create("his", "bob")
-    admin.create("nobodys", "-", is_named=False)
+    nobodys = admin.create("nobodys", "-", is_named=False)
     (roots / "file").write_text("secret")
     assert [[one["id"] for one in node.ask("GET", "/volumes").json()["volumes"]] for node in (ann, bob, vic)] == [["hers"], ["his"], []]
     archive = make_tar(("tool", {"mode": 0o6755, "uid": 0, "gid": 0}), ("link", {"type": tarfile.SYMTYPE, "linkname": str(roots)}))
@@ -41,6 +41,16 @@ def test_two_members(secure):
     assert exported.status == 200 and b"secret" not in exported.body
     for path in hers, roots:
         assert "Permission denied" in secure.run("bob", "ls", str(path)).stderr
+
+    # A Marathon volume of root keeps its mode, for a container that changes its user.
+    def is_readable(who):
+        return secure.run(who, "ls", str(nobodys)).returncode == 0
+    wait_for(lambda: not is_readable("ann") and not is_readable("bob"), what="the ACL")
+    assert is_readable("eve") and nobodys.stat().st_mode & 0o777 == 0o755
+    assert secure.masters.ask("POST", "/meseta/accounts", {"name": "eve", "role": "member"}).status == 200
+    wait_for(lambda: not is_readable("eve"), 30, "the ACL for a new member")
+    admin.create("linked", "ann", is_named=False)
+    wait_for(lambda: is_readable("ann") and not is_readable("bob"), what="ann's way to her own volume")
 
     with secure.acting_as("ann"):
         scheduler = Scheduler(secure.leader.address, user="ann", principal="ann")

@@ -7,6 +7,7 @@ import pwd
 
 import pytest
 
+import docker_stand_in
 import imaged
 import registry as registries
 from harness import make_task, scalar, wait_for
@@ -112,3 +113,13 @@ def test_a_sealed_volume_among_the_resources(cluster, master):
     task["resources"].append(node.resources["v"])
     scheduler.launch(scheduler.take_offer(), [task])
     assert "The volume is sealed" in scheduler.wait_end(task["task_id"]["value"])["message"]
+
+
+def test_the_docker_engine_gets_the_directory(cluster, master):
+    folder = cluster.path("engine")
+    node = Node(master, cluster.start_agent(master, containerizers="docker,mesos", docker=docker_stand_in.make(folder),
+                                            docker_socket=folder + "/socket"))
+    path = node.create("v")
+    end = run(cluster.scheduler(master), "true", {"type": "DOCKER", "docker": {"image": "app"}, "volumes": [mount("v", "/data", "RO")]})
+    assert end["state"] == "TASK_FINISHED", end
+    assert "%s:/data:ro" % path in docker_stand_in.read_calls(folder, "run")[0]["words"]

@@ -257,11 +257,21 @@ void agent_contents_forget(struct agent_daemon *d, const char *path)
     mem_free(map_remove(&d->contents->records, path));
 }
 
+static void on_roster(struct membership_follower *follower)
+{
+    struct agent_daemon *d = CONTAINER_OF(follower, struct agent_contents, follower)->daemon;
+    if (d->agent != NULL)
+        agent_contents_record(d);
+}
+
 void agent_contents_new(struct agent_daemon *d)
 {
     d->contents = mem_zalloc(sizeof(*d->contents));
     list_init(&d->contents->transfers);
     list_init(&d->contents->jobs);
+    d->contents->daemon = d;
+    d->contents->follower.run = on_roster;
+    membership_follow(&d->contents->follower);
 }
 
 void agent_contents_free(struct agent_daemon *d)
@@ -270,6 +280,7 @@ void agent_contents_free(struct agent_daemon *d)
     LIST_FOREACH (&contents->transfers, struct transfer, link, t) {
         transfer_abort(t, 503, "The agent is stopping");
     }
+    membership_unfollow(&contents->follower);
     env_work_forget(contents->recording);
     struct map *maps[] = {&contents->copy_failures, &contents->records};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++) {

@@ -6,6 +6,7 @@
 
 #include "agentd/daemon.h"
 #include "container/volume_record.h"
+#include "net/membership.h"
 
 #define VOLUME_TICKET_HEADER "Meseta-Ticket"
 
@@ -16,6 +17,8 @@ struct agent_contents {
     struct map records;       // path -> the text that was last written (records.c)
     struct env_work *recording;
     bool records_are_stale;
+    struct agent_daemon *daemon;
+    struct membership_follower follower; // for new members
 };
 
 // ---- transfer.c ----
