@@ -398,7 +398,7 @@ def test_agent_killed_at_any_moment(cluster, master, agent, scheduler, rounds):
     wait_for(lambda: all(v == 0 for k, v in master.get("/metrics/snapshot").json().items()
                          if k.startswith("master/operations/") and k.endswith("/pending")))
     folder = os.path.join(agent.flags["work_dir"], "volumes")
-    wait_for(lambda: not os.path.exists(folder) or set(os.listdir(folder)) <= {"roles"}, what="the trash to go")
+    wait_for(lambda: not os.path.exists(folder) or set(os.listdir(folder)) <= {"roles", "records"}, what="the trash to go")
 
 
 @pytest.mark.parametrize("rounds", [4, pytest.param(40, marks=pytest.mark.soak)])
