@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mesos-marathon loses its state while its tasks run, and is restored as docs/admin/backup.md says."""
+"""mesos-marathon loses its state while its tasks run, and is restored as the manual says."""
 
 import json
 import pathlib
@@ -101,7 +101,7 @@ def test_a_task_that_is_newer_than_the_backup_stays(cluster):
 
 
 def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp_path):
-    paragraphs = pathlib.Path(ROOT, "docs/admin/backup.md").read_text("utf-8").split("\n\n")
+    paragraphs = pathlib.Path(ROOT, "docs/troubleshooting/lost-state.md").read_text("utf-8").split("\n\n")
     save, restore = [block for block in paragraphs if "jobs.json" in block]
     marathon = Marathon(cluster, master).start()
 
@@ -195,7 +195,7 @@ def test_the_status_leads_from_a_lost_state_to_an_app_that_has_died(cluster, mas
     assert "but cannot finish" in str(status.last["findings"])
     second.change("PUT", "/v2/apps", [{**SLEEP, "id": "/lives"}])
     status.apply(status.wait(FAILED, "state_lost")["state_lost"])
-    [last_step] = [line for line in pathlib.Path(ROOT, "docs/admin/backup.md").read_text("utf-8").splitlines() if line.startswith("    mesos group acc")]
+    [last_step] = [line for line in pathlib.Path(ROOT, "docs/troubleshooting/lost-state.md").read_text("utf-8").splitlines() if line.startswith("    mesos group acc")]
     status.cli(last_step.split()[1:])
     status.wait(DONE)
     status.cli("group accept-loss", NOT_FOUND)
@@ -308,7 +308,7 @@ def test_the_state_moves_after_the_tasks_have_ended(cluster, master, agent, tmp_
     wait_for(lambda: "--take_over_framework=wrong has no effect: the master does not list" in second.read_log())
     refusal = second.ask("PUT", "/v2/groups", json.loads((tmp_path / "groups.json").read_text()))
     assert refusal.status == 422 and "Leave 'role' out" in refusal.text
-    [command] = [block for block in pathlib.Path(ROOT, "docs/admin/backup.md").read_text("utf-8").split("\n\n") if "--arg role" in block]
+    [command] = [block for block in pathlib.Path(ROOT, "docs/troubleshooting/lost-state.md").read_text("utf-8").split("\n\n") if "--arg role" in block]
     subprocess.check_call(["sh", "-ec", command], cwd=tmp_path)
     groups = json.loads((tmp_path / "groups.json").read_text())
     assert [text.split(":")[0] for text in second.change("PUT", "/v2/groups", groups)["warnings"] if flag in text] == ["/db"]

@@ -13,8 +13,9 @@
 #include "marathon/apps/apps.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/recovery/stamp.h"
+#include "marathon/restore.h"
 #include "marathon/runs/runs.h"
 #include "marathon/store.h"
 #include "marathon/volumes/reservation.h"
@@ -556,12 +557,12 @@ void marathon_restore_framework(struct marathon *m, const char *framework_id)
     mem_free(m->framework_id);
     m->framework_id = mem_strdup(framework_id);
     marathon_keep(m, &stored_framework, "");
-    age_resume(m); // it had no framework to ask about
+    restore_ask_first(m); // it had no framework to ask about
 }
 
 void marathon_note_loss(struct marathon *m)
 {
-    if (m->age->restored_at != 0)
+    if (m->epochs->restored_at != 0)
         return; // a backup has met the framework that the service had meanwhile
     loss_note(m);
     runs_skip_lost_numbers(m);

@@ -12,15 +12,16 @@
 #include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 #include "model/trouble_machine.h"
 
 enum { LOOKS_PER_SLICE = 2000 };
 
 static findings_fn *const parts[] = {
-    apps_find_troubles,     jobs_find_troubles,   runs_find_troubles,
-    blame_find_troubles,    status_find_troubles, inherit_find_troubles,
-    inherit_find_down_apps, loss_find_trouble,    volumes_find_troubles};
+    apps_find_troubles,    jobs_find_troubles,        runs_find_troubles,     blame_find_troubles,
+    status_find_troubles,  inherit_find_troubles,     inherit_find_down_apps, loss_find_trouble,
+    volumes_find_troubles, reservations_find_troubles};
 
 struct inspection {
     struct findings findings;

@@ -22,8 +22,8 @@
 #include "marathon/jobs/jobs.h"
 #include "marathon/names/names.h"
 #include "marathon/queue/order.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/restore.h"
 #include "marathon/roles.h"
 #include "marathon/runs/runs.h"
@@ -34,6 +34,7 @@
 #include "marathon/scheduler/yield.h"
 #include "marathon/state/event.h"
 #include "marathon/state/former.h"
+#include "marathon/state/listing.h"
 #include "marathon/store.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/reservation_parts.h"
@@ -98,7 +99,8 @@ struct marathon *marathon_new(const struct marathon_options *options,
     reservations_begin(m);
     volumes_begin(m);
     inherit_init(m);
-    age_begin(m);
+    listing_begin(m);
+    epochs_begin(m);
     offers_begin(m);
     reconciler_begin(m);
     yielding_begin(m);
@@ -123,6 +125,7 @@ struct marathon *marathon_free(struct marathon *m)
     jobs_free(m);
     instances_free(m);
     inherit_free(m);
+    epochs_free(m);
     volumes_free(m);
     reservations_free(m);
     blame_free(m);
@@ -152,6 +155,8 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     if (r < 0)
         return r;
     m->is_recovered = true;
+    m->loaded_at = marathon_now_ms(m);
+    epochs_resume(m);
     apps_resume(m);
     runs_resume(m);
     m->may_have_other_roles = true;
@@ -210,8 +215,8 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     }
     m->is_subscribed = true;
     queue_note_unsuppressed(m);
-    inherit_subscribed(m);
-    age_note_subscribed(m);
+    inherit_await_agents(m);
+    listing_ask_soon(m);
     closings_take_subscribed(m);
     nodes_note_subscribed(m);
     silent_forget_list(m);

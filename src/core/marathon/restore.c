@@ -11,28 +11,43 @@
 #include "marathon/instances/queue.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/runs/runs.h"
 #include "marathon/scheduler/status.h"
-#include "marathon/volumes/reservation.h"
+#include "marathon/state/listing.h"
+#include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
 
-struct listing {
+// A task of the master's list.
+struct entry {
+    const struct json_tree *json;
+    struct newer_task task;
+    struct stamp stamp; // unless its origin is unknown
+    bool is_live;
+};
+
+struct reading {
     struct marathon *m;
     struct arena *arena;
     struct map agents; // by id
-    bool is_whole;
-    size_t reclaimed;
+    struct entry *entries;
+    size_t count, adopted;
 };
 
 // `backup_at` is 0 if the time is not known.
 static void restore(struct marathon *m, int64_t backup_at)
 {
-    age_note_restore(m);
-    reservations_note_holders(m);
-    reservations_forget_unused(m, false);
-    reservations_void_orders(m);
+    epochs_note_restore(m);
+    listing_want(m, true);
+    if (m->is_subscribed)
+        inherit_await_agents(m);
+    MAP_FOREACH (instances_all(m), entry) {
+        struct instance *i = entry->value;
+        i->is_doubted = i->state != INSTANCE_SCHEDULED;
+        instance_keep(i);
+    }
+    reservations_restore(m);
     volumes_restore(m);
     closings_restore(m);
     apps_restore(m);
@@ -40,51 +55,32 @@ static void restore(struct marathon *m, int64_t backup_at)
     runs_restore(m, backup_at);
 }
 
+void restore_ask_first(struct marathon *m)
+{
+    m->listing->awaits_first = m->effects.list_tasks != NULL && m->framework_id[0] != '\0';
+    if (m->listing->awaits_first)
+        listing_want(m, inherit_is_early(m) || loss_is_open(m) || m->epochs->backup_at != 0 ||
+                            reservations_are_doubted(m));
+}
+
 void restore_resume(struct marathon *m)
 {
     char time[TIME_TEXT_SIZE];
-    age_resume(m);
-    reservations_resume(m);
-    reservations_forget_unused(m, true);
-    if (m->age->awaits_list && reservations_all(m)->count > 0)
+    m->epochs->loaded_number = runs_last_number(m);
+    MAP_FOREACH (instances_all(m), entry)
+        ((struct instance *)entry->value)->is_loaded = true;
+    restore_ask_first(m);
+    if (m->listing->awaits_first && reservations_all(m)->count > 0)
         status_watch_for_late_agents(m);
-    if (reservations_are_awaited(m))
-        age_want_list(m, true); // they may have been destroyed
-    if (m->age->backup_at == 0)
+    if (m->epochs->backup_at == 0)
         return;
-    int64_t backup_at = m->age->backup_at > 1 ? m->age->backup_at : 0;
+    int64_t backup_at = m->epochs->backup_at > 1 ? m->epochs->backup_at : 0;
     log_warning("The state comes from a backup of %s, and knows nothing of the time since",
                 backup_at != 0 ? marathon_time(backup_at, time) : "an earlier release");
     restore(m, backup_at);
 }
 
 // ---- a task of the master's list ----
-
-static int64_t find_start(const struct marathon *m, const struct json_tree *task)
-{
-    const struct json_tree *first = json_tree_get(task, "statuses")->first;
-    double seconds = first != NULL ? json_tree_number(first, "timestamp") : 0;
-    return seconds > 0 && seconds < 1e12 ? (int64_t)(seconds * 1000) : marathon_now_ms(m);
-}
-
-static const char *find_volume_id(const struct json_tree *task)
-{
-    const struct json_tree *first = json_tree_get(task, "volume_ids")->first;
-    return first != NULL ? first->text : NULL;
-}
-
-static const char *find_user(const struct json_tree *task)
-{
-    return doc_filled(json_tree_text(task, "user"));
-}
-
-// Returns NULL for a task of a run or a job, or of an app that is not defined.
-static struct app *find_app(struct listing *l, const struct json_tree *task)
-{
-    const char *instance_id;
-    const char *app_id = id_of_task(l->arena, json_tree_text(task, "id"), &instance_id);
-    return app_id != NULL ? map_get(apps_all(l->m), app_id) : NULL;
-}
 
 static bool is_live(const struct json_tree *task)
 {
@@ -98,19 +94,44 @@ static bool has_ended(const struct json_tree *task)
            doc_is(task, "state", "TASK_KILLED");
 }
 
-// A launch is stored before it is sent. So a state that lacks one is an older copy.
-static bool is_proof(const struct marathon *m, const struct json_tree *task)
+// Under an earlier release, a user may have set the label herself. So a stamp counts only with the
+// user that the master names, and with a reservation of the task's own app.
+static struct entry read_entry(struct reading *l, const struct json_tree *json)
 {
-    const char *id = json_tree_text(task, "id");
+    struct entry e = {.json = json,
+                      .is_live = is_live(json),
+                      .task = {.id = json_tree_text(json, "id"),
+                               .agent_id = json_tree_text(json, "slave_id"),
+                               .user = doc_filled(json_tree_text(json, "user"))}};
+    const char *app_id = id_of_task(l->arena, e.task.id, &e.task.instance_id);
+    JSON_TREE_FOREACH (json_tree_get(json, "labels"), label) {
+        if (!doc_is(label, "key", STAMP_LABEL) ||
+            !stamp_parse(json_tree_text(label, "value"), l->arena, &e.stamp))
+            continue;
+        if (e.stamp.user != NULL && !text_is_equal(e.stamp.user, e.task.user))
+            continue;
+        if (e.stamp.reservation != NULL &&
+            !text_is_equal(id_of_label(l->arena, e.stamp.reservation), app_id))
+            continue;
+        e.task.origin = stamp_origin(l->m, &e.stamp);
+        e.task.hash = e.stamp.hash;
+        e.task.reservation = e.stamp.reservation;
+    }
+    return e;
+}
+
+// A launch is stored before it is sent. So a state that lacks one is an older copy. Without a
+// stamp, only the counters in a task's id tell that, and nothing tells a second copy from the
+// first.
+static bool is_proof(struct marathon *m, const struct entry *e)
+{
     uint32_t incarnation;
-    if (age_is_doubted(m, find_start(m, task)))
-        return false; // the last restore has explained it
-    if (m->age->restored_at >= m->age->loaded_at)
-        return false; // this process has drawn the consequences
-    const struct instance *i = instance_of_task(m, id, &incarnation);
-    if (i != NULL)
-        return incarnation > i->incarnation;
-    return runs_lack_task(m, id) || jobs_lack_task(m, id);
+    if (e->task.origin != ORIGIN_UNKNOWN)
+        return stamp_is_proof(m, &e->stamp, m->epochs->has_restored || inherit_is_taking_over(m));
+    if (m->epochs->restored_at != 0)
+        return false;
+    const struct instance *i = instance_of_task(m, e->task.id, &incarnation);
+    return i != NULL ? incarnation > i->incarnation : runs_lack_task(m, e->task.id);
 }
 
 // Returns seconds since 1970, or 0 if the list does not have the status of its success.
@@ -159,227 +180,168 @@ static void take_known(struct marathon *m, const struct json_tree *task)
         end_instance(i, id, TASK(GONE), 0); // so that its successor gets the place in this step
 }
 
-// A new master lists no task that ended before its time. Where it lists a newer task of the app on
-// an agent, the stored ones there that it lacks have ended. Their volumes are free for that task.
-static void end_forgotten(struct listing *l, const struct json_tree *task, const struct map *listed)
+// Marks the reservation of a live task. Without a stamp, its instance or the master may name that.
+static void note_reservation(struct reading *l, struct entry *e)
 {
     struct marathon *m = l->m;
-    struct app *app = find_app(l, task);
-    if (app == NULL || app->current.spec.volume_count == 0)
+    uint32_t incarnation;
+    const struct instance *i = instance_of_task(m, e->task.id, &incarnation);
+    const struct json_tree *volume = json_tree_get(e->json, "volume_ids")->first;
+    bool is_known = i != NULL && i->incarnation == incarnation && i->state != INSTANCE_SCHEDULED;
+    struct reservation *r = e->task.reservation != NULL ? reservation_lookup(m, e->task.reservation)
+                            : is_known && i->reservation != NULL ? i->reservation
+                            : volume != NULL && volume->text != NULL
+                                ? reservation_lookup_volume(m, volume->text)
+                                : NULL;
+    if (r == NULL)
         return;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
-        if (i->state == INSTANCE_SCHEDULED || i->task_count > 0)
-            continue;
-        if (i->staged_at >= m->age->loaded_at || !age_is_doubted(m, i->staged_at))
-            continue; // the list may be older than its launch
-        if (!doc_is(task, "slave_id", i->agent_id))
-            continue;
-        if (map_has(listed, i->id))
-            continue; // it tells which volumes its own newer task has
-        AUTO_BUF struct buf id = BUF_INIT;
-        instance_put_task_id(i, &id);
-        if (!map_has(listed, id.data))
-            end_instance(i, id.data, TASK(GONE), 0);
-    }
+    reservation_note_task(r, e->task.user);
+    if (e->task.reservation == NULL && !is_known)
+        e->task.reservation = arena_strdup(l->arena, r->id);
+    if (r->app == NULL)
+        return;
+    if (!r->is_used)
+        reservation_use(r);
+    if (e->task.origin == ORIGIN_LOST && inherit_is_unlisted(m, e->task.id))
+        reservation_follow(r, e->task.agent_id);
 }
 
-static void end_all_forgotten(struct listing *l, const struct json_tree *tasks)
+// ---- tasks that the state lacks ----
+
+// Makes an instance of the task, if that is its verdict. A finished task of a job or a run is
+// adopted too, so that its end counts.
+static bool adopt(struct reading *l, struct entry *e)
 {
     struct marathon *m = l->m;
-    struct map listed = MAP_INIT; // the ids of tasks, and of the live ones' instances
-    JSON_TREE_FOREACH (tasks, task) {
-        const char *id = json_tree_text(task, "id"), *instance_id;
-        map_put(&listed, id, m);
-        if (is_live(task) && id_of_task(l->arena, id, &instance_id) != NULL)
-            map_put(&listed, instance_id, m);
+    const char *instance_id, *app_id = id_of_task(l->arena, e->task.id, &instance_id);
+    struct app *deployed = app_id != NULL ? map_get(apps_all(m), app_id) : NULL;
+    struct app *run = runs_find_newer(m, e->task.id);
+    struct app *draft =
+        jobs_draft_newer(m, e->task.id, doc_filled(json_tree_text(e->json, "role")), e->is_live);
+    struct app *app = run != NULL ? run : draft != NULL ? draft : e->is_live ? deployed : NULL;
+    if (app != NULL)
+        e->task.record =
+            adopt_describe(app, e->json, map_get(&l->agents, e->task.agent_id), l->arena);
+    enum task_verdict verdict = e->is_live ? inherit_judge(m, app, &e->task) : VERDICT_LEAVE;
+    if (!e->is_live && e->task.record != NULL && !inherit_is_foreign(app, e->task.user))
+        verdict = VERDICT_ADOPT;
+    if (verdict == VERDICT_GIVEN_UP) {
+        log_info("Killing task %s: it was given up", e->task.id);
+        inherit_kill(m, e->task.id);
+    } else if (verdict == VERDICT_ADOPT && run != NULL) {
+        runs_reclaim(m, &e->task);
+    } else if (verdict == VERDICT_ADOPT && draft != NULL) {
+        jobs_reclaim(draft, &e->task);
+    } else if (verdict == VERDICT_ADOPT) {
+        apps_adopt(app, &e->task);
     }
-    JSON_TREE_FOREACH (tasks, task)
-        if (is_live(task) && inherit_is_new(m, json_tree_text(task, "id")))
-            end_forgotten(l, task, &listed);
-    map_free(&listed);
+    if (draft != NULL)
+        app_free(draft);
+    return verdict == VERDICT_ADOPT;
 }
 
-static struct newer_task describe(struct listing *l, struct app *app, const struct json_tree *task)
+static void note_end(struct reading *l, const struct entry *e)
 {
-    const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
-    struct newer_task newer = {.id = json_tree_text(task, "id"),
-                               .volume_id = find_volume_id(task),
-                               .user = find_user(task),
-                               .started_at = find_start(l->m, task),
-                               .record = adopt_describe(app, task, agent, l->arena)};
-    id_of_task(l->arena, newer.id, &newer.instance_id);
-    return newer;
+    const struct json_tree *agent = map_get(&l->agents, e->task.agent_id);
+    const struct newer_end end = {.agent_id = e->task.agent_id,
+                                  .host = agent != NULL ? json_tree_text(agent, "hostname")
+                                                        : e->task.agent_id,
+                                  .has_failed = doc_is(e->json, "state", "TASK_FAILED"),
+                                  .has_never_run = doc_is(e->json, "state", "TASK_ERROR") ||
+                                                   doc_is(e->json, "state", "TASK_DROPPED")};
+    runs_note_newer(l->m, e->task.id, &end);
 }
 
-// Returns false if the task cannot become its element's instance.
-static bool reclaim_element(struct listing *l, const struct json_tree *task)
-{
-    struct app *app = runs_find_newer(l->m, json_tree_text(task, "id"));
-    if (app == NULL)
-        return false;
-    const struct newer_task newer = describe(l, app, task);
-    if (newer.record != NULL)
-        runs_reclaim(l->m, &newer);
-    return newer.record != NULL;
-}
-
-// Returns false if the task cannot become the instance of a job's run.
-static bool reclaim_job_run(struct listing *l, const struct json_tree *task)
-{
-    struct app *draft = jobs_draft_newer(l->m, json_tree_text(task, "id"),
-                                         doc_filled(json_tree_text(task, "role")), is_live(task));
-    if (draft == NULL)
-        return false;
-    const struct newer_task newer = describe(l, draft, task);
-    bool fits = newer.record != NULL && !inherit_is_foreign(draft, &newer);
-    if (fits)
-        jobs_reclaim(draft, &newer);
-    app_free(draft);
-    return fits;
-}
-
-static bool reclaim_work(struct listing *l, const struct json_tree *task)
-{
-    return reclaim_element(l, task) || reclaim_job_run(l, task);
-}
-
-static enum inherited_kind reclaim(struct listing *l, const struct json_tree *task)
-{
-    struct app *app = find_app(l, task);
-    if (app == NULL)
-        return reclaim_work(l, task) ? INHERITED_NONE : INHERITED_UNFIT;
-    const struct newer_task newer = describe(l, app, task);
-    return apps_reclaim(app, &newer);
-}
-
-static void note_end(struct listing *l, const struct json_tree *task)
-{
-    const char *agent_id = json_tree_text(task, "slave_id");
-    const struct json_tree *agent = map_get(&l->agents, agent_id);
-    const struct newer_end end = {.agent_id = agent_id,
-                                  .host =
-                                      agent != NULL ? json_tree_text(agent, "hostname") : agent_id,
-                                  .has_failed = doc_is(task, "state", "TASK_FAILED"),
-                                  .has_never_run = doc_is(task, "state", "TASK_ERROR") ||
-                                                   doc_is(task, "state", "TASK_DROPPED")};
-    runs_note_newer(l->m, json_tree_text(task, "id"), &end);
-}
-
-static void take_newer(struct listing *l, const struct json_tree *task)
+static void take_newer(struct reading *l, struct entry *e)
 {
     struct marathon *m = l->m;
-    const char *id = json_tree_text(task, "id");
-    runs_skip_numbers(m, id);
-    if (!l->is_whole)
-        return;
-    bool is_new = is_live(task) && inherit_is_new(m, id);
-    if (is_new && age_has_known(m, find_start(m, task))) {
-        log_info("Killing task %s: it was given up", id);
-        inherit_kill(m, id);
-    } else if (is_new) {
-        enum inherited_kind kind = reclaim(l, task);
-        inherit_set_kind(m, id, kind);
-        l->reclaimed += kind == INHERITED_NONE;
-    } else if (doc_is(task, "state", "TASK_FINISHED") && reclaim_work(l, task)) {
-        take_known(m, task);
-    } else if (doc_is(task, "state", "TASK_UNREACHABLE")) {
-        runs_note_newer(m, id, NULL);
-    } else if (!is_live(task)) {
-        note_end(l, task);
+    if (e->is_live) {
+        if (inherit_note_listed(m, &e->task) && adopt(l, e)) {
+            inherit_note_adopted(m, e->task.id);
+            l->adopted++;
+        }
+    } else if (doc_is(e->json, "state", "TASK_FINISHED") && adopt(l, e)) {
+        take_known(m, e->json);
+    } else if (doc_is(e->json, "state", "TASK_UNREACHABLE")) {
+        runs_note_newer(m, e->task.id, NULL);
+    } else {
+        note_end(l, e);
     }
-}
-
-// Such tasks get their apps' places before those on spare volumes, or on newer ones.
-static bool has_held_volume(struct listing *l, const struct json_tree *task)
-{
-    const char *volume_id = find_volume_id(task);
-    const struct app *app = volume_id != NULL ? find_app(l, task) : NULL;
-    return app != NULL && reservation_was_held(app, volume_id);
-}
-
-// The list may come before the reconciliation, and an element must not start or end meanwhile.
-static void hold_element(struct marathon *m, const struct json_tree *task)
-{
-    const char *id = json_tree_text(task, "id");
-    if (!is_live(task) || !runs_is_newer(m, id))
-        return;
-    inherit_add_listed(m, id, json_tree_text(task, "slave_id"));
-    runs_note_newer(m, id, NULL);
-}
-
-static void note_start(struct marathon *m, const struct json_tree *task)
-{
-    reservations_take_task(m, json_tree_text(task, "id"), find_start(m, task));
-    if (doc_is(task, "state", "TASK_UNREACHABLE"))
-        loss_note_unreachable(m, json_tree_text(task, "id"), find_user(task));
-    if (!is_live(task))
-        return;
-    inherit_note_start(m, json_tree_text(task, "id"), find_start(m, task), find_user(task));
-    reservations_note_task_user(m, find_volume_id(task), find_user(task));
-    reservations_take_live_task(m, json_tree_text(task, "id"), find_start(m, task));
 }
 
 // ---- the list ----
 
-static void take_list(struct listing *l, const struct json_tree *tasks,
-                      const struct json_tree *agents)
+static void take_list(struct reading *l, bool is_whole)
 {
     struct marathon *m = l->m;
-    JSON_TREE_FOREACH (tasks, task) {
-        if (!is_proof(m, task))
+    const struct entry *end = l->entries + l->count;
+    for (struct entry *e = l->entries; e < end; e++) {
+        if (!is_proof(m, e) || m->epochs->has_restored)
             continue;
         log_warning("The state is an older copy: it lacks the task %s, which the master has",
-                    json_tree_text(task, "id"));
+                    e->task.id);
         restore(m, 0);
-        break;
+        (void)is_proof(m, e); // now it closes the epoch
     }
-    JSON_TREE_FOREACH (tasks, task)
-        hold_element(m, task);
-    JSON_TREE_FOREACH (tasks, task)
-        note_start(m, task);
-    JSON_TREE_FOREACH (tasks, task)
-        take_known(m, task);
-    if (l->is_whole)
-        end_all_forgotten(l, tasks);
+    for (struct entry *e = l->entries; e < end; e++) {
+        // The list may come before the reconciliation, and an element must not start or end
+        // meanwhile.
+        if (e->is_live && runs_is_newer(m, e->task.id)) {
+            inherit_add_listed(m, e->task.id, e->task.agent_id);
+            runs_note_newer(m, e->task.id, NULL);
+        }
+        if (doc_is(e->json, "state", "TASK_UNREACHABLE"))
+            loss_note_unreachable(m, e->task.id, e->task.user);
+    }
+    for (struct entry *e = l->entries; e < end; e++) {
+        take_known(m, e->json);
+        runs_skip_numbers(m, e->task.id);
+    }
     runs_settle(m);
-    if (l->is_whole)
-        reservations_take_agents(m, agents);
-    reservations_forget_task_users(m);
-    JSON_TREE_FOREACH (tasks, task)
-        if (has_held_volume(l, task))
-            take_newer(l, task);
-    JSON_TREE_FOREACH (tasks, task)
-        if (!has_held_volume(l, task))
-            take_newer(l, task);
-    if (l->reclaimed > 0)
+    if (!is_whole)
+        return;
+    reservations_take_agents(m, &l->agents);
+    for (struct entry *e = l->entries; e < end; e++)
+        if (e->is_live)
+            note_reservation(l, e);
+    MAP_FOREACH (apps_all(m), entry) {
+        struct app *app = entry->value;
+        if (app->current.spec.volume_count > 0 && !app->is_removed)
+            reservations_settle(app);
+    }
+    for (struct entry *e = l->entries; e < end; e++)
+        take_newer(l, e);
+    if (l->adopted > 0)
         log_info("%zu tasks that are newer than the stored state have become instances",
-                 l->reclaimed);
+                 l->adopted);
 }
 
 void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
                          const struct json_tree *agents, struct instant now)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct listing l = {.m = m, .arena = arena, .is_whole = agents != NULL};
-    bool is_first = m->age->awaits_list;
+    struct reading l = {.m = m, .arena = arena};
+    bool is_first = m->listing->awaits_first;
     m->now = now;
     if (tasks == NULL && !m->is_subscribed) {
-        age_repeat_question(m); // the master was lost, and the next one may know
+        listing_repeat(m); // the master was lost, and the next one may know
         return;
     }
-    age_note_answer(m);
+    listing_note_answer(m, tasks == NULL);
     if (agents != NULL)
         JSON_TREE_FOREACH (agents, agent)
             map_put(&l.agents, json_tree_text(agent, "id"), agent);
-    if (tasks != NULL)
-        take_list(&l, tasks, agents);
+    if (tasks != NULL) {
+        l.entries = arena_calloc(arena, tasks->count + 1, sizeof(*l.entries));
+        JSON_TREE_FOREACH (tasks, task)
+            l.entries[l.count++] = read_entry(&l, task);
+        take_list(&l, agents != NULL);
+    }
     map_free(&l.agents);
     reservations_note_answer(m);
-    if (!m->age->wants_whole) {
-        inherit_note_unseen(m);
+    if (!m->listing->wants_whole)
         inherit_note_answered(m);
-    }
-    if (is_first || l.reclaimed > 0)
+    if (is_first || l.adopted > 0)
         status_ask_unanswered(m);
     if (is_first && (runs_wait(m) || reservations_wait(m) || !list_is_empty(queue_apps(m))))
         instances_want_offers(m);

@@ -13,7 +13,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
-#include "marathon/recovery/age.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/former.h"
 #include "marathon/volumes/volume.h"
@@ -110,7 +110,8 @@ static const struct stored_kind *const kinds[] = {
     &stored_reserver,    // reserver: the framework id in the labels of reservations
     &stored_volume_copy, // volume-copy/ID: a directory with the data of a volume
     &stored_volume,      // volume/NAME: a named volume, or an app's own while it changes
-    &stored_seen_user,   // seen-user/ID: who had a task on a stray reservation without labels
+    &stored_stray,       // stray/ID: a reservation that no app holds
+    &stored_seen_user,   // seen-user/ID: of earlier releases; the user of a stray without labels
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
     &stored_newest,      // newest: no new version is this one, or an earlier one
@@ -129,7 +130,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_rests,       // rests: the agents that work is kept away from
     &stored_freed,       // freed/ID: that reservation was given up, and may be destroyed
     &stored_given_up,    // given-up/ID: that task was given up, and may be killed
-    &stored_known,       // known: a task that started before then, and is unknown, was given up
+    &stored_epoch,       // epoch/ID: the number of its last launch
     &stored_restored,    // restored: when the state was last found to be an older copy
     &stored_backup,      // backup: the state comes from a backup, and has not been used since
 };
@@ -177,11 +178,8 @@ static void drop_orphans(struct marathon *m, const struct map *orphans)
                     entry->key);
         marathon_keep(m, entry->value, stored_id_of(entry->value, entry->key));
     }
-    if (orphans->count == 0)
-        return;
-    // So none of their tasks counts as given up for its age.
-    m->age->known_until = 1;
-    marathon_keep(m, &stored_known, "");
+    if (orphans->count > 0)
+        epochs_disown(m);
 }
 
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,

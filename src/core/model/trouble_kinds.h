@@ -382,7 +382,8 @@
       "waiting runs are gone. Their tasks may run on.",                                            \
       "An admin restores a backup from before the loss with `mesos group restore --marathon`. "    \
       "That ends this, and drops all that was defined or submitted since. Or she restores the "    \
-      "definitions from JSON, as docs/admin/backup.md shows. Once all that is needed is back, `mesos "\
+      "definitions from JSON, as docs/troubleshooting/lost-state.md shows. Once all that is needed " \
+      "is back, `mesos "\
       "group accept-loss` ends this.",                                                             \
       "mesos task list")                                                                           \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \
@@ -622,6 +623,12 @@
       "`mesos app info` names them, and says what to do. A restart replaces those of the app's "   \
       "own user. Those of another user are ended with `mesos task kill`, by her or an admin.",     \
       "mesos task list")                                                                           \
+    K(VOLUME_IN_DOUBT, "volume_in_doubt", WARNING, "cluster", \
+      "{0} has more volumes than it needs, and nothing tells which have its current data. One " \
+      "candidate is on {2}: `mesos volume use {1}`.", \
+      "Look at the candidates' data, and choose one for each instance. Until then, no instance " \
+      "moves to any of them. The others are kept as spares.", \
+      "mesos volume list") \
     K(UNDEFINED_APP_DOWN, "undefined_app_down", CRITICAL, "cluster",                               \
       "{0} is down: its last task from a lost state has ended or is unreachable, and it has no "   \
       "definition.",                                                                               \

@@ -46,6 +46,12 @@ static void put_task(const struct story *s, size_t at, struct buf *out)
                        disk->persistence->id);
     }
     buf_puts(out, "]");
+    buf_puts(out, ",\"labels\":[");
+    for (size_t i = 0; at >= s->unstamped && i < task->info->labels->n_labels; i++) {
+        buf_puts(out, i > 0 ? "," : "");
+        wire_json_encode(&task->info->labels->labels[i]->base, out);
+    }
+    buf_puts(out, "]");
     if (s->role != NULL)
         buf_printf(out, ",\"role\":\"%s\"", s->role);
     if (task->info->command != NULL && task->info->command->user != NULL)

@@ -17,6 +17,7 @@ struct story {
     bool is_mesos;    // its list does not name the tasks' volumes
     bool is_slow;     // it does not answer a question for the whole list
     size_t forgotten; // the master's list lacks so many of the first tasks, once they have ended
+    size_t unstamped; // so many of the first tasks are of an earlier release, and have no stamp
     const char *role; // that the list gives each task; NULL: none
     int length_s;     // from the first status of an ended task to its last; 0: the list has no last
     struct map copy;

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // After a lost or restored state, the successor of a live task gets that task's volume. Where that
-// is in doubt, the app says so.
+// is in doubt, the app waits for a person.
 
+#include <errno.h>
 #include <string.h>
 
 #include "marathon/adopt.h"
+#include "marathon/inspection.h"
+#include "marathon/volumes/reservation.h"
 #include "volume_stories.h"
 
 #define VOLUME(path, more)                                                                         \
@@ -19,6 +22,33 @@ static const char *find_warning(struct world *w, const char *text)
         if (strstr(one->text, text) != NULL)
             return strstr(one->text, text);
     return NULL;
+}
+
+static const char *show_troubles(struct world *w)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct inspection *inspection = inspection_new(w->core);
+    for (int round = 0; round < 2; round++) {
+        world_pass(w, 11);
+        inspection_begin(inspection);
+        while (!inspection_go_on(inspection, w->now))
+            continue;
+    }
+    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
+    inspection_free(inspection);
+    return arena_strdup(w->arena, text.data);
+}
+
+// The status must offer that choice.
+static void choose(struct story *s, const char *volume)
+{
+    struct world *w = &s->w;
+    assert_non_null(strstr(show_troubles(w), arena_printf(w->arena, "volume use %s", volume)));
+    assert_non_null(find_warning(w, "mesos volume use"));
+    assert_int_equal(reservation_choose(reservation_lookup_volume(w->core, volume), NULL), 0);
+    story_pass(s, 40);
+    assert_null(strstr(show_troubles(w), "volume_in_doubt"));
+    assert_string_equal(live_volume(w), volume);
 }
 
 // Its task's id no longer tells the label of its reservation.
@@ -46,7 +76,7 @@ static void define_again(struct story *s)
 static void expect_volume_to_stay(struct story *s, const char *volume)
 {
     assert_string_equal(live_volume(&s->w), volume);
-    assert_null(find_warning(&s->w, "may run on a spare"));
+    assert_null(find_warning(&s->w, "mesos volume use"));
     world_end_task(&s->w, world_task(&s->w, "/db", 0), TASK(FAILED));
     story_pass(s, 40);
     assert_string_equal(live_volume(&s->w), volume);
@@ -182,8 +212,8 @@ static void test_a_destroyed_volume_has_a_way_out(void **state)
     story_end(&s);
 }
 
-// The app runs on its data meanwhile, so the way out is no deletion.
-static void correct_volumes(const char *right, const char *wrong, const char *warning)
+// The app keeps its data meanwhile. With other paths, its task stays and no other starts.
+static void correct_volumes(const char *right, const char *wrong, bool has_other_paths)
 {
     struct story s;
     struct world *w = story_begin(&s, true, 0);
@@ -205,10 +235,10 @@ static void correct_volumes(const char *right, const char *wrong, const char *wa
     story_pass(&s, 10);
     assert_int_equal(world_count(w, "/db"), 1);
     note_volumes(w, &ids);
-    assert_non_null(find_warning(w, warning));
-    change(&s, "PUT", "/v2/apps/db?force=true", DB_ON(VOLUME("other", "")), 422);
+    assert_int_equal(w->tasks[0].is_killed, !has_other_paths);
+    assert_int_equal(find_warning(w, "does not get the data") != NULL, has_other_paths);
     change(&s, "PUT", "/v2/apps/db?force=true", right, 200);
-    assert_null(find_warning(w, "reserved"));
+    assert_null(find_warning(w, "does not get the data"));
     assert_int_equal(json_tree_get(world_get(w, "/v2/tasks"), "tasks")->count, 1);
     note_volumes(w, &ids);
     assert_int_equal(ids.count, count);
@@ -221,9 +251,9 @@ static void test_a_definition_that_lacks_a_volume(void **state)
 {
     (void)state;
     correct_volumes(DB_ON(VOLUME("data", "") "," VOLUME("log", "")), DB_ON(VOLUME("data", "")),
-                    "'log'");
+                    true);
     correct_volumes(DB_ON(VOLUME("data", "") "," VOLUME("log", ",'type':'mount'")),
-                    DB_ON(VOLUME("data", "")), "'log'");
+                    DB_ON(VOLUME("data", "")), true);
 }
 
 static void test_a_definition_with_another_role(void **state)
@@ -241,8 +271,6 @@ static void test_a_definition_with_another_role(void **state)
     story_lose_state(&s);
     change(&s, "PUT", "/v2/apps/ops/db", wrong, 201);
     assert_int_equal(world_count(w, "/ops/db"), 1);
-    world_get(w, "/v2/apps/ops/db");
-    assert_non_null(strstr(w->answer.body.data, "'role' ops, but it is defined with eng"));
     change(&s, "PUT", "/v2/apps/ops/db", right, 200);
     change(&s, "PUT", "/v2/apps/ops/db", wrong, 422);
     // Without a role, the app keeps the role of its volume, and does not get the service's.
@@ -258,8 +286,7 @@ static void test_a_definition_with_another_role(void **state)
 static void test_a_definition_with_another_type_of_disk(void **state)
 {
     (void)state;
-    correct_volumes(DB_ON(VOLUME("data", ",'type':'mount'")), DB_ON(VOLUME("data", "")),
-                    "0, but it is defined with 100");
+    correct_volumes(DB_ON(VOLUME("data", ",'type':'mount'")), DB_ON(VOLUME("data", "")), false);
 }
 
 static void test_a_pod_keeps_its_volume(void **state)
@@ -283,30 +310,52 @@ static void test_a_pod_keeps_its_volume(void **state)
     assert_int_equal(world_count(w, NULL), 2);
     note_volumes(w, &ids);
     assert_int_equal(ids.count, 1);
-    world_get(w, "/v2/pods/db::status");
-    assert_null(strstr(w->answer.body.data, "were reserved"));
     map_free(&ids);
     story_end(&s);
 }
 
-static void test_a_guess_between_volumes_is_told(void **state)
+static void test_a_person_chooses_between_volumes(void **state)
 {
     (void)state;
     for (int is_refused = 0; is_refused < 2; is_refused++) {
         struct story s;
         struct world *w = story_begin(&s, true, 1);
-        deploy_with_spare(&s);
-        story_lose_state(&s);
+        const char *volume = deploy_with_spare(&s);
         s.is_refused = is_refused;
+        story_lose_state(&s);
         if (!is_refused)
             world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
         change(&s, "POST", "/v2/apps", DB, 201);
         story_restart(&s);
-        assert_non_null(find_warning(w, "may run on a spare"));
-        change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-        assert_null(find_warning(w, "may run on a spare"));
+        story_pass(&s, 1000);
+        assert_int_equal(world_count(w, "/db"), 0);
+        choose(&s, volume);
+        expect_volume_to_stay(&s, volume);
         story_end(&s);
     }
+}
+
+static void test_a_choice_that_cannot_be_followed_is_refused(void **state)
+{
+    (void)state;
+    struct story s;
+    struct map ids = MAP_INIT;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':3}", 200);
+    note_volumes(w, &ids);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    size_t refused = 0, launched = w->task_count;
+    MAP_FOREACH (&ids, id)
+        refused += reservation_choose(reservation_lookup_volume(w->core, id->key), NULL) == -EBUSY;
+    story_pass(&s, 5);
+    assert_true(refused == 1 && w->task_count == launched && world_count(w, "/db") == 2);
+    story_lose_state(&s);
+    MAP_FOREACH (&ids, id)
+        assert_int_equal(reservation_choose(reservation_lookup_volume(w->core, id->key), NULL),
+                         -EINVAL);
+    map_free(&ids);
+    story_end(&s);
 }
 
 // The master never tells that the task under the agent's former id has ended.
@@ -333,13 +382,13 @@ static void test_an_agent_that_got_another_id_since_the_backup(void **state)
 
 // ---- data in use ----
 
-static void test_a_start_beside_a_spare_of_the_backup_is_told(void **state)
+static void test_only_a_live_task_rules_out_a_spare_of_the_backup(void **state)
 {
     (void)state;
     for (int has_ended = 0; has_ended < 2; has_ended++) {
         struct story s;
         struct world *w = story_begin(&s, true, 1);
-        deploy_with_spare(&s);
+        const char *volume = deploy_with_spare(&s);
         story_save(&s);
         if (!has_ended)
             story_restore(&s);
@@ -347,7 +396,10 @@ static void test_a_start_beside_a_spare_of_the_backup_is_told(void **state)
         if (has_ended)
             story_restore(&s);
         story_pass(&s, 10);
-        assert_int_equal(find_warning(w, "may run on a spare") != NULL, has_ended);
+        assert_int_equal(world_count(w, "/db"), !has_ended);
+        if (has_ended)
+            choose(&s, volume);
+        assert_string_equal(live_volume(w), volume);
         story_end(&s);
     }
 }
@@ -397,17 +449,14 @@ static void test_a_task_that_returns_to_a_stand_in(void **state)
         story_pass(&s, 20);
         assert_false(old->is_killed);
         assert_int_equal(world_count(w, "/db"), 2);
-        assert_non_null(find_warning(w, "returned with its older data"));
-        if (way % 2 == 0) {
-            change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-        } else {
-            change(&s, "POST", "/v2/tasks/delete",
-                   arena_printf(w->arena, "{'ids':['%s']}", old->id), 200);
-            assert_non_null(find_warning(w, "former volumes came back"));
-            assert_string_not_equal(live_volume(w), volume);
-            volume = live_volume(w);
+        change(&s, "POST", "/v2/apps/db/restart?force=true", NULL, 200);
+        assert_false(old->is_killed);
+        if (way % 2 == 1) {
+            const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
+            volume = json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
         }
-        assert_null(find_warning(w, "older data"));
+        choose(&s, volume);
+        assert_int_equal(reservations_all(w->core)->count, 2);
         assert_string_equal(live_volume(w), volume);
         change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
         assert_string_equal(live_volume(w), volume);
@@ -415,7 +464,7 @@ static void test_a_task_that_returns_to_a_stand_in(void **state)
     }
 }
 
-static void test_a_newer_volume_beside_that_of_the_backup_is_told(void **state)
+static void test_a_newer_volume_beside_that_of_the_backup_is_a_choice(void **state)
 {
     (void)state;
     struct story s;
@@ -426,12 +475,13 @@ static void test_a_newer_volume_beside_that_of_the_backup_is_told(void **state)
     change(&s, "DELETE",
            arena_printf(w->arena, "/v2/apps/db/tasks/%s?scale=true", world_task(w, "/db", 0)->id),
            NULL, 200);
+    const char *volume = live_volume(w);
     world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
     story_restore(&s);
-    story_pass(&s, 10);
-    assert_non_null(find_warning(w, "may run on a spare"));
-    change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
-    assert_null(find_warning(w, "may run on a spare"));
+    story_pass(&s, 60);
+    assert_int_equal(world_count(w, "/db"), 0);
+    choose(&s, volume);
+    expect_volume_to_stay(&s, volume);
     story_end(&s);
 }
 
@@ -445,7 +495,7 @@ static void test_a_definition_with_a_further_volume_is_told(void **state)
     story_lose_state(&s);
     change(&s, "POST", "/v2/apps", DB_ON(VOLUME("data", "") "," VOLUME("log", "")), 201);
     assert_non_null(find_warning(w, "does not get the data"));
-    assert_non_null(find_warning(w, "destroys all volumes that it has by then"));
+    assert_true(w->task_count == 1 && !w->tasks[0].is_killed);
     change(&s, "DELETE", "/v2/apps/db", NULL, 200);
     define_and_expect(&s, volume);
     assert_null(find_warning(w, "does not get the data"));
@@ -611,12 +661,13 @@ int main(void)
         cmocka_unit_test(test_a_definition_with_another_role),
         cmocka_unit_test(test_a_definition_with_another_type_of_disk),
         cmocka_unit_test(test_a_pod_keeps_its_volume),
-        cmocka_unit_test(test_a_guess_between_volumes_is_told),
+        cmocka_unit_test(test_a_person_chooses_between_volumes),
+        cmocka_unit_test(test_a_choice_that_cannot_be_followed_is_refused),
         cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
-        cmocka_unit_test(test_a_start_beside_a_spare_of_the_backup_is_told),
+        cmocka_unit_test(test_only_a_live_task_rules_out_a_spare_of_the_backup),
         cmocka_unit_test(test_a_listed_instance_keeps_its_volume),
         cmocka_unit_test(test_a_task_that_returns_to_a_stand_in),
-        cmocka_unit_test(test_a_newer_volume_beside_that_of_the_backup_is_told),
+        cmocka_unit_test(test_a_newer_volume_beside_that_of_the_backup_is_a_choice),
         cmocka_unit_test(test_a_definition_with_a_further_volume_is_told),
         cmocka_unit_test(test_an_app_that_was_created_again_with_other_volumes),
         cmocka_unit_test(test_a_pod_with_a_destroyed_volume_has_a_way_out),

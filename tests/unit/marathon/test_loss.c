@@ -3,8 +3,8 @@
 // After a lost state: the troubles that tell of it, and who may use the ids of the lost apps.
 
 #include "marathon/adopt.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/inherit_parts.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/runs/run.h"
 #include "trouble_stories.h"
 
@@ -102,7 +102,9 @@ static void only_its_owner_hears_of_an_app_without_a_definition(void **state)
     play(&w, 15);
     NAMES(&w, "tasks_undefined /anns");
     assert_string_equal(sum_up(&w, list_for(&w, &ann)), ""); // until the master's list has told
-    inherit_note_start(w.core, w.tasks[w.task_count - 1].info->task_id->value, 1, "ann");
+    inherit_note_listed(
+        w.core,
+        &(struct newer_task){.id = w.tasks[w.task_count - 1].info->task_id->value, .user = "ann"});
     assert_string_equal(sum_up(&w, list_for(&w, &ann)), "tasks_undefined /anns");
     assert_string_equal(sum_up(&w, list_for(&w, &bob)), "");
     exit_task(&w, &w.tasks[w.task_count - 1], 1);
@@ -199,7 +201,7 @@ static void an_admin_gives_a_lost_app_to_another_user_only_by_force(void **state
     struct world w;
     const char *task_id = lose_anns_app(&w, state), *way_out = "Put `user: ann` into";
     as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, "has not told yet");
-    inherit_note_start(w.core, task_id, 1, "ann");
+    inherit_note_listed(w.core, &(struct newer_task){.id = task_id, .user = "ann"});
     as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409, way_out);
     as(&w, "zoe", "PUT", "/v2/apps/anns", ANNS ",'user':'bob'}", 409, "would run as 'bob'");
     as(&w, "zoe", "PUT", "/v2/apps?plan=true", "[" ANNS "}]", 409, way_out);
@@ -226,7 +228,7 @@ static void no_task_ends_for_a_successor_that_is_barred(void **state)
     const char *task_id = lose_anns_app(&w, state);
     const struct world_task *task = &w.tasks[w.task_count - 1];
     size_t launched = w.task_count;
-    inherit_note_start(w.core, task_id, 1, "ann");
+    inherit_note_listed(w.core, &(struct newer_task){.id = task_id, .user = "ann"});
     set_accounts(&w, "viewer", "ci");
     as(&w, "zoe", "POST", "/v2/apps", ANNS ",'user':'bob','version':'2020-01-01T00:00:00.000Z'}",
        409, "take it out of the file");
@@ -286,7 +288,8 @@ static void a_lost_app_keeps_its_group_and_its_name(void **state)
     lose_state(&w);
     world_pass(&w, 15);
     struct world_task *task = &w.tasks[w.task_count - 1];
-    inherit_note_start(w.core, task->info->task_id->value, 1, "ann");
+    inherit_note_listed(w.core,
+                        &(struct newer_task){.id = task->info->task_id->value, .user = "ann"});
     for (int has_ended = 0; has_ended < 2; has_ended++) {
         if (has_ended)
             world_end_task(&w, task, TASK(KILLED));
@@ -305,7 +308,7 @@ static void an_app_that_gets_its_user_back_is_not_said_to_spare_her_task(void **
 {
     struct world w;
     const char *task_id = lose_anns_app(&w, state);
-    inherit_note_start(w.core, task_id, 1, "ann");
+    inherit_note_listed(w.core, &(struct newer_task){.id = task_id, .user = "ann"});
     as(&w, "zoe", "POST", "/v2/apps?force=true", ANNS ",'user':'bob'}", 201,
        "does not replace them");
     play(&w, 15);
@@ -451,7 +454,7 @@ static void a_takeover_by_a_restored_state_is_no_loss(void **state)
     struct world w;
     begin(&w, 1, state);
     lose_state(&w);
-    w.core->age->restored_at = 1;
+    w.core->epochs->restored_at = 1;
     note_loss(&w);
     NAMES(&w, "");
     finish(&w);
@@ -463,7 +466,7 @@ static void a_lost_app_that_is_down_stays_with_its_user(void **state)
         struct world w;
         const char *task_id = lose_anns_app(&w, state);
         if (is_known)
-            inherit_note_start(w.core, task_id, 1, "ann");
+            inherit_note_listed(w.core, &(struct newer_task){.id = task_id, .user = "ann"});
         exit_task(&w, &w.tasks[w.task_count - 1], 1);
         play(&w, 1);
         as(&w, "zoe", "POST", "/v2/apps", ANNS "}", 409,

@@ -342,46 +342,6 @@ static void test_updates_of_a_task_do_not_prolong_its_hold(void **state)
     story_end(&s);
 }
 
-static void test_a_task_that_an_earlier_release_gave_up(void **state)
-{
-    struct story s;
-    struct world *w = begin(&s, state, 1);
-    change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
-    struct world_task *given_up = world_task(w, "/web", 0);
-    story_pass(&s, 100);
-    world_lose_agent(w, 0);
-    world_add_agent(w);
-    story_pass(&s, 1000);
-    MAP_FOREACH (&w->stored, entry)
-        if (text_starts_with(entry->key, "given-up/") || strcmp(entry->key, "known") == 0)
-            map_remove(&w->stored, entry->key);
-    story_restart(&s);
-    story_pass(&s, 3);
-    world_return_agent(w, 0);
-    story_pass(&s, 3);
-    assert_true(given_up->is_killed);
-    assert_int_equal(count_killed(w), 1);
-    story_end(&s);
-}
-
-// The copy is of an earlier release, so only the clocks tell a newer task from a given-up task.
-static void test_a_task_from_just_after_the_copy_is_not_killed(void **state)
-{
-    for (int64_t lag_s = 0; lag_s <= 50; lag_s += 50) { // The agent's clock is that far behind.
-        struct story s;
-        struct world *w = begin(&s, state, 1);
-        change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
-        story_save(&s);
-        map_remove(&s.copy, "known");
-        change(&s, "POST", "/v2/apps", "{'id':'/newer','cmd':'x','cpus':0.1}", 201);
-        assert_int_equal(w->task_count, 2);
-        s.started_at[1] -= lag_s * NS_PER_S;
-        story_restore(&s);
-        assert_int_equal(count_killed(w), 0);
-        story_end(&s);
-    }
-}
-
 // ---- volumes ----
 
 static void test_a_volume_that_was_only_reserved_stays(void **state)
@@ -569,7 +529,6 @@ static void test_a_deleted_record_takes_no_task_or_volume_along(void **state)
     change(&s, "POST", "/v1/runs", ARRAY, 201);
     story_pass(&s, 100);
     change(&s, "POST", "/v2/apps", "{'id':'/big','cmd':'x','cpus':1000}", 201); // it never deploys
-    map_remove(&w->stored, "known");
     const char *const keys[] = {"app/db", "app/big", "job/j", "batch/1"};
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
         assert_non_null(map_remove(&w->stored, keys[i]));
@@ -621,7 +580,6 @@ static void test_an_app_that_is_older_than_its_groups_rule(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH_BOTH(test_a_task_from_just_after_the_copy_is_not_killed),
         WITH_BOTH(test_newer_tasks_become_instances),
         WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
         WITH_BOTH(test_an_app_says_why_it_waits),
@@ -639,7 +597,6 @@ int main(void)
         WITH(plain_copy, test_a_held_launch_that_gets_no_list_asks_for_offers),
         WITH(plain_copy, test_a_task_that_is_being_killed_holds_no_launch),
         WITH(plain_copy, test_updates_of_a_task_do_not_prolong_its_hold),
-        WITH(plain_copy, test_a_task_that_an_earlier_release_gave_up),
         WITH_BOTH(test_a_volume_that_was_only_reserved_stays),
         WITH_BOTH(test_a_newer_task_keeps_its_volume),
         WITH(backup, test_a_newer_task_keeps_its_volume_under_a_new_master),

@@ -214,7 +214,8 @@ static void test_launch(void **state)
     // The ports are the executor's.
     assert_non_null(strstr(as_text(&w, json_tree_get(executor, "resources")), "31007"));
     expect(&w, json_tree_get(executor, "labels"), "{'labels':[{'key':'team','value':'a b'}]}");
-    expect(&w, json_tree_get(shown, "labels"), "{'labels':[{'key':'own','value':'c'}]}");
+    expect(&w, json_tree_get(json_tree_get(shown, "labels"), "labels")->first,
+           "{'key':'own','value':'c'}");
     expect(&w, json_tree_get(json_tree_get(shown, "command"), "arguments"), "['run','it']");
     assert_string_equal(web->command->value, "run");
     assert_string_equal(web->command->user, "nobody");

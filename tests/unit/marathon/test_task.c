@@ -107,6 +107,7 @@ static void check(const struct json_tree *row)
         fail_msg("%s: %s", about, w.answer.body.data);
     world_turn(&w, 5);
     const Mesos__V1__TaskInfo *task = world_task(&w, NULL, 0)->info;
+    assert_string_equal(task->labels->labels[--task->labels->n_labels]->key, "meseta_stamp");
     wire_json_encode(&task->base, &text);
     assert_int_equal(json_tree_read(w.arena, text.data, text.size, &json, NULL), 0);
     struct json_tree *command = json_tree_find(json, "command");

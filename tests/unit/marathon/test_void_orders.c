@@ -201,7 +201,7 @@ static void test_a_task_on_a_late_agent_is_noticed(void **state)
     story_end(&s);
 }
 
-static void test_void_orders_are_told_while_their_tasks_end(void **state)
+static void test_orders_are_void_while_their_tasks_end(void **state)
 {
     (void)state;
     for (int is_wipe = 0; is_wipe < 2; is_wipe++) {
@@ -209,6 +209,7 @@ static void test_void_orders_are_told_while_their_tasks_end(void **state)
         struct world *w = story_begin(&s, true, 1);
         change(&s, "POST", "/v2/apps", DB, 201);
         struct world_task *task = world_task(w, "/db", 0);
+        const char *volume = live_volume(w);
         w->ends_slowly = true;
         world_ask(w, "DELETE", is_wipe ? "/v2/apps/db/tasks?wipe=true" : "/v2/apps/db", NULL);
         story_pass(&s, 1);
@@ -216,8 +217,11 @@ static void test_void_orders_are_told_while_their_tasks_end(void **state)
         story_restore(&s);
         world_end_task(w, task, TASK(KILLED));
         story_pass(&s, 5);
-        world_get(w, is_wipe ? "/v2/apps/db" : "/v2/apps");
-        assert_non_null(strstr(w->answer.body.data, is_wipe ? "had given up" : "no app claims"));
+        world_get(w, "/v2/apps");
+        if (is_wipe)
+            assert_string_equal(live_volume(w), volume);
+        else
+            assert_non_null(strstr(w->answer.body.data, "no app claims"));
         story_end(&s);
     }
 }
@@ -232,7 +236,7 @@ int main(void)
         cmocka_unit_test(test_a_restarted_pod_shows_that_a_deletion_is_void),
         cmocka_unit_test(test_a_deletion_after_a_restore_is_finished),
         cmocka_unit_test(test_a_task_on_a_late_agent_is_noticed),
-        cmocka_unit_test(test_void_orders_are_told_while_their_tasks_end),
+        cmocka_unit_test(test_orders_are_void_while_their_tasks_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

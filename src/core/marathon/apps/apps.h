@@ -20,7 +20,7 @@ void apps_free(struct marathon *m);
 
 // ---- an older copy of the state ----
 void apps_restore(struct marathon *m);
-enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task);
+void apps_adopt(struct app *app, const struct newer_task *task); // after VERDICT_ADOPT
 
 // ---- a step ----
 bool deployments_have_moved(const struct marathon *m); // an app of some has been settled

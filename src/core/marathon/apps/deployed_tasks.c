@@ -13,7 +13,6 @@
 #include "marathon/apps/neighbours.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/recovery/age.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/volumes/reservation.h"
@@ -178,7 +177,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         return;
     }
     // The id of its next task may have been given since the backup.
-    if (age_is_doubted(m, i->staged_at) && deployed(i->app)->change == NULL) {
+    if (i->is_doubted && deployed(i->app)->change == NULL) {
         retire(i);
         return;
     }

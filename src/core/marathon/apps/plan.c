@@ -329,11 +329,12 @@ int plan_keep_volumes(const struct marathon *m, const struct change_set *set, st
         const char *what =
             app != NULL && definition != NULL ? reservation_find_difference(app, definition) : NULL;
         if (what != NULL && reservation_changes_user(app, definition))
-            return error_set(err, -EINVAL,
-                             "'%s' has persistent volumes, whose files are its user's: in a secure "
-                             "cluster its 'user' cannot change. Define an app with another id for "
-                             "the other user, and copy the data as docs/admin/backup.md shows",
-                             app->id);
+            return error_set(
+                err, -EINVAL,
+                "'%s' has persistent volumes, whose files are its user's: in a secure "
+                "cluster its 'user' cannot change. Define an app with another id for "
+                "the other user, and copy the data as docs/troubleshooting/lost-state.md shows",
+                app->id);
         if (what != NULL)
             return error_set(err, -EINVAL,
                              "'%s' has persistent volumes on agents, which its instances return "

@@ -465,18 +465,15 @@ static bool waits_for_maker(struct app *app)
 static void replace_inherited(struct app *app)
 {
     inherit_note_defined(app);
+    if (app->current.spec.volume_count > 0 && !app->is_removed)
+        reservations_settle(app);
     if (!inherit_has_tasks(app->marathon, app->id))
         return;
-    inherit_review(app, deployed(app)->change != NULL || deployed(app)->scaling != NULL);
+    inherit_review(app);
     if (!app->is_removed && waits_for_step(app))
         return; // it starts no successors yet
-    if (waits_for_maker(app))
-        return;
-    if (!inherit_keep_only(app, count_needed_inherited(app)))
-        return;
-    // This note outlasts the returned tasks.
-    app_note_once(app, "its former volumes came back after a stand-in had started on others. "
-                       "They are kept, and further instances get them");
+    if (!waits_for_maker(app))
+        inherit_keep_only(app, count_needed_inherited(app));
 }
 
 void app_settle(struct marathon *m, struct app *app)

@@ -251,18 +251,16 @@ static void warn_of_usual_user(struct rest_call *c, const struct app *app)
         rest_warn(c,
                   "%s: --mesos_user is the account of '%s', who can therefore read and "
                   "change its volumes. Give that flag an account that no person or login uses, by "
-                  "the steps under 'Whose a volume is' in docs/admin/backup.md",
+                  "the steps under 'Whose a volume is' in docs/troubleshooting/lost-state.md",
                   app->id, member->name);
 }
 
 static void warn_of_withheld(struct rest_call *c, const struct app *app)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
-    if (reservations_put_withheld(app, &ids) == 0)
+    if (reservations_put_strays(c->marathon, app, true, &ids) == 0)
         return;
     reservations_look_again(c->marathon); // for a later request
-    if (reservation_has_untried_stray(app))
-        return; // it may get them in a moment, and a deletion would then destroy them
     rest_warn(c,
               "%s: it does not get volumes with its id that are not known to be its user's. They "
               "are kept: %s. To get them back, an admin deletes the app, and defines it with their "
@@ -275,18 +273,22 @@ static void warn_of_withheld(struct rest_call *c, const struct app *app)
 static void warn_of_strays(struct rest_call *c, const struct app *app)
 {
     AUTO_BUF struct buf ids = BUF_INIT;
-    size_t count = reservations_put_strays(c->marathon, app, &ids);
+    size_t count = reservations_put_strays(c->marathon, app, false, &ids);
     if (count == 0)
         return;
     reservations_look_again(c->marathon); // for a later request
-    if (app != NULL && reservation_has_untried_stray(app))
-        return; // it may get them in a moment, and a deletion would then destroy them
     if (app == NULL)
         rest_warn(c,
                   "Reservations with volumes are kept, and no app claims them, %zu in all: %s. An "
                   "app that is defined with them%s gets them back, and its deletion destroys them",
                   count, ids.data,
                   c->marathon->options.roster != NULL ? " and with their user" : "");
+    else if (!reservation_holds_data(app))
+        rest_warn(c,
+                  "%s: it does not get the data of its former volumes, and makes no new ones "
+                  "beside them: %s. Define it with their paths and no others, or remove them with "
+                  "`mesos volume remove`",
+                  app->id, ids.data);
     else
         rest_warn(c,
                   "%s: it does not get the data of its former volumes, unless it is defined with "
@@ -327,77 +329,53 @@ void warn_of_orphans(struct rest_call *c)
     warn_of_strays(c, NULL);
 }
 
-static bool awaits_user(const struct app *app)
+static void warn_of_unlisted(struct rest_call *c, const struct app *app)
 {
-    if (app->marathon->options.roster == NULL || app->current.spec.is_pod)
-        return false;
-    return inherit_find_former_user(app->marathon, app->id, app_user(app)).kind ==
-           FORMER_NOT_TOLD_YET;
+    struct unlisted_ids ids = {0};
+    inherit_put_ids(deployed_find(c->marathon, app->id), &ids);
+    if (ids.foreign.size > 0)
+        rest_warn(c,
+                  "%s: tasks of another user run unlisted under this id, and the app does not "
+                  "replace them: %.500s. That user or an admin ends them with `mesos task kill`",
+                  app->id, ids.foreign.data);
+    if (ids.untold.size > 0)
+        rest_warn(c,
+                  "%s: tasks that the stored state lacks run unlisted: %.500s. The master has not "
+                  "told their user, so no change of the app replaces them. If this lasts, end them "
+                  "with `mesos task kill`",
+                  app->id, ids.untold.data);
+    if (ids.left.size > 0)
+        rest_warn(c,
+                  "%s: tasks that the stored state lacks run unlisted: %.500s. A change or a "
+                  "restart of the app replaces them, unless their volumes are in doubt%s",
+                  app->id, ids.left.data,
+                  app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
+    if (ids.outdated.size > 0)
+        rest_warn(c,
+                  "%s: tasks that the stored state lacks run unlisted until they are replaced. If "
+                  "their successors cannot start, `mesos task list` shows them, and POST "
+                  "/v2/tasks/delete ends them",
+                  app->id);
+    buf_free(&ids.foreign);
+    buf_free(&ids.untold);
+    buf_free(&ids.left);
+    buf_free(&ids.outdated);
 }
 
 static void warn_of_past(struct rest_call *c, const struct app *app)
 {
     if (deployed(app)->undone != NULL)
         rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
-    AUTO_BUF struct buf spared = BUF_INIT, misfit = BUF_INIT;
-    reservation_put_misfit(app, &misfit);
-    if (misfit.size > 0)
-        rest_warn(c, "%s: %s. Deploy it with what was reserved, by force if a deployment waits",
-                  app->id, misfit.data);
-    if (reservation_is_guessed(app))
+    if (reservations_await_choice(app))
         rest_warn(c,
-                  "%s: it has more volumes than instances, and nothing told which were in use "
-                  "before. So it may run on a spare: check its data. Further instances get "
-                  "the other volumes. A restart of the app ends this warning",
-                  app->id);
-    if (reservation_is_unwiped(app))
-        rest_warn(c,
-                  "%s: it has got volumes back that an older state had given up, and may run on "
-                  "their data. A restart of the app ends this warning",
+                  "%s: nothing tells which of its volumes have its current data. `mesos status` "
+                  "lists the candidates, and `mesos volume use` chooses one",
                   app->id);
     warn_of_strays(c, app);
     warn_of_withheld(c, app);
     warn_of_usual_user(c, app);
-    AUTO_BUF struct buf foreign = BUF_INIT;
-    inherit_put_foreign(app, &foreign);
-    if (foreign.size > 0)
-        rest_warn(c,
-                  "%s: tasks of another user run unlisted under this id, and the app does not "
-                  "replace them: %.500s. "
-                  "That user or an admin ends them with `mesos task kill`",
-                  app->id, foreign.data);
-    inherit_put_spared(app, &spared);
-    if (spared.size > 0 && reservation_is_displaced(app))
-        rest_warn(c,
-                  "%s: tasks have returned with its older data, and run unlisted: %.500s. A "
-                  "stand-in runs on other volumes. A change or a restart goes on with the older "
-                  "data. To go on with the stand-in's, end those tasks by POST /v2/tasks/delete. "
-                  "Both ways keep all volumes",
-                  app->id, spared.data);
-    else if (inherit_has_unknown_user(app))
-        rest_warn(c,
-                  "%s: tasks that are newer than the restored state run unlisted: %.500s. The "
-                  "master has not told their user, so no change of the app replaces them. If this "
-                  "lasts, end them with `mesos task kill`",
-                  app->id, spared.data);
-    else if (spared.size > 0)
-        rest_warn(c,
-                  "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
-                  "or a restart of the app replaces them%s",
-                  app->id, spared.data,
-                  app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
-    else if (inherit_has_outdated(app) && awaits_user(app))
-        rest_warn(c,
-                  "%s: tasks that the stored state lacks run unlisted, and the master has not told "
-                  "their user. Only those of the app's user will be replaced. `mesos task list` "
-                  "shows them, and POST /v2/tasks/delete ends them",
-                  app->id);
-    else if (inherit_has_outdated(app))
-        rest_warn(c,
-                  "%s: tasks that the stored state lacks run unlisted until they are replaced. If "
-                  "their successors cannot start, `mesos task list` shows them, and POST "
-                  "/v2/tasks/delete ends them",
-                  app->id);
+    if (inherit_has_tasks(c->marathon, app->id))
+        warn_of_unlisted(c, app);
 }
 
 void warn_of_app(struct rest_call *c, const struct app *app)

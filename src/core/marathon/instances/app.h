@@ -33,8 +33,9 @@ struct version {
     int64_t configured_at; // `lastConfigChangeAt`; a task with another one is outdated
     struct arena *arena;   // of the rest; NULL: there is no definition yet
     Marathon__App *definition;
-    char *shown;  // the definition's members as JSON, because clients often list all apps
-    char *stored; // its stored form
+    char *shown;   // the definition's members as JSON, because clients often list all apps
+    char *stored;  // its stored form
+    uint64_t hash; // of the definition without its number of instances; for stamps
     struct spec spec;
     struct health_plan *health; // NULL: it has no checks
 };

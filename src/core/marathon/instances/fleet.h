@@ -14,6 +14,7 @@ struct fleet {
     const struct instance_listener *listener;
     struct tenancies *tenancies; // tenancy.c
     struct map instances;        // id -> struct instance
+    struct map freed;            // id of a reservation that was given up -> when (freed.c)
     struct map given_up;         // id of a task -> when (freed.c)
     struct map silent_agents;    // the ids in the master's last list (silent.c)
     struct list touched;         // struct app
@@ -130,9 +131,6 @@ void tenancy_follow(struct instance *i);        // call when its state has chang
 void tenancy_release(struct instance *i);       // its task holds nothing any more
 struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind);
 
-// ---- age.c ----
-void age_begin(struct marathon *m);
-
 // ---- inherit.c ----
 void inherit_init(struct marathon *m);
 void inherit_free(struct marathon *m);
@@ -140,8 +138,6 @@ void inherit_free(struct marathon *m);
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
 // Call at each reconciliation. Returns whether the next one should follow soon.
 bool inherit_reconcile(struct marathon *m);
-// Returns false while the app's former persistent volumes may still be offered.
-bool inherit_may_reserve(struct app *app);
 
 // ---- events.c ----
 void event_instance_added(struct marathon *m, const struct instance *i, int64_t version);

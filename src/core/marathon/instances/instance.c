@@ -9,8 +9,8 @@
 #include "base/uuid.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/recovery/freed.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
@@ -115,7 +115,7 @@ void instance_clear_task(struct instance *i)
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;
     health_clear(i);
-    i->is_killing = i->is_unanswered = i->is_reclaimed = i->is_silent = false;
+    i->is_killing = i->is_unanswered = i->is_reclaimed = i->is_doubted = i->is_silent = false;
     i->killed_at = i->due_at = 0;
     i->staged_at = i->started_at = i->told_start = i->unreachable_at = i->unknown_since = 0;
 }
@@ -133,7 +133,6 @@ struct wish *wish_free(struct wish *wish)
 void instance_remove(struct marathon *m, struct instance *i)
 {
     struct app *app = i->app;
-    freed_add_instance(i);
     if (i->state == INSTANCE_SCHEDULED && --app->scheduled_count == 0)
         queue_leave(app);
     app->instance_count--;

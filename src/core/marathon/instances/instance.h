@@ -58,9 +58,10 @@ struct instance {
     bool has_ended;     // its task has, and cannot come back
     bool is_torn_down;  // its task went with our framework. Not stored: it only words the cause
     bool is_condemned;  // the kill is for failing one of our health checks
-    bool is_reclaimed;  // its task is newer than a restored state, so its definition is not known
+    bool is_reclaimed;  // its task has a definition that the restored state lacks
     int64_t killed_at;  // ms since 1970: when the master was first asked
     int64_t due_at;     // ms: the task's deadline; 0: its grace period applies
+    bool is_doubted;    // its task is from before a restore, so the state may lack its successors
     bool is_loaded;     // it is from the stored state, which may be an older copy
     bool is_unanswered; // the master has not answered its reconciliation yet
     bool is_silent;     // its agent has fallen silent, and nothing is known since (silent.h)

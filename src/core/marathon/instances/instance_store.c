@@ -48,6 +48,8 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_I64(&w, "due", i->due_at);
         if (i->is_silent)
             JSON_KEY_BOOL(&w, "silent", true);
+        if (i->is_doubted)
+            JSON_KEY_BOOL(&w, "doubted", true);
         if (i->is_reclaimed)
             JSON_KEY_BOOL(&w, "reclaimed", true);
         JSON_KEY_BOOL(&w, "check", i->has_check);
@@ -112,6 +114,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_killing = json_tree_is_true(json, "killing");
     i->killed_at = json_tree_integer(json, "killed");
     i->due_at = json_tree_integer(json, "due");
+    i->is_doubted = json_tree_is_true(json, "doubted");
     i->is_reclaimed = json_tree_is_true(json, "reclaimed");
     i->is_silent = json_tree_is_true(json, "silent");
     i->has_check = json_tree_is_true(json, "check");

@@ -26,6 +26,7 @@ void instances_free(struct marathon *m)
     tenancies_free(m);
     map_free(&m->fleet->instances);
     map_free(&m->fleet->given_up);
+    map_free(&m->fleet->freed);
     map_free(&m->fleet->silent_agents);
 }
 

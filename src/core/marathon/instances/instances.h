@@ -37,4 +37,4 @@ void instances_count(const struct marathon *m, struct marathon_counts *counts);
 extern const struct stored_kind stored_version, stored_failure, stored_earlier, stored_instance;
 extern const struct stored_kind stored_reservation, stored_reserver, stored_seen_user, stored_freed;
 extern const struct stored_kind stored_inheritance, stored_delay, stored_rests;
-extern const struct stored_kind stored_given_up, stored_known, stored_restored, stored_backup;
+extern const struct stored_kind stored_given_up, stored_stray;

@@ -10,6 +10,19 @@
 
 // ---- a parsed version ----
 
+// FNV-1a, since the result must be the same in every process.
+static uint64_t hash_definition(const Marathon__App *definition)
+{
+    AUTO_BUF struct buf bytes = BUF_INIT;
+    Marathon__App unscaled = *definition;
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    unscaled.instances = 0;
+    wire_encode(&unscaled.base, &bytes);
+    for (size_t i = 0; i < bytes.size; i++)
+        hash = (hash ^ (uint8_t)bytes.data[i]) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
 void version_define(struct version *version, const Marathon__App *definition)
 {
     struct arena *arena = arena_new(1024, 0);
@@ -21,6 +34,7 @@ void version_define(struct version *version, const Marathon__App *definition)
     version->stored = definition_store(arena, copy);
     spec_read(arena, copy, &version->spec);
     version->health = health_plan_new(copy, 0);
+    version->hash = hash_definition(version->definition);
 }
 
 void version_clear(struct version *version)

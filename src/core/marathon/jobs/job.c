@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "marathon/definition/maker.h"
 #include "marathon/jobs/jobs.h"
-#include "marathon/recovery/age.h"
 #include "marathon/state/asker.h"
 
 enum {
@@ -334,7 +333,7 @@ void job_note_success(struct job *job)
 
 void job_note_end(struct job *job, const struct job_run *run)
 {
-    if (run->is_success && run->is_stopping && age_is_doubted(job->marathon, run->created_at)) {
+    if (run->is_success && run->is_stopping && run->is_doubted) {
         count_success(job); // its followers may have run after the backup
     } else if (run->is_success) {
         job_note_success(job);

@@ -15,9 +15,6 @@
 
 enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
 
-#define JOB_RESTORED                                                                               \
-    "the state was restored, and " // begins the message of a run that a restore ends
-
 struct schedule {
     bool is_there;
     bool is_enabled;
@@ -37,10 +34,8 @@ struct job {
     struct schedule schedule;
     int64_t due;       // ms since 1970; INT64_MAX: never
     int64_t due_since; // ms: when `due` was computed
-    int64_t
-        known_until; // ms: `due_since` as it was loaded; 0: the job is younger than this process
-    int64_t left;    // remaining runs of a repetition; -1: no limit
-    bool is_removed; // freed with its last run
+    int64_t left;      // remaining runs of a repetition; -1: no limit
+    bool is_removed;   // freed with its last run
     size_t parent_count;
     struct map done; // the parents that have succeeded since its last start
     struct list active;
@@ -73,6 +68,8 @@ struct job_run {
     bool is_success; // valid once it has ended
     bool is_stopping;
     bool is_stopped_by_user;
+    bool is_doubted;    // it is from before a restore, so it may have been tried again since
+    bool lacks_outcome; // it counts as failed only because the restore has no task of it
     int64_t created_at, completed_at; // ms
     int64_t start_by;                 // the deadline for launching its first task; 0: none
     int64_t failures;                 // tasks that failed

@@ -11,7 +11,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
-#include "marathon/recovery/age.h"
+#include "marathon/recovery/stamp.h"
 
 static void skip_missed(struct job *job)
 {
@@ -38,11 +38,14 @@ void jobs_restore(struct marathon *m)
         marathon_keep(m, &stored_job, job->id);
         LIST_FOREACH (&job->active, struct job_run, in_job, run) {
             const struct instance *i = job_run_instance(run);
+            run->is_doubted = true;
+            job_run_keep(run);
             if (i != NULL && i->state != INSTANCE_SCHEDULED)
                 continue;
             log_warning("Run %s of job '%s' is not started: it may have run after the backup",
                         run->id, job->id);
-            job_run_stop(run, JOB_RESTORED "it may have run after the backup");
+            run->lacks_outcome = !run->is_stopping;
+            job_run_stop(run, "the state was restored, and it may have run after the backup");
         }
     }
 }
@@ -104,24 +107,6 @@ static bool parse_id(const struct marathon *m, const char *task_id, struct arena
     return count == 1 && !ret_run->job->is_removed;
 }
 
-bool jobs_lack_task(const struct marathon *m, const char *task_id)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct named_run named;
-    if (!parse_id(m, task_id, arena, &named))
-        return false;
-    const struct job *job = named.job;
-    if (job->known_until == 0 || job_run_find(job, named.id) != NULL)
-        return false;
-    if (named.created_at > marathon_now_ms(m))
-        return false; // the clock was set back, so the times tell nothing
-    // A run that has left the history was created before its end was counted.
-    int64_t until = job->known_until;
-    until = job->last_success > until ? job->last_success : until;
-    until = job->last_failure > until ? job->last_failure : until;
-    return named.created_at > until;
-}
-
 // ---- newer tasks ----
 
 static bool is_newer(const struct job_run *run, const char *task_id, bool is_live)
@@ -130,7 +115,7 @@ static bool is_newer(const struct job_run *run, const char *task_id, bool is_liv
     if (run == NULL)
         return is_live; // one that has ended may have been counted, and have left the history
     if (run->app == NULL)
-        return run->message != NULL && text_starts_with(run->message, JOB_RESTORED);
+        return run->lacks_outcome;
     const struct instance *i = instance_of_task(run->job->marathon, task_id, &incarnation);
     return i != NULL && i->app == run->app && incarnation > i->incarnation;
 }
@@ -141,10 +126,10 @@ struct app *jobs_draft_newer(struct marathon *m, const char *task_id, const char
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct problems problems = {.arena = arena};
     struct named_run named;
-    if (m->age->restored_at == 0 || !parse_id(m, task_id, arena, &named))
+    if (m->epochs->restored_at == 0 || !parse_id(m, task_id, arena, &named))
         return NULL;
     const struct job_run *run = job_run_find(named.job, named.id);
-    if (!age_is_doubted(m, named.created_at) || !is_newer(run, task_id, is_live))
+    if (!is_newer(run, task_id, is_live))
         return NULL;
     const struct app *own = run != NULL ? run->app : NULL;
     const char *id = job_run_app_id(named.job, named.id, arena);
@@ -194,7 +179,7 @@ void jobs_reclaim(const struct app *draft, const struct newer_task *task)
     LIST_FOREACH (&run->app->instances, struct instance, in_app, earlier)
         instance_remove(m, earlier);
     struct instance *i = instance_read(run->app, task->instance_id, task->record);
-    i->is_unanswered = true;
+    i->is_unanswered = i->is_doubted = run->is_doubted = true;
     instance_keep(i);
     job_run_keep(run);
     if (run->is_stopping)

@@ -12,7 +12,6 @@
 #include "marathon/instances/queue.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
-#include "marathon/recovery/age.h"
 #include "marathon/scheduler/launch.h"
 #include "marathon/scheduler/placing.h"
 #include "marathon/scheduler/status.h"
@@ -238,7 +237,7 @@ static bool may_try_again(const struct job_run *run)
     int64_t seconds = restart->active_deadline_seconds;
     if (run->is_stopping || strcmp(restart->policy, "ON_FAILURE") != 0)
         return false;
-    if (age_is_doubted(run->job->marathon, run->created_at))
+    if (run->is_doubted)
         return false;
     if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
         return false;
@@ -295,10 +294,11 @@ static void take_doubted_end(struct job_run *run, struct instance *i,
     note_task(run, i, status->task_id->value, status->state);
     instance_remove(run->job->marathon, i);
     run->is_stopping = true;
-    if (outcome->kind == OUTCOME_FINISHED)
+    run->lacks_outcome = outcome->kind != OUTCOME_FINISHED;
+    if (!run->lacks_outcome)
         finish(run, true);
     else
-        fail(run, JOB_RESTORED "it is not known how the run has ended");
+        fail(run, "the state was restored, and it is not known how the run has ended");
 }
 
 static void await_former_task(struct app *app)
@@ -328,8 +328,7 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         job_forget_misses(run->job);
     // An agent repeats an end until some state has stored it, so only the master's word is in
     // doubt.
-    if (age_is_doubted(i->marathon, run->created_at) &&
-        status_has_reason(status, REASON(RECONCILIATION))) {
+    if (run->is_doubted && status_has_reason(status, REASON(RECONCILIATION))) {
         take_doubted_end(run, i, status, &outcome);
         return;
     }

@@ -49,6 +49,10 @@ static char *job_run_store(const struct job_run *run)
     struct json_writer w;
     doc_begin(&w, &text);
     JSON_KEY_I64(&w, "created", run->created_at);
+    if (run->is_doubted)
+        JSON_KEY_BOOL(&w, "doubted", true);
+    if (run->lacks_outcome)
+        JSON_KEY_BOOL(&w, "lacksOutcome", true);
     JSON_KEY_I64(&w, "startBy", run->start_by);
     JSON_KEY_I64(&w, "failures", run->failures);
     DOC_KEY_OPTIONAL(&w, "message", run->message);
@@ -111,7 +115,6 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
     struct job *job = job_define(m, definition);
     job->due = json_tree_integer(json, "due");
     job->due_since = json_tree_integer(json, "dueSince");
-    job->known_until = job->due_since;
     job->left = json_tree_integer(json, "left");
     job->is_removed = json_tree_is_true(json, "removed");
     job->successes = (uint64_t)json_tree_integer(json, "successes");
@@ -145,6 +148,8 @@ static int read_run(struct marathon *m, const struct stored_record *record, stru
     run->failures = json_tree_integer(json, "failures");
     run->completed_at = json_tree_integer(json, "completed");
     run->is_success = json_tree_is_true(json, "success");
+    run->is_doubted = json_tree_is_true(json, "doubted");
+    run->lacks_outcome = json_tree_is_true(json, "lacksOutcome");
     run->is_stopping = json_tree_is_true(json, "stopping");
     run->message = mem_strdup(doc_filled(json_tree_text(json, "message")));
     run->is_stopped_by_user =

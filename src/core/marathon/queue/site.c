@@ -8,7 +8,6 @@
 
 #include "marathon/agents/closing.h"
 #include "marathon/queue/round.h"
-#include "marathon/recovery/age.h"
 #include "marathon/volumes/volume.h"
 
 #define VERDICT_NS                                                                                 \
@@ -108,8 +107,8 @@ static void judge_late(struct survey *s, struct stay *stay)
     int64_t told = stay->run->limit_told_at;
     if (told != 0 && time_add(told, stay->run->overtime_s * 1000) > due)
         due = time_add(told, stay->run->overtime_s * 1000);
-    if (s->marathon->age->loaded_at > due)
-        due = s->marathon->age->loaded_at;
+    if (s->marathon->loaded_at > due)
+        due = s->marathon->loaded_at;
     int64_t lapse = time_add(due, LAPSE_MS);
     if (s->now < lapse) {
         stay->end = s->now + 1;

@@ -5,11 +5,12 @@
 #include "base/log.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/recovery/age.h"
-#include "marathon/recovery/freed.h"
 #include "marathon/recovery/inherit_parts.h"
+#include "marathon/recovery/stamp.h"
+#include "marathon/state/listing.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "model/task_state.h"
 
@@ -51,20 +52,19 @@ void inherit_begin(struct marathon *m)
 {
     begin(m, true);
     marathon_keep(m, &stored_inheritance, "");
-    age_want_list(m, false); // for the numbers of runs that have ended
+    listing_want(m, true); // for the lost epochs, and the numbers of runs that have ended
 }
 
-static bool is_taking_over(const struct marathon *m)
+bool inherit_is_taking_over(const struct marathon *m)
 {
     return m->inheritance != NULL && m->inheritance->has_tasks;
 }
 
 bool inherit_is_early(const struct marathon *m)
 {
-    if (is_taking_over(m))
-        return m->now.mono - m->unlisted->subscribed_at < RETURN_NS;
-    return age_is_doubted(m, marathon_now_ms(m) - RETURN_NS / NS_PER_MS) &&
-           m->age->restored_at <= marathon_now_ms(m);
+    int64_t since = m->unlisted->awaited_at;
+    return (inherit_is_taking_over(m) || m->epochs->awaits_agents) &&
+           (since == 0 || m->now.mono - since < RETURN_NS);
 }
 
 static char *write_inheritance(const struct marathon *m, const char *id)
@@ -108,6 +108,7 @@ static void free_task(struct inherited_task *task)
 {
     mem_free(task->agent_id);
     mem_free(task->user);
+    mem_free(task->reservation);
     mem_free(task);
 }
 
@@ -148,9 +149,9 @@ void inherit_forget_tasks(struct marathon *m)
     marathon_keep(m, &stored_inheritance, "");
 }
 
-void inherit_subscribed(struct marathon *m)
+void inherit_await_agents(struct marathon *m)
 {
-    m->unlisted->subscribed_at = m->now.mono;
+    m->unlisted->awaited_at = m->now.mono;
 }
 
 // ---- the inherited tasks ----
@@ -177,7 +178,7 @@ static void touch(struct marathon *m, const char *app_id)
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
-    if (is_taking_over(m) && app->owner->note_inherited != NULL)
+    if (inherit_is_taking_over(m) && app->owner->note_inherited != NULL)
         app->owner->note_inherited(app);
     app_touch(app);
 }
@@ -235,18 +236,28 @@ static void warn_of_first_task(const struct marathon *m, const char *key)
                     key);
 }
 
+static struct reservation *find_reservation(const struct marathon *m,
+                                            const struct inherited_task *task)
+{
+    return task->reservation != NULL ? reservation_lookup(m, task->reservation) : NULL;
+}
+
 static void forget(struct marathon *m, const char *app_id, const char *task_id)
 {
     struct map *tasks = tasks_of(m, app_id);
     struct inherited_task *task = tasks != NULL ? map_remove(tasks, task_id) : NULL;
     if (task == NULL)
         return;
+    struct reservation *r = find_reservation(m, task);
     orphans_note_gone(m, app_id, task);
     free_task(task);
+    if (r != NULL)
+        r->is_live = false;
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
-    app->volumes_due_at = m->now.mono + VOLUME_NS;
+    if (r == NULL) // Only an offer shows the volumes that it had.
+        app->volumes_due_at = m->now.mono + VOLUME_NS;
     queue_want_offers(m);
     app_touch(app);
 }
@@ -270,9 +281,13 @@ bool inherit_reconcile(struct marathon *m)
         }
         count += ((struct map *)app->value)->count;
     }
-    if (is_taking_over(m) && !inherit_is_early(m) && count == 0) {
+    if (inherit_is_taking_over(m) && !inherit_is_early(m) && count == 0) {
         m->inheritance->has_tasks = false;
         marathon_keep(m, &stored_inheritance, "");
+    }
+    if (m->epochs->awaits_agents && !inherit_is_early(m)) {
+        m->epochs->awaits_agents = false;
+        marathon_keep(m, &stored_restored, "");
     }
     if (inherit_is_early(m) && m->reservations->by_id.count > 0)
         reservations_look_again(m); // an agent may have returned with idle volumes
@@ -289,6 +304,11 @@ static struct instance *find_own(const struct marathon *m, const char *task_id)
     return map_get(instances_all(m), instance_id);
 }
 
+static int64_t version_of(const struct app *app)
+{
+    return app == NULL || app->is_removed ? -1 : app->current.time;
+}
+
 static struct inherited_task *add_task(struct marathon *m, const char *key, const char *task_id,
                                        const char *agent_id, bool may_be_stale)
 {
@@ -296,19 +316,20 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
     if (tasks == NULL) {
         tasks = mem_zalloc(sizeof(*tasks));
         map_put(&m->unlisted->apps, key, tasks);
-        if (is_taking_over(m))
+        if (inherit_is_taking_over(m))
             warn_of_first_task(m, key);
     }
     struct inherited_task *task = mem_zalloc(sizeof(*task));
     task->agent_id = mem_strdup(agent_id);
     task->found_at = m->now.mono;
-    task->kind = is_taking_over(m) ? INHERITED_OUTDATED : INHERITED_NEW;
+    task->version = version_of(fleet_find_app(m, key));
+    task->awaits_list = m->effects.list_tasks != NULL;
     map_put(tasks, task_id, task);
     touch(m, key);
     const struct instance *own = find_own(m, task_id);
-    if (own != NULL && own->reservation != NULL)
+    if (own != NULL && own->reservation != NULL && !own->reservation->is_used)
         reservation_use(own->reservation); // the state may be from before its first task
-    if (task->kind == INHERITED_NEW && may_be_stale)
+    if (may_be_stale && !inherit_is_taking_over(m))
         status_ask_about_stray(m, task_id, task->agent_id);
     return task;
 }
@@ -319,27 +340,14 @@ void inherit_add_listed(struct marathon *m, const char *task_id, const char *age
     if (find_task(m, task_id) != NULL || has_launched(m, task_id))
         return;
     add_task(m, find_key(m, task_id, arena), task_id, agent_id, m->is_subscribed);
-    age_want_list(m, true);
-}
-
-static bool needs_lookup(const struct inherited_task *task)
-{
-    return !task->is_killed && (task->kind == INHERITED_NEW || task->kind == INHERITED_UNSEEN);
-}
-
-// In a secure cluster, only the list tells whether an app may replace the task.
-static bool lacks_user(const struct marathon *m, const struct inherited_task *task)
-{
-    if (m->options.roster == NULL || m->effects.list_tasks == NULL)
-        return false;
-    return task->kind == INHERITED_OUTDATED && !task->has_user;
+    listing_want(m, true);
 }
 
 // Whether an agent tells of a task that has ended before the takeover.
 static bool is_missed_end(const struct marathon *m, const char *key,
                           const Mesos__V1__TaskStatus *status)
 {
-    if (!is_taking_over(m) || !inherit_is_early(m) || map_has(&m->unlisted->apps, key))
+    if (!inherit_is_taking_over(m) || !inherit_is_early(m) || map_has(&m->unlisted->apps, key))
         return false;
     return status->has_uuid && task_state_is_terminal(status->state);
 }
@@ -355,11 +363,11 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         return false;
     }
     const struct owner *owner = find_by_prefix(m, task_id);
-    if (owner != NULL && is_taking_over(m))
+    if (owner != NULL && inherit_is_taking_over(m))
         owner->note_inherited_task(m, task_id);
     if (task_state_is_terminal(status->state) && owner != NULL && find_task(m, task_id) != NULL &&
-        !is_taking_over(m))
-        age_want_list(m, true); // a held element learns of that end from the list
+        !inherit_is_taking_over(m))
+        listing_want(m, true); // a held element learns of that end from the list
     if (is_missed_end(m, app_id, status))
         orphans_note_down(m, app_id, NULL);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
@@ -370,12 +378,12 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         return false;
     }
     struct inherited_task *task = find_task(m, task_id);
-    bool is_looked_up = task != NULL && m->age->is_asking && m->age->asks_whole;
+    bool is_looked_up = task != NULL && m->listing->is_asking && m->listing->asks_whole;
     // An agent may repeat an old update of a task whose end the master has told already.
     if (task == NULL)
         task = add_task(m, app_id, task_id, status->agent_id->value, status->has_uuid);
-    if ((needs_lookup(task) || lacks_user(m, task)) && !is_looked_up)
-        age_want_list(m, true);
+    if (!task->has_entry && !task->is_killed && !is_looked_up)
+        listing_want(m, true);
     task->missed = 0;
     if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
         end_task(m, task_id, task); // the kill may have been lost
@@ -390,329 +398,179 @@ void inherit_kill(struct marathon *m, const char *task_id)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     mem_free(map_remove(&m->unlisted->down, find_key(m, task_id, arena)));
     end_task(m, task_id, task);
-    if (find_own(m, task_id) != NULL)
+    if (task->awaits_list)
         queue_want_offers(m); // it may have held its app's launches
 }
-
-// ---- tasks that are newer than the state ----
 
 bool inherit_is_unlisted(const struct marathon *m, const char *task_id)
 {
     return find_task(m, task_id) != NULL;
 }
 
-bool inherit_is_new(const struct marathon *m, const char *task_id)
-{
-    const struct inherited_task *task = find_task(m, task_id);
-    return task != NULL && needs_lookup(task);
-}
+// ---- the facts ----
 
-void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at,
-                        const char *user)
+bool inherit_note_listed(struct marathon *m, const struct newer_task *listed)
 {
-    struct inherited_task *task = find_task(m, task_id);
-    if (task == NULL || task->started_at != 0)
-        return;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    if (lacks_user(m, task))
-        touch(m, find_key(m, task_id, arena));
-    task->started_at = started_at;
+    struct inherited_task *task = find_task(m, listed->id);
+    if (task == NULL)
+        return false;
     mem_free(task->user);
-    task->user = mem_strdup(user);
-    task->has_user = true;
-}
-
-int64_t inherit_find_last_start(const struct app *app)
-{
-    const struct map *tasks = tasks_of(app->marathon, app->id);
-    int64_t last = 0;
-    if (tasks == NULL)
-        return 0;
-    MAP_FOREACH (tasks, entry) {
-        const struct inherited_task *task = entry->value;
-        last = task->started_at > last ? task->started_at : last;
-    }
-    return last;
-}
-
-static int64_t version_of(const struct app *app)
-{
-    return app == NULL || app->is_removed ? -1 : app->current.time;
-}
-
-void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *key = find_key(m, task_id, arena);
-    struct inherited_task *task = find_task(m, task_id);
-    if (kind == INHERITED_NONE) {
-        free_task(map_remove(tasks_of(m, key), task_id));
-        queue_want_offers(m);
-        return;
-    }
-    if (task->version == 0 && kind == INHERITED_FOREIGN)
-        log_warning("Task %s is of another user than its restored app. It keeps running, but is "
-                    "not listed. `mesos task kill` ends it",
-                    task_id);
-    else if (task->version == 0 && kind != INHERITED_OUTDATED)
-        log_warning("Task %s is newer than the stored state. It keeps running, but is not listed. "
-                    "POST /v2/tasks/delete ends it",
-                    task_id);
-    if (kind == INHERITED_FOREIGN)
-        queue_want_offers(m); // it has counted as an instance so far
-    task->kind = kind;
-    task->version = version_of(fleet_find_app(m, key));
-    touch(m, key);
-}
-
-void inherit_note_unseen(struct marathon *m)
-{
-    MAP_FOREACH (&m->unlisted->apps, app) {
-        MAP_FOREACH ((struct map *)app->value, entry) {
-            const struct inherited_task *task = entry->value;
-            if (needs_lookup(task) && find_own(m, entry->key) != NULL)
-                queue_want_offers(m); // its app's launches have waited for the list
-            if (task->kind == INHERITED_NEW && !task->is_killed)
-                inherit_set_kind(m, entry->key, INHERITED_UNSEEN);
-        }
-    }
+    mem_free(task->reservation);
+    task->user = mem_strdup(listed->user);
+    task->reservation = mem_strdup(listed->reservation);
+    task->origin = listed->origin;
+    task->has_entry = true;
+    return !task->is_killed;
 }
 
 void inherit_note_answered(struct marathon *m)
 {
     MAP_FOREACH (&m->unlisted->apps, app) {
-        MAP_FOREACH ((struct map *)app->value, entry) {
+        struct map *tasks = app->value;
+        MAP_FOREACH (tasks, entry) {
             struct inherited_task *task = entry->value;
-            if (task->awaits_list)
-                touch(m, app->key);
+            if (!task->awaits_list)
+                continue;
             task->awaits_list = false;
+            queue_want_offers(m); // its app's launches have waited for the list
+            if (!task->is_killed && !inherit_is_taking_over(m))
+                log_warning("Task %s is newer than the stored state, or has no stamp. It runs "
+                            "unlisted until its app is changed, or `mesos task kill` ends it",
+                            entry->key);
         }
+        if (tasks->count > 0)
+            touch(m, app->key);
     }
 }
 
-bool inherit_is_spared(const struct inherited_task *task)
+// Only admins have pods, and each container may have another user. A run's task has the run's time
+// of submission in its id.
+bool inherit_is_foreign(const struct app *app, const char *user)
 {
-    if (task->is_killed || task->kind == INHERITED_FOREIGN)
+    const struct marathon_options *options = &app->marathon->options;
+    if (options->roster == NULL || app->current.spec.is_pod || app->owner->task_prefix != NULL)
         return false;
-    return task->kind != INHERITED_NEW && task->kind != INHERITED_OUTDATED;
+    return !text_is_equal(app_user(app) != NULL ? app_user(app) : options->user,
+                          user != NULL ? user : options->user);
 }
 
-// Only admins have pods, and each container may have another user.
-bool inherit_is_foreign(const struct app *app, const struct newer_task *task)
+struct instance *inherit_find_place(struct app *app, const char *task_id, struct reservation *r)
 {
-    if (app->marathon->options.roster == NULL || app->current.spec.is_pod)
-        return false;
-    const char *own = app_user(app), *usual = app->marathon->options.user;
-    return !text_is_equal(own != NULL ? own : usual, task->user != NULL ? task->user : usual);
-}
-
-// Whether a list has shown that the app would replace a task of another user.
-static bool has_turned_foreign(const struct app *app, const struct inherited_task *task)
-{
-    if (task->is_killed || !task->has_user)
-        return false;
-    if (task->kind == INHERITED_FOREIGN || task->kind == INHERITED_NEW)
-        return false;
-    return inherit_is_foreign(app, &(struct newer_task){.user = task->user});
-}
-
-// Its kind lags behind a change that has just given the app the task's user.
-static bool stays_foreign(const struct app *app, const struct inherited_task *task)
-{
-    if (task->is_killed || task->kind != INHERITED_FOREIGN)
-        return false;
-    return !task->has_user || inherit_is_foreign(app, &(struct newer_task){.user = task->user});
-}
-
-void inherit_put_foreign(const struct app *app, struct buf *out)
-{
-    const struct map *tasks = tasks_of(app->marathon, app->id);
-    if (tasks == NULL)
-        return;
-    MAP_FOREACH (tasks, entry) {
-        const struct inherited_task *task = entry->value;
-        if (stays_foreign(app, task) || has_turned_foreign(app, task))
-            buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
+    // An instance has one task at a time, and so has a reservation. So an earlier one has ended.
+    struct instance *found = find_own(app->marathon, task_id);
+    if (found != NULL || (r != NULL && r->holder != NULL))
+        return found != NULL ? found : r->holder;
+    size_t alive = app->instance_count - app->stopping_count - app->inactive_count;
+    if (app->current.spec.is_daemon || alive < app->current.spec.instances)
+        return NULL;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (i->state == INSTANCE_SCHEDULED && (r == NULL || i->reservation == NULL))
+            return i;
+        if (r == NULL && instance_is_alive(i) && !i->is_doubted)
+            found = i; // it was started since the restore, for want of this task
     }
+    return found;
 }
 
-// Only the list tells whose a task is.
-static bool is_of_unknown_user(const struct app *app, const struct inherited_task *task)
+static bool has_place(struct app *app, const char *task_id, struct reservation *r)
 {
-    return task->kind == INHERITED_UNSEEN && app->marathon->options.roster != NULL &&
-           !task->has_user;
+    size_t alive = app->instance_count - app->stopping_count - app->inactive_count;
+    return !app->owner->has_replicas || app->current.spec.is_daemon ||
+           alive < app->current.spec.instances || inherit_find_place(app, task_id, r) != NULL;
 }
 
-bool inherit_has_unknown_user(const struct app *app)
+// Versions only grow, so a later version than the restore's is a change by a person. A task without
+// a stamp may be newer than that change, unless the state is known to lack tasks right now.
+static bool is_ordered(const struct app *app, const struct inherited_task *task)
 {
-    const struct map *tasks = tasks_of(app->marathon, app->id);
-    if (tasks == NULL)
+    const struct marathon *m = app->marathon;
+    if (!app->owner->has_replicas)
         return false;
-    MAP_FOREACH (tasks, entry)
-        if (inherit_is_spared(entry->value) && is_of_unknown_user(app, entry->value))
-            return true;
-    return false;
+    if (task->is_ordered || task->version != version_of(app))
+        return true;
+    if (m->inheritance == NULL && m->epochs->restored_at == 0)
+        return false;
+    if (task->origin != ORIGIN_LOST && !inherit_is_taking_over(m) && !m->epochs->has_restored)
+        return false;
+    return version_of(app) > m->epochs->restored_version;
 }
 
-void inherit_put_spared(const struct app *app, struct buf *out)
+enum task_verdict inherit_get_verdict(struct app *app, const char *task_id,
+                                      const struct inherited_task *task)
 {
-    const struct map *tasks = tasks_of(app->marathon, app->id);
-    if (tasks == NULL)
-        return;
-    MAP_FOREACH (tasks, entry)
-        if (inherit_is_spared(entry->value) && !has_turned_foreign(app, entry->value))
-            buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
+    if (app == NULL)
+        return verdict_of(&(struct task_facts){.origin = task->origin});
+    const struct marathon *m = app->marathon;
+    struct reservation *r = find_reservation(m, task);
+    bool is_sure = r != NULL && r->app == app && !r->is_doubted;
+    bool is_in_service = !app->is_removed && app->current.spec.instances > 0;
+    struct task_facts facts = {
+        .origin = task->origin,
+        .is_given_up = freed_has_task(m, task_id),
+        .has_work = true,
+        .is_foreign =
+            task->has_entry ? inherit_is_foreign(app, task->user) : m->options.roster != NULL,
+        .risks_data = task->reservation != NULL && !is_sure && is_in_service,
+        .is_ordered = is_ordered(app, task),
+        .fits = task->may_fit && !app->is_removed &&
+                (app->current.spec.volume_count > 0 ? is_sure && !r->is_spare
+                                                    : task->reservation == NULL),
+    };
+    facts.has_place = facts.fits && !facts.is_ordered && has_place(app, task_id, r);
+    return verdict_of(&facts);
 }
 
-void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts)
+enum task_verdict inherit_judge(const struct marathon *m, struct app *app,
+                                const struct newer_task *listed)
 {
-    MAP_FOREACH (&m->unlisted->apps, app) {
-        uintptr_t count = 0;
-        MAP_FOREACH ((struct map *)app->value, entry) {
-            const struct inherited_task *task = entry->value;
-            count += !task->is_killed && text_is_equal(task->agent_id, agent_id);
-        }
-        if (count > 0 && find_by_prefix(m, app->key) == NULL)
-            map_put(counts, app->key, (void *)count);
-    }
+    struct inherited_task *task = find_task(m, listed->id);
+    uint32_t incarnation;
+    const struct instance *i = instance_of_task(m, listed->id, &incarnation);
+    if (task == NULL || (i != NULL && i->incarnation == incarnation))
+        return verdict_of(&(struct task_facts){.is_known = true});
+    task->may_fit = listed->record != NULL;
+    return inherit_get_verdict(app, listed->id, task);
 }
 
-void inherit_review(struct app *app, bool is_changing)
+// ---- acting on verdicts ----
+
+void inherit_note_adopted(struct marathon *m, const char *task_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    free_task(map_remove(tasks_of(m, find_key(m, task_id, arena)), task_id));
+    queue_want_offers(m);
+}
+
+void inherit_review(struct app *app)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
     if (tasks == NULL)
         return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
-        if (task->kind == INHERITED_FOREIGN && task->version != version_of(app)) {
-            task->kind = INHERITED_NEW; // the app may have its user by now
-            age_want_list(app->marathon, true);
-        }
-        if (has_turned_foreign(app, task)) {
-            task->kind = INHERITED_FOREIGN;
-            task->version = version_of(app);
-            queue_want_offers(app->marathon);
-        }
-        if (!inherit_is_spared(task))
+        task->is_ordered |= task->version != version_of(app);
+        if (task->is_killed || inherit_get_verdict(app, entry->key, task) != VERDICT_ADOPT)
             continue;
-        if (is_of_unknown_user(app, task))
-            continue;
-        if (is_changing && task->version != version_of(app)) {
-            task->kind = INHERITED_OUTDATED;
-            task->is_released = true;
-        } else if (task->kind == INHERITED_SURPLUS &&
-                   app->scheduled_count > reservation_count_resumable(app)) {
-            task->kind = INHERITED_NEW;
-            age_want_list(app->marathon, true);
-        }
+        task->may_fit = false; // until the list says so again, and brings the task's ports
+        listing_want(app->marathon, true);
     }
 }
 
-// ---- replacing them ----
-
-bool inherit_has_outdated(const struct app *app)
-{
-    const struct map *tasks = tasks_of(app->marathon, app->id);
-    if (tasks == NULL)
-        return false;
-    MAP_FOREACH (tasks, entry) {
-        const struct inherited_task *task = entry->value;
-        if (task->kind == INHERITED_OUTDATED && !task->is_killed && !has_turned_foreign(app, task))
-            return true;
-    }
-    return false;
-}
-
-// The master tells which volumes a task uses only while that task lives.
-static bool must_stay_for_volumes(struct app *app, struct inherited_task *task)
-{
-    struct marathon *m = app->marathon;
-    if (app->is_removed || app->current.spec.volume_count == 0 || m->effects.list_tasks == NULL)
-        return false;
-    if (task->asked_for != app->current.time) {
-        task->asked_for = app->current.time;
-        task->awaits_list = true;
-        age_want_list(m, true);
-    }
-    if (task->awaits_list)
-        return true;
-    return app->current.spec.instances > 0 && reservation_is_live_and_short(app);
-}
-
-static bool is_in_service(const struct app *app)
-{
-    return !app->is_removed && app->current.spec.instances > 0;
-}
-
-// Both may hold data by now, so a user decides.
-static void spare_beside_stand_in(struct app *app, const char *task_id, struct inherited_task *task)
-{
-    log_warning("Task %s has returned, and '%s' has a stand-in on other volumes. Both keep running",
-                task_id, app->id);
-    task->kind = INHERITED_UNFIT;
-    task->version = version_of(app);
-}
-
-bool inherit_keep_only(struct app *app, size_t needed)
+void inherit_keep_only(struct app *app, size_t needed)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);
     size_t kept = 0;
-    bool has_spared = false;
     if (tasks == NULL)
-        return false;
+        return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
-        if (task->kind != INHERITED_OUTDATED || task->is_killed)
-            continue;
-        if (lacks_user(app->marathon, task))
-            continue;
-        if (must_stay_for_volumes(app, task))
-            continue;
-        if (!task->is_released && is_in_service(app) && reservation_is_displaced(app)) {
-            spare_beside_stand_in(app, entry->key, task);
-            has_spared = true;
-        } else if (++kept > needed) {
+        if (!task->is_killed && !task->awaits_list &&
+            inherit_get_verdict(app, entry->key, task) == VERDICT_REPLACE && ++kept > needed)
             end_task(app->marathon, entry->key, task);
-        }
     }
-    return has_spared;
 }
 
-static size_t count_foreign(const struct map *tasks)
-{
-    size_t count = 0;
-    MAP_FOREACH (tasks, entry)
-        count += ((const struct inherited_task *)entry->value)->kind == INHERITED_FOREIGN;
-    return count;
-}
-
-static size_t count_instances(const struct app *app, const struct map *tasks)
-{
-    if (!app->current.spec.is_pod)
-        return tasks->count - count_foreign(tasks);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map instances = MAP_INIT;
-    MAP_FOREACH (tasks, entry) {
-        const char *instance_id;
-        id_of_task(arena, entry->key, &instance_id);
-        map_put(&instances, instance_id, entry->value);
-    }
-    size_t count = instances.count;
-    map_free(&instances);
-    return count;
-}
-
-// Whether the master's list is about to tell of a later task of a stored instance. That instance
-// would give its next task the same id.
-static bool awaits_later_task(const struct marathon *m, const struct map *tasks)
-{
-    if (!m->age->wants_whole && !(m->age->is_asking && m->age->asks_whole))
-        return false;
-    MAP_FOREACH (tasks, entry)
-        if (needs_lookup(entry->value) && find_own(m, entry->key) != NULL)
-            return true;
-    return false;
-}
+// ---- launches ----
 
 struct map inherit_find_busy(const struct app *app)
 {
@@ -728,55 +586,60 @@ struct map inherit_find_busy(const struct app *app)
     return busy;
 }
 
+// Counts the instances that run unlisted, or returns SIZE_MAX while the master is asked about one.
+// It leaves out other users' tasks, and those whose reservation keeps a second task off anyway.
+static size_t count_unlisted(const struct app *app)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return 0;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map instances = MAP_INIT;
+    bool is_asking = false;
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        const struct reservation *r = find_reservation(app->marathon, task);
+        const char *instance_id;
+        is_asking |= task->awaits_list && !task->is_killed;
+        if ((task->has_entry && inherit_is_foreign(app, task->user)) ||
+            (r != NULL && r->app == app))
+            continue;
+        id_of_task(arena, entry->key, &instance_id);
+        map_put(&instances, instance_id, entry->value);
+    }
+    size_t count = instances.count;
+    map_free(&instances);
+    return is_asking ? SIZE_MAX : count;
+}
+
 size_t inherit_room(const struct app *app)
 {
     struct marathon *m = app->marathon;
-    if (m->fleet->holds_launches || m->age->awaits_list)
+    if (m->fleet->holds_launches || m->listing->awaits_first)
         return 0;
-    if (is_taking_over(m) && m->now.mono < m->unlisted->subscribed_at + ANSWER_NS) {
-        revive_at(m->unlisted, m->unlisted->subscribed_at + ANSWER_NS);
+    if (inherit_is_taking_over(m) && m->now.mono < m->unlisted->awaited_at + ANSWER_NS) {
+        revive_at(m->unlisted, m->unlisted->awaited_at + ANSWER_NS);
         return 0;
     }
-    const struct map *tasks = tasks_of(m, app->id);
-    if (tasks == NULL)
+    size_t running = count_unlisted(app);
+    if (running == 0)
         return SIZE_MAX;
-    if (awaits_later_task(m, tasks))
-        return 0;
-    size_t running = count_instances(app, tasks);
-    size_t room = app->scheduled_count > running ? app->scheduled_count - running : 0;
-    size_t resumable = reservation_count_resumable(app); // no unlisted task has their volumes
-    return room > resumable ? room : resumable;
+    return app->scheduled_count > running ? app->scheduled_count - running : 0;
 }
 
-// Whether an offer has had a reservation for an app of this id, which no app has claimed.
-static bool has_strays(const struct app *app)
-{
-    AUTO_BUF struct buf ids = BUF_INIT;
-    return reservations_put_strays(app->marathon, app, &ids) > 0 ||
-           reservations_put_withheld(app, &ids) > 0;
-}
-
-// Whether a user wants more instances than the app has volumes, with those of its unlisted tasks.
-// These may have to stay until the further instances run.
-static bool is_growing(const struct app *app, const struct map *tasks)
-{
-    if (is_taking_over(app->marathon))
-        return false; // nothing tells how many volumes it had, and their agents may be late
-    MAP_FOREACH (tasks, entry) {
-        const struct inherited_task *task = entry->value;
-        if (task->kind != INHERITED_OUTDATED)
-            return false;
-    }
-    return reservations_are_too_few(app, count_instances(app, tasks));
-}
-
-bool inherit_may_reserve(struct app *app)
+bool inherit_allows_volumes(struct app *app, const struct reservation *r)
 {
     struct marathon *m = app->marathon;
-    const struct map *tasks = tasks_of(m, app->id);
-    if (tasks != NULL && !is_growing(app, tasks))
+    if (r != NULL && !r->is_doubted)
+        return true;
+    if (count_unlisted(app) > 0 || reservations_await_choice(app))
         return false;
-    if (app->volumes_due_at == 0 && (inherit_is_early(m) || has_strays(app)))
+    if (r == NULL && !reservation_holds_data(app) &&
+        reservations_put_strays(m, app, false, NULL) > 0)
+        return false; // its data may be under other paths
+    if (r != NULL && (m->listing->has_whole || !inherit_is_early(m)))
+        return true;
+    if (app->volumes_due_at == 0 && inherit_is_early(m))
         app->volumes_due_at = m->now.mono + VOLUME_NS;
     if (m->now.mono < app->volumes_due_at)
         revive_at(m->unlisted, app->volumes_due_at);

@@ -1,69 +1,78 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tasks that the state has never launched are inherited, and keep running. They have two origins.
-//
-// A service that has lost its state takes its former framework over (marathon_take_over). When an
-// app is defined again, its instances replace its inherited tasks, a few at a time.
-//
-// A state that is an older copy lacks the tasks that were launched since. restore.c makes instances
-// of them where it can. The others are replaced only after a user has changed their app.
+// Live tasks that no instance has, and that are not known to be given up. They come from a state
+// that was lost (marathon_take_over), or replaced by an older copy. They run "unlisted" while this
+// file collects the facts for their verdict (verdict.h), and no successor starts beside them.
 
 #pragma once
 
-#include "marathon/instances/app.h"
+#include "marathon/instances/instance.h"
+#include "marathon/recovery/verdict.h"
 
-enum inherited_kind {
-    INHERITED_NONE,     // it has become an instance
-    INHERITED_NEW,      // it has not been looked up in the master's list yet
-    INHERITED_UNSEEN,   // that list lacks it, or has not come; it is looked up again
-    INHERITED_SURPLUS,  // its app has enough instances
-    INHERITED_UNFIT,    // it cannot become an instance
-    INHERITED_OUTDATED, // its app was defined after it had started, so it is to be replaced
-    INHERITED_FOREIGN,  // it is another user's, so the app neither counts nor ends it
-};
-
-// A task of the master's list that the state lacks.
+// A task of the master's list.
 struct newer_task {
-    const char *id, *instance_id;
-    const char *volume_id;          // of one of its volumes; NULL: the master names none
+    const char *id, *instance_id, *agent_id;
+    enum task_origin origin;
+    uint64_t hash;                  // of its definition; 0: not known
+    const char *reservation;        // its id; NULL: it has none, or nothing names that
     const char *user;               // NULL: the framework's
-    int64_t started_at;             // ms
     const struct json_tree *record; // for instance_read; NULL: it does not fit the app's definition
 };
 
-// In a secure cluster, an id may have passed to another user since the state was saved.
-bool inherit_is_foreign(const struct app *app, const struct newer_task *task);
-void inherit_put_foreign(const struct app *app, struct buf *out); // the ids of such tasks
-
 // ---- the framework ----
 void inherit_begin(struct marathon *m); // it has been taken over
-bool inherit_is_early(
-    const struct marathon *m); // agents may still return with what the state lacks
-void inherit_subscribed(struct marathon *m);
-void inherit_forget_tasks(struct marathon *m); // the master has ended them all
+bool inherit_is_taking_over(const struct marathon *m);
+bool inherit_is_early(const struct marathon *m); // agents may still return with lost tasks
+void inherit_await_agents(struct marathon *m);   // that time begins now
+void inherit_forget_tasks(struct marathon *m);   // the master has ended them all
 
-// ---- tasks ----
+// ---- facts ----
+// Adds a live task of the master's list that the state has not launched, unless it is there.
+void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id);
+// Call for each live task of a list. Returns false unless the task is unlisted and not killed.
+bool inherit_note_listed(struct marathon *m, const struct newer_task *task);
+void inherit_note_answered(struct marathon *m); // no question for a whole list is open
+// `app` is the one whose instance the task would become, or NULL.
+enum task_verdict inherit_judge(const struct marathon *m, struct app *app,
+                                const struct newer_task *task);
+// In a secure cluster, an id may have passed to another user since the state was saved.
+bool inherit_is_foreign(const struct app *app, const char *user);
+// Returns the instance whose place an adopted task of the app takes, or NULL.
+struct instance *inherit_find_place(struct app *app, const char *task_id, struct reservation *r);
+
+// ---- acting on verdicts ----
+void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
+void inherit_note_adopted(struct marathon *m, const char *task_id);
+void inherit_review(struct app *app); // call when the app is settled
+// Kills the tasks that are to be replaced, but for `needed` of them. Each container counts.
+void inherit_keep_only(struct app *app, size_t needed);
+
+// ---- launches ----
+// Returns how many of the app's waiting instances may start without running twice.
+size_t inherit_room(const struct app *app);
+// Returns the instances whose later task runs unlisted, by their ids. They must not start, since
+// their next task may get that task's id. The caller frees the map.
+struct map inherit_find_busy(const struct app *app);
+// Returns whether an instance may start on that reservation, or with NULL on new volumes.
+bool inherit_allows_volumes(struct app *app, const struct reservation *r);
+
+// ---- questions ----
 bool inherit_has_tasks(const struct marathon *m, const char *app_id);
 // Returns the ids, as keys, or NULL. `key` is an app's id, or an owner's `task_prefix`.
 const struct map *inherit_get_tasks(const struct marathon *m, const char *key);
-// Adds a live task of the master's list that the state has not launched, unless it is there.
-void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id);
-// `started_at` is in ms, and `user` is as in struct newer_task.
-void inherit_note_start(struct marathon *m, const char *task_id, int64_t started_at,
-                        const char *user);
-int64_t inherit_find_last_start(const struct app *app); // of its inherited tasks; 0: none is known
-bool inherit_has_outdated(const struct app *app);       // that are not being killed yet
 bool inherit_is_unlisted(const struct marathon *m, const char *task_id);
-bool inherit_is_new(const struct marathon *m, const char *task_id);
-void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
-void inherit_note_unseen(struct marathon *m);   // for all that are still new after a whole list
-void inherit_note_answered(struct marathon *m); // no question for a whole list is open
-void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
-// Appends the ids of the app's tasks that stay until a user acts, with commas between them.
-void inherit_put_spared(const struct app *app, struct buf *out);
-bool inherit_has_unknown_user(const struct app *app); // one of those: no change replaces it
+
+// ---- orphans.c ----
+// The ids of an app's unlisted tasks, with commas between them. The caller frees the buffers.
+struct unlisted_ids {
+    struct buf foreign, untold; // their user is another one; the master has not told it
+    struct buf left, outdated;  // the others, by their verdict
+};
+void inherit_put_ids(struct app *app, struct unlisted_ids *ids);
 // Appends the first few tasks that have no app, or another user's. Returns how many there are.
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
+// Counts the tasks on that agent that are not being killed: an app's id -> their number.
+void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Who else than `user` has live tasks under an app's id, or had them if the app is down.
 // A `user` of NULL is the framework's.
 struct former_user {
@@ -78,21 +87,7 @@ bool inherit_is_lost_id(const struct marathon *m, const char *app_id);
 // Adds, as keys, those of these ids that are still undefined, and known to be another user's.
 void inherit_find_others_ids(const struct marathon *m, const char *user, struct map *ids);
 struct findings;
-bool inherit_find_troubles(struct findings *f);  // apps with tasks that nothing looks after
-bool inherit_find_down_apps(struct findings *f); // those whose last task has ended without an order
+bool inherit_find_troubles(struct findings *f);   // apps with tasks that nothing looks after
+bool inherit_find_down_apps(struct findings *f);  // those whose last task ended without an order
 void inherit_note_defined(const struct app *app); // ends the latter trouble for good
 bool inherit_is_app_key(const char *key); // and not that of a job's run, or of submitted runs
-// Counts the tasks on that agent that are not being killed: an app's id -> their number.
-void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
-// Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up
-// again if it has room for them.
-void inherit_review(struct app *app, bool is_changing);
-// Kills the app's outdated tasks, but for `needed` of them. Each container of a pod counts.
-// A task stays until its volumes are known, and while no successor could start on them.
-// It is spared if a stand-in on other volumes has its place. Returns whether that has happened now.
-bool inherit_keep_only(struct app *app, size_t needed);
-// Returns how many of the app's waiting instances may start without running twice.
-size_t inherit_room(const struct app *app);
-// Returns the instances whose later task runs unlisted, by their ids. They must not start, since
-// their next task may get that task's id. The caller frees the map.
-struct map inherit_find_busy(const struct app *app);

@@ -14,28 +14,30 @@ struct inheritance {
 struct inherited_task {
     char *agent_id;
     unsigned missed;
-    enum inherited_kind kind;
-    int64_t version;    // of its app, when its kind was found; -1: the app was removed
-    int64_t started_at; // ms; 0: not known
-    int64_t found_at;   // monotonic
-    char *user;         // NULL: the framework's
-    bool has_user;      // a list has shown it, so `user` is known
+    int64_t found_at; // monotonic
+    int64_t version;  // of its app at that time; -1: there was none
+    bool is_ordered;  // a person has changed its app since
     bool is_killed;
-    bool is_released;  // it was spared, and a user has changed its app since
-    bool awaits_list;  // the master is asked which volumes it uses
-    int64_t asked_for; // the version of its app at that question
+    bool awaits_list; // the first question about it is open
+    // What the master's list has told.
+    bool has_entry;
+    enum task_origin origin;
+    char *user;        // NULL: the framework's
+    char *reservation; // NULL: it has none, or nothing names that
+    bool may_fit;      // it has the app's role and ports
 };
 
 struct unlisted {
     struct marathon *marathon;
-    int64_t subscribed_at; // monotonic
-    struct map apps;       // see find_key -> a map: task id -> struct inherited_task
-    struct map down;       // id of an app without a definition -> its user, or ""
-    struct map accepted;   // the same, once their loss is accepted: stored, and no trouble
-    struct timer timer;    // asks for offers when a wait is over
+    int64_t awaited_at;  // monotonic: since when it waits for agents; 0: it has not subscribed
+    struct map apps;     // see find_key -> a map: task id -> struct inherited_task
+    struct map down;     // id of an app without a definition -> its user, or ""
+    struct map accepted; // the same, once their loss is accepted: stored, and no trouble
+    struct timer timer;  // asks for offers when a wait is over
 };
 
-bool inherit_is_spared(const struct inherited_task *task); // it stays until a user acts
+enum task_verdict inherit_get_verdict(struct app *app, const char *task_id,
+                                      const struct inherited_task *task);
 
 // A task has ended without an order. Only the troubles read this, and it is not stored.
 void orphans_note_down(struct marathon *m, const char *key, const char *user);

@@ -5,10 +5,10 @@
 #include "base/log.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/instances.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/inherit_parts.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
+#include "marathon/state/listing.h"
 #include "model/trouble_machine.h"
 
 #define PATH "/v2/loss"
@@ -27,7 +27,7 @@ void loss_note(struct marathon *m)
 {
     m->inheritance->lost_at = marathon_now_ms(m);
     marathon_keep(m, &stored_inheritance, "");
-    age_want_list(m, true); // only the list has unreachable tasks
+    listing_want(m, true); // only the list has unreachable tasks
 }
 
 void loss_note_unreachable(struct marathon *m, const char *task_id, const char *user)

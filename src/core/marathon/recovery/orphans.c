@@ -25,11 +25,12 @@ static bool is_undefined_app(const struct marathon *m, const char *key)
     return inherit_is_app_key(key) && fleet_find_app(m, key) == NULL;
 }
 
-static bool is_orphan(const struct inherited_task *task, bool has_app)
+// `app` is NULL if none has the task's id.
+static bool is_orphan(const struct inherited_task *task, const struct app *app)
 {
-    if (has_app && task->kind != INHERITED_FOREIGN)
+    if (app != NULL && !(task->has_entry && inherit_is_foreign(app, task->user)))
         return false;
-    return !task->is_killed && task->kind != INHERITED_NEW;
+    return !task->is_killed && !task->awaits_list;
 }
 
 void orphans_note_down(struct marathon *m, const char *key, const char *user)
@@ -47,10 +48,10 @@ static const char *or_usual(const struct marathon *m, const char *user)
 
 void orphans_note_gone(struct marathon *m, const char *key, const struct inherited_task *task)
 {
-    if (task->kind == INHERITED_UNSEEN && m->now.mono - task->found_at < ORPHAN_NS)
+    if (!task->has_entry && !inherit_is_taking_over(m) && m->now.mono - task->found_at < ORPHAN_NS)
         return; // an agent may have repeated an old update
-    if (is_orphan(task, false))
-        orphans_note_down(m, key, task->has_user ? or_usual(m, task->user) : NULL);
+    if (!task->is_killed)
+        orphans_note_down(m, key, task->has_entry ? or_usual(m, task->user) : NULL);
 }
 
 void inherit_note_defined(const struct app *app)
@@ -69,7 +70,7 @@ static struct former_user find_user_of_tasks(const struct marathon *m, const str
         const struct inherited_task *task = entry->value;
         if (task->is_killed)
             continue;
-        if (!task->has_user)
+        if (!task->has_entry)
             found.kind = FORMER_NOT_TOLD_YET;
         else if (!text_is_equal(or_usual(m, task->user), or_usual(m, user)))
             return (struct former_user){.kind = FORMER_OTHER, .name = or_usual(m, task->user)};
@@ -114,36 +115,59 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;
     MAP_FOREACH (&m->unlisted->apps, app) {
-        bool has_app = fleet_find_app(m, app->key) != NULL;
+        const struct app *own = fleet_find_app(m, app->key);
         MAP_FOREACH ((struct map *)app->value, entry) {
-            if (is_orphan(entry->value, has_app) && ++count <= NAMED_MAX)
+            if (is_orphan(entry->value, own) && ++count <= NAMED_MAX)
                 buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
         }
     }
     return count;
 }
 
-static bool keeps_app_up(const struct inherited_task *task)
+void inherit_put_ids(struct app *app, struct unlisted_ids *ids)
 {
-    return is_orphan(task, false);
+    const struct map *tasks = inherit_get_tasks(app->marathon, app->id);
+    if (tasks == NULL)
+        return;
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        if (task->is_killed || task->awaits_list)
+            continue;
+        struct buf *out = is_orphan(task, app) ? &ids->foreign
+                          : !task->has_entry && app->marathon->options.roster != NULL ? &ids->untold
+                          : inherit_get_verdict(app, entry->key, task) == VERDICT_REPLACE
+                              ? &ids->outdated
+                              : &ids->left;
+        buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
+    }
 }
 
-static bool stays_beside_app(const struct inherited_task *task)
+void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts)
 {
-    return is_orphan(task, true) || inherit_is_spared(task);
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        uintptr_t count = 0;
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            const struct inherited_task *task = entry->value;
+            count += !task->is_killed && text_is_equal(task->agent_id, agent_id);
+        }
+        if (count > 0 && app->key[0] == '/')
+            map_put(counts, app->key, (void *)count);
+    }
 }
 
-// Returns NULL if the app has no such task.
-static const struct inherited_task *find_task(struct findings *f, const char *app_id,
-                                              bool (*is_wanted)(const struct inherited_task *))
+// Returns a task under that id that is left for a person, or NULL.
+static const struct inherited_task *find_left(struct findings *f, const char *app_id)
 {
     const struct map *tasks = inherit_get_tasks(f->marathon, app_id);
+    struct app *app = fleet_find_app(f->marathon, app_id);
     if (tasks == NULL)
         return NULL;
     MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
         f->looks--;
-        if (is_wanted(entry->value))
-            return entry->value;
+        if (!task->is_killed && !task->awaits_list &&
+            inherit_get_verdict(app, entry->key, task) == VERDICT_LEAVE)
+            return task;
     }
     return NULL;
 }
@@ -157,8 +181,7 @@ bool inherit_find_troubles(struct findings *f)
         if (!inherit_is_app_key(app->key))
             continue;
         bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
-        const struct inherited_task *task =
-            find_task(f, app->key, has_app ? stays_beside_app : keeps_app_up);
+        const struct inherited_task *task = find_left(f, app->key);
         if (task != NULL)
             findings_raise(f, &(struct trouble){.kind = has_app ? TROUBLE_TASKS_UNLISTED
                                                                 : TROUBLE_TASKS_UNDEFINED,
@@ -176,7 +199,7 @@ bool inherit_find_down_apps(struct findings *f)
         if (app == NULL)
             return true;
         const char *user = app->value;
-        if (is_undefined_app(f->marathon, app->key) && find_task(f, app->key, keeps_app_up) == NULL)
+        if (is_undefined_app(f->marathon, app->key) && find_left(f, app->key) == NULL)
             findings_raise(
                 f, &(struct trouble){.kind = TROUBLE_UNDEFINED_APP_DOWN,
                                      .subject = app->key,

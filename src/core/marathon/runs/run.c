@@ -229,7 +229,7 @@ static bool are_equal(const struct element *a, const struct element *b)
         return false;
     return a->state == b->state && a->flags == b->flags && a->attempt == b->attempt &&
            a->ended_at == b->ended_at && a->message == b->message &&
-           a->has_admins_hold == b->has_admins_hold;
+           a->has_admins_hold == b->has_admins_hold && a->was_doubted == b->was_doubted;
 }
 
 void run_fold_page(struct run *run, uint32_t position)

@@ -79,14 +79,18 @@ struct element {
     uint32_t attempt;
     uint16_t failures; // since it was submitted or requeued
     uint8_t state;
-    uint8_t fate : 5;       // while COMPLETING: the state that follows
+    bool was_doubted : 1;   // it had not ended at the last restore
+    uint8_t fate : 4;       // while COMPLETING: the state that follows
     bool has_lost_node : 1; // while COMPLETING: one of its nodes was lost silently
     bool may_linger : 1;    // a task of its last launch had that outcome, so the next launch waits
     // It is held whenever it is pending. That outlasts a cancel, so it is none of the flags.
     bool has_admins_hold : 1;
     uint8_t flags, exit_code, signal;
-    uint8_t failed_starts; // in a row; not stored
+    bool has_newer_end : 1;    // its message tells of a task that has ended after the backup
+    uint8_t failed_starts : 7; // in a row; not stored
 };
+
+_Static_assert(ELEMENT_STATES <= 16, "`fate` has four bits");
 
 struct page {
     uint32_t count; // 1 also stands for a page whose elements are all equal

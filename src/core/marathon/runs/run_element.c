@@ -263,7 +263,7 @@ static bool is_hopeless(struct instance *i)
 {
     struct run *run = run_of(i->app);
     struct element *e = run_change(run, i->position);
-    e->failed_starts += e->failed_starts < UINT8_MAX;
+    e->failed_starts += e->failed_starts < INT8_MAX;
     if (run->cannot_start)
         return true; // or each element of a large array would take its time to find that out
     if (!blame_is_hopeless(i, e->failed_starts))

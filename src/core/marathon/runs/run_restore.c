@@ -6,9 +6,11 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "marathon/recovery/age.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/runs/run.h"
+#include "marathon/state/listing.h"
+#include "model/causes.h"
 
 // Nobody knows how many numbers were given after the backup. The next one lies beyond the largest
 // array, and moves on with the time, so that two restores of one backup give different numbers.
@@ -18,8 +20,6 @@ enum { MS_PER_NUMBER = 10 };
 // nine digits. Each second moves it by the golden part of that range, so two losses lie far apart.
 enum { LOST_NUMBER_MIN = 100000000, LOST_NUMBER_RANGE = 900000000, LOST_NUMBER_STEP = 556230589 };
 enum { LOST_NUMBER_GAP = 10000000 }; // at least, behind a lost task, for the runs that waited
-
-#define NEWER_END_TEXT "A task of it has " // begins each message of note_newer_end
 
 // ---- ids of tasks ----
 
@@ -90,6 +90,11 @@ bool runs_lack_task(const struct marathon *m, const char *task_id)
 
 // ---- numbers ----
 
+uint64_t runs_last_number(const struct marathon *m)
+{
+    return m->runs->last_number;
+}
+
 static void skip_to(struct marathon *m, uint64_t last)
 {
     if (last <= m->runs->last_number)
@@ -133,7 +138,7 @@ bool element_is_held_by_restore(const struct element *e)
 
 static bool has_newer_end(const struct element *e)
 {
-    return e->message != NULL && text_starts_with(e->message->text, NEWER_END_TEXT);
+    return e->has_newer_end && e->message != NULL && (e->flags & ELEMENT_IS_DOUBTED);
 }
 
 const char *element_tell_doubt(const struct element *e)
@@ -145,17 +150,20 @@ const char *element_tell_doubt(const struct element *e)
 static size_t doubt(struct run *run)
 {
     size_t held = 0;
-    run->has_doubts = true;
     for (uint32_t position = 0; position < run->indices.count; position++) {
         const struct element *now = run_element(run, position);
-        if (element_has_ended(now))
+        if (element_has_ended(now) && now->was_doubted)
+            run_change(run, position)->was_doubted = false;
+        if (element_has_ended(run_element(run, position)))
             continue;
         struct element *e = run_change(run, position);
         if ((e->flags & ELEMENT_IS_HELD) && !(e->flags & ELEMENT_IS_DOUBTED))
             e->flags |= ELEMENT_WAS_HELD;
-        e->flags |= ELEMENT_IS_DOUBTED;
         if (has_newer_end(e)) // that was after an earlier backup
             run_set_note(run, &e->message, NULL);
+        e->flags |= ELEMENT_IS_DOUBTED;
+        e->has_newer_end = false;
+        e->was_doubted = run->has_doubts = true;
         if (e->state != ELEMENT_PENDING)
             continue;
         e->flags |= ELEMENT_IS_HELD;
@@ -170,9 +178,9 @@ void runs_restore(struct marathon *m, int64_t backup_at)
 {
     struct runs *all = m->runs;
     size_t held = 0;
-    TREE_FOREACH (&all->active, node) {
-        struct run *run = CONTAINER_OF(node, struct run, in_active);
-        if (backup_at != 0 || run->submitted_at <= m->age->loaded_at)
+    TREE_FOREACH (&all->all, node) {
+        struct run *run = CONTAINER_OF(node, struct run, in_all);
+        if (run->number <= m->epochs->loaded_number)
             held += doubt(run);
     }
     if (backup_at == 0 && all->all.last != NULL)
@@ -204,7 +212,11 @@ static bool is_newer(const struct marathon *m, const char *task_id, struct named
     if (!parse_id(m, task_id, ret_task) || !is_later_launch(ret_task))
         return false;
     const struct element *e = run_element(ret_task->run, ret_task->position);
-    return (e->flags & ELEMENT_IS_DOUBTED) || age_is_doubted(m, e->started_at);
+    if (e->state == ELEMENT_PENDING || e->state == ELEMENT_CANCELLED ||
+        (e->flags & ELEMENT_IS_DOUBTED))
+        return true;
+    const struct instance *i = run_instance(ret_task->run, ret_task->position);
+    return i != NULL ? i->is_doubted : !e->was_doubted;
 }
 
 bool runs_is_newer(const struct marathon *m, const char *task_id)
@@ -230,7 +242,7 @@ static bool is_cancelled(const struct named_task *task)
         return false;
     if (e->state == ELEMENT_COMPLETING)
         return e->fate == ELEMENT_CANCELLED;
-    return e->state == ELEMENT_CANCELLED && !age_is_doubted(task->run->marathon, e->ended_at);
+    return e->state == ELEMENT_CANCELLED && e->was_doubted;
 }
 
 // Whether any rank of the task's launch runs unlisted.
@@ -254,17 +266,16 @@ static void reopen(struct run *run, uint32_t position)
     struct element *e = run_change(run, position);
     e->attempt += e->state != ELEMENT_PENDING && e->launches > 0;
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | ELEMENT_IS_DOUBTED;
-    run->has_doubts = true;
+    e->has_newer_end = false;
+    e->was_doubted = run->has_doubts = true;
     run_set_note(run, &e->message, NULL);
     run_set_state(run, position, ELEMENT_PENDING);
 }
 
 static bool is_refused_as_twin(const Mesos__V1__TaskStatus *status)
 {
-    if (status->state != TASK(ERROR) || status->message == NULL)
-        return false;
-    return text_starts_with(status->message, "Task has duplicate ID") ||
-           text_starts_with(status->message, "Task reuses the ID of an unreachable task");
+    enum code cause = status->state == TASK(ERROR) ? status_cause(status) : CODE_OTHER;
+    return cause == CODE_DUPLICATE_TASK_ID || cause == CODE_UNREACHABLE_TASK_ID;
 }
 
 // The master's task is newer than the state. If the launch counted, that task would be given up.
@@ -285,7 +296,7 @@ bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
     e->attempt = attempt;
     e->started_at = 0;
     run_set_note(run, &e->place, NULL);
-    age_want_list(run->marathon, true);
+    listing_want(run->marathon, true);
     return true;
 }
 
@@ -307,7 +318,7 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     struct instance *i = instance_read(
         run_app(task.run), run_instance_id(task.run, task.position, 0, arena), newer->record);
     i->position = task.position;
-    i->is_unanswered = true;
+    i->is_unanswered = i->is_doubted = true;
     instance_keep(i);
     run_note_launch(i);
     run_set_state(task.run, task.position, ELEMENT_RUNNING);
@@ -325,6 +336,7 @@ static void note_newer_end(const struct named_task *task, const struct newer_end
     struct element *e = run_change(task->run, task->position);
     bool is_only_task = task->run->nodes == 1 && task->launch == e->launches + 1;
     e->launches = (uint32_t)task->launch;
+    e->has_newer_end |= !end->has_never_run || !is_only_task;
     run_set_note(task->run, &e->place, task->rank == 0 && !end->has_never_run ? place : NULL);
     if (!end->has_never_run)
         run_set_note(task->run, &e->message, message);

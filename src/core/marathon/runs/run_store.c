@@ -41,6 +41,7 @@ enum column {
 
 // In COLUMN_FLAGS, above the element's flags.
 enum { STORED_ADMINS_HOLD = 256, STORED_LOST_NODE = 512, STORED_MAY_LINGER = 1024 };
+enum { STORED_WAS_DOUBTED = 2048, STORED_NEWER_END = 4096 };
 
 // A difference is shorter than a time. 0 stays 0, which means none.
 static int64_t pack_time(int64_t ms, int64_t base)
@@ -144,6 +145,8 @@ static char *store_page(const struct run *run, uint32_t page)
         row[COLUMN_FLAGS] |= e->has_admins_hold ? STORED_ADMINS_HOLD : 0;
         row[COLUMN_FLAGS] |= e->has_lost_node ? STORED_LOST_NODE : 0;
         row[COLUMN_FLAGS] |= e->may_linger ? STORED_MAY_LINGER : 0;
+        row[COLUMN_FLAGS] |= e->was_doubted ? STORED_WAS_DOUBTED : 0;
+        row[COLUMN_FLAGS] |= e->has_newer_end ? STORED_NEWER_END : 0;
         row[COLUMN_STARTED] = pack_time(e->started_at, run->submitted_at);
         row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(run, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
@@ -217,6 +220,8 @@ static void read_element(struct run *run, struct element *e, const int64_t row[C
     e->has_admins_hold = (row[COLUMN_FLAGS] & STORED_ADMINS_HOLD) != 0;
     e->has_lost_node = (row[COLUMN_FLAGS] & STORED_LOST_NODE) != 0;
     e->may_linger = (row[COLUMN_FLAGS] & STORED_MAY_LINGER) != 0;
+    e->was_doubted = (row[COLUMN_FLAGS] & STORED_WAS_DOUBTED) != 0;
+    e->has_newer_end = (row[COLUMN_FLAGS] & STORED_NEWER_END) != 0;
     e->exit_code = (uint8_t)row[COLUMN_EXIT_CODE];
     e->signal = (uint8_t)row[COLUMN_SIGNAL];
     e->launches = (uint32_t)row[COLUMN_LAUNCHES];

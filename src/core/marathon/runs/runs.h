@@ -41,7 +41,8 @@ void runs_free(struct marathon *m);
 // ---- a lost state, or an older copy. These ignore the tasks of other owners. ----
 void runs_restore(struct marathon *m, int64_t backup_at);           // 0: that time is not known
 bool runs_lack_task(const struct marathon *m, const char *task_id); // it is newer than the state
-void runs_skip_numbers(struct marathon *m, const char *task_id);    // no new run gets its number
+uint64_t runs_last_number(const struct marathon *m);
+void runs_skip_numbers(struct marathon *m, const char *task_id); // no new run gets its number
 void runs_skip_lost_numbers(struct marathon *m); // nor one that a lost state is likely to have
 // Returns the app whose instance the task may become, or NULL.
 struct app *runs_find_newer(struct marathon *m, const char *task_id);

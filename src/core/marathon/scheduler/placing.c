@@ -6,6 +6,7 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/recovery/stamp.h"
 #include "marathon/scheduler/blame_place.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/spread.h"
@@ -145,12 +146,15 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
     if (p->version->spec.is_pod) {
         Mesos__V1__Offer__Operation *operation =
             pod_make_launch(&launch, o->offer->agent_id, found, o->arena);
+        WIRE_FOREACH (operation->launch_group->task_group, tasks, task)
+            stamp_task(i, p->version, task, o->arena);
         p->is_refused = !refusal_check_pod(m, i, operation);
         if (!p->is_refused)
             offer_add_operation(o, operation);
     } else {
         Mesos__V1__TaskInfo *task = task_make(&launch, o->offer->agent_id, o->arena);
         volumes_resolve(m, task, o->arena);
+        stamp_task(i, p->version, task, o->arena);
         task->n_resources =
             resources_to_proto(found, o->arena, RESOURCES_OLD_FORM, false, &task->resources);
         o->tasks = mem_realloc_array(o->tasks, o->task_count + 1, sizeof(Mesos__V1__TaskInfo *));
@@ -332,7 +336,7 @@ bool placing_has_volumes(struct placing *p)
         return false;
     if (volumes_lacking_disk(m, &p->version->spec) == 0)
         return true;
-    struct offer *o = inherit_may_reserve(p->app) ? placing_choose(p) : NULL;
+    struct offer *o = inherit_allows_volumes(p->app, NULL) ? placing_choose(p) : NULL;
     if (o != NULL) {
         Mesos__V1__Offer__Operation **operations;
         size_t count =
@@ -396,7 +400,7 @@ static void place_at_home(struct placing *p, const struct map *busy, size_t *roo
         if (i->reservation == NULL)
             reservation_take_over(i);
         bool has_home = i->reservation != NULL;
-        if (!has_home && !inherit_may_reserve(p->app)) {
+        if (!inherit_allows_volumes(p->app, i->reservation)) {
             has_waiting = true;
             continue;
         }

@@ -4,8 +4,8 @@
 
 #include "base/log.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/recovery/age.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/state/listing.h"
 
 // ---- which instances get stand-ins ----
 
@@ -91,7 +91,7 @@ void silent_take_list(struct marathon *m, const Mesos__V1__Scheduler__Event__Sil
             give_way(i);
     }
     map_free(&dead);
-    if (has_questions && !m->age->awaits_list)
+    if (has_questions && !m->listing->awaits_first)
         status_ask_unanswered(m);
 }
 

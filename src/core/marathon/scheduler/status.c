@@ -9,12 +9,12 @@
 #include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
-#include "marathon/recovery/age.h"
-#include "marathon/recovery/freed.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/findings.h"
+#include "marathon/state/listing.h"
 #include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
 
@@ -87,7 +87,6 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     if (reservations_take_probe(m, status))
         return;
-    reservations_take_task(m, status->task_id->value, 0);
     if (inherit_take_status(m, status))
         return;
     if (is_end_for_good(status))
@@ -401,7 +400,7 @@ static void on_ask_timer(struct timer *timer, struct instant now)
 {
     struct marathon *m = CONTAINER_OF(timer, struct reconciler, ask_timer)->marathon;
     m->now = now;
-    if (m->is_subscribed && !m->age->awaits_list)
+    if (m->is_subscribed && !m->listing->awaits_first)
         ask_unanswered(m, 2 * m->reconciler->ask_pause_ns);
 }
 
@@ -431,7 +430,7 @@ void status_reconcile(struct marathon *m)
     MAP_FOREACH (&m->fleet->instances, entry)
         status_mark_unanswered(entry->value);
     // An older copy of the state would take the tasks that have finished since for lost.
-    if (!m->age->awaits_list)
+    if (!m->listing->awaits_first)
         ask_unanswered(m, ASK_FIRST_NS);
     MAP_FOREACH (&m->fleet->instances, entry)
         instance_kill_again(m, entry->value);

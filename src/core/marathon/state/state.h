@@ -25,6 +25,7 @@ struct marathon {
     struct instant now;
     struct timers timers;
     int64_t last_version;
+    int64_t loaded_at;       // ms
     uint64_t roster_version; // that the last step has followed
     // The store.
     bool is_recovered;    // the stored state has been loaded
@@ -48,7 +49,8 @@ struct marathon {
     struct inheritance *inheritance;   // recovery/inherit.c; NULL: no framework was taken over
     struct blame *blame;               // agents/blame*.c
     struct unlisted *unlisted;         // recovery/inherit.c
-    struct age *age;                   // recovery/age.c
+    struct epochs *epochs;             // recovery/stamp.c
+    struct listing *listing;           // state/listing.c
     struct yielding *yielding;         // scheduler/yield.c
     struct closings *closings;         // agents/closing.c
     struct presence *presence;         // agents/presence.c

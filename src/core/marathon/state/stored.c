@@ -21,3 +21,10 @@ const char *stored_id_of(const struct stored_kind *kind, const char *key)
     const char *rest = key + strlen(kind->prefix);
     return kind->id == STORED_BY_NAME && rest[0] == '/' ? rest + 1 : rest;
 }
+
+char *stored_write_nothing(const struct marathon *m, const char *id)
+{
+    (void)m;
+    (void)id;
+    return NULL;
+}

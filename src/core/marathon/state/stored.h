@@ -38,3 +38,4 @@ struct stored_kind {
 void marathon_keep(struct marathon *m, const struct stored_kind *kind, const char *id);
 bool stored_has_key(const struct stored_kind *kind, const char *key);
 const char *stored_id_of(const struct stored_kind *kind, const char *key); // points into `key`
+char *stored_write_nothing(const struct marathon *m, const char *id);      // a `write` that deletes

@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "model/value.h"
 
 #define ASKED_MAX_NS (20 * NS_PER_S)          // a new reservation must be offered within this
 #define FREEING_MAX_NS (24 * 3600 * NS_PER_S) // then we stop trying to free it
@@ -18,16 +20,56 @@ static void on_timer(struct timer *timer, struct instant now);
 
 // ---- life cycle ----
 
-struct reservation *reservation_new(struct marathon *m, const char *id)
+static struct reservation *allocate(struct marathon *m, const char *id, struct map *list)
 {
     struct reservation *r = mem_zalloc(sizeof(*r));
     r->id = mem_strdup(id);
     r->marathon = m;
     r->timer.run = on_timer;
     list_init(&r->in_app);
-    CHECK(map_put(&m->reservations->by_id, id, r) == NULL);
-    reservations_watch_agents(m);
+    CHECK(map_put(list, id, r) == NULL);
     return r;
+}
+
+struct reservation *reservation_new(struct marathon *m, const char *id)
+{
+    reservations_watch_agents(m);
+    return allocate(m, id, &m->reservations->by_id);
+}
+
+struct reservation *reservation_new_stray(struct marathon *m, const char *id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *app_id = id_of_label(arena, id);
+    struct reservation *r = allocate(m, id, &m->reservations->strays);
+    r->is_stray = r->is_used = r->is_doubted = r->is_spare = true;
+    r->stray_of = mem_strdup(app_id != NULL ? app_id : "");
+    r->agent_id = mem_strdup("");
+    r->role = mem_strdup("*");
+    r->since = marathon_now_ms(m);
+    return r;
+}
+
+void reservation_keep(const struct reservation *r)
+{
+    marathon_keep(r->marathon, r->is_stray ? &stored_stray : &stored_reservation, r->id);
+    if (r->is_stray)
+        marathon_keep(r->marathon, &stored_seen_user, r->id); // the stray's record replaces that
+}
+
+void reservation_enlist(struct reservation *r, struct app *app)
+{
+    struct marathon *m = r->marathon;
+    reservation_keep(r);
+    map_remove(&m->reservations->strays, r->id);
+    CHECK(map_put(&m->reservations->by_id, r->id, r) == NULL);
+    r->is_stray = false;
+    r->app = app;
+    list_prepend(&app->reservations, &r->in_app);
+    marathon_note_role(m, r->role); // only that role is offered the reservation
+    reservations_watch_agents(m);
+    reservation_keep(r);
+    app_touch(app);
 }
 
 void reservation_free(struct reservation *r)
@@ -35,12 +77,14 @@ void reservation_free(struct reservation *r)
     struct marathon *m = r->marathon;
     if (r->holder != NULL)
         r->holder->reservation = NULL;
-    m->reservations->freeing_count -= r->app == NULL;
+    m->reservations->freeing_count -= r->app == NULL && !r->is_stray;
     marathon_note_role(m, r->role);
     list_remove(&r->in_app);
     timer_cancel(&m->timers, &r->timer);
-    map_remove(&m->reservations->by_id, r->id);
-    marathon_keep(m, &stored_reservation, r->id);
+    map_remove(r->is_stray ? &m->reservations->strays : &m->reservations->by_id, r->id);
+    reservation_keep(r);
+    mem_free(r->stray_of);
+    mem_free(r->user);
     for (size_t i = 0; i < r->volume_count; i++) {
         mem_free(r->volumes[i].path);
         mem_free(r->volumes[i].uuid);
@@ -88,6 +132,9 @@ static void on_timer(struct timer *timer, struct instant now)
     if (r->app == NULL) {
         freed_add(r->marathon, r->id);
         reservation_free(r); // it was freed, or its agent is gone
+    } else if (r->is_loaded) {
+        app_touch(r->app);
+        reservation_free(r); // in an older copy of the state it may hold data by now
     } else {
         app_touch(r->app);
         reservation_give_up(r); // its instance will reserve again
@@ -97,6 +144,10 @@ static void on_timer(struct timer *timer, struct instant now)
 // Volumes return in the reverse of the order in which their instances were stopped.
 static bool returns_before(const struct reservation *a, const struct reservation *b)
 {
+    if (a->is_spare != b->is_spare)
+        return b->is_spare;
+    if (a->is_doubted != b->is_doubted)
+        return b->is_doubted;
     if (a->left_in != b->left_in)
         return a->left_in > b->left_in;
     return a->app->current.spec.kills_oldest ? a->since > b->since : a->since < b->since;
@@ -110,7 +161,9 @@ void reservation_take_over(struct instance *i)
             break;
         best = best == NULL || returns_before(r, best) ? r : best;
     }
-    if (best != NULL)
+    if (best == NULL)
+        return;
+    if (!(best->is_doubted || best->is_spare) || !reservations_await_choice(i->app))
         reservation_give(best, i);
 }
 
@@ -122,9 +175,10 @@ void reservation_add_value(struct reservation *r, const char *value)
 
 void reservation_use(struct reservation *r)
 {
-    if (r->is_used)
+    if (r->is_used && !r->is_doubted)
         return;
     r->is_used = true;
+    r->is_doubted = false;
     reservation_set_timer(r);
     marathon_keep(r->marathon, &stored_reservation, r->id);
 }
@@ -164,6 +218,11 @@ void reservation_abandon(struct instance *i)
 const char *reservation_agent_with_data(const struct instance *i)
 {
     return i->reservation != NULL && i->reservation->is_used ? i->reservation->agent_id : NULL;
+}
+
+bool reservation_is_missing(const struct instance *i)
+{
+    return i->reservation != NULL && i->reservation->is_missing;
 }
 
 bool reservation_lacks_room(const struct instance *i)
@@ -211,20 +270,11 @@ void reservations_free(struct marathon *m)
     MAP_FOREACH (&all->by_id, entry)
         reservation_free(entry->value);
     timer_cancel(&m->timers, &all->probe);
+    MAP_FOREACH (&all->strays, entry)
+        reservation_free(entry->value);
     map_free(&all->by_id);
-    map_free(&all->freed);
     map_free(&all->strays);
-    MAP_FOREACH (&all->withheld, entry)
-        mem_free(entry->value);
-    map_free(&all->withheld);
-    MAP_FOREACH (&all->seen_users, entry)
-        mem_free(entry->value);
-    map_free(&all->seen_users);
-    map_free(&all->loaded_instances);
-    map_free(&all->loaded_orders);
-    map_free(&all->doomed_apps);
     map_free(&all->checks);
-    map_free(&all->unwiped);
     mem_free(all->reserver);
 }
 
@@ -257,19 +307,33 @@ void reservations_add_roles(const struct marathon *m, struct map *roles)
         map_put(roles, ((const struct reservation *)entry->value)->role, entry->value);
 }
 
-// ---- older copies of the state ----
-
-void reservations_forget_unused(struct marathon *m, bool only_overdue)
+const struct map *reservations_strays(const struct marathon *m)
 {
-    MAP_FOREACH (&m->reservations->by_id, entry) {
-        struct reservation *r = entry->value;
-        if (r->app == NULL || r->is_used)
-            continue;
-        if (only_overdue && marathon_age_ms(m, &r->since) < ASKED_MAX_NS / NS_PER_MS)
-            continue;
-        r->app->volumes_due_at = m->now.mono + ASKED_MAX_NS;
-        reservation_free(r);
-    }
+    return &m->reservations->strays;
+}
+
+struct reservation *reservation_lookup(const struct marathon *m, const char *id)
+{
+    struct reservation *r = map_get(&m->reservations->by_id, id);
+    return r != NULL ? r : map_get(&m->reservations->strays, id);
+}
+
+struct kept_volume *reservation_find_volume(const struct reservation *r, const char *id)
+{
+    for (size_t i = 0; i < r->volume_count; i++)
+        if (strcmp(r->volumes[i].id, id) == 0)
+            return &r->volumes[i];
+    return NULL;
+}
+
+struct reservation *reservation_lookup_volume(const struct marathon *m, const char *volume_id)
+{
+    const struct map *const lists[] = {&m->reservations->by_id, &m->reservations->strays};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+        MAP_FOREACH (lists[i], entry)
+            if (reservation_find_volume(entry->value, volume_id) != NULL)
+                return entry->value;
+    return NULL;
 }
 
 void reservation_give(struct reservation *r, struct instance *i)
@@ -277,7 +341,10 @@ void reservation_give(struct reservation *r, struct instance *i)
     if (r->holder != NULL)
         r->holder->reservation = NULL;
     r->holder = i;
-    r->is_listed |= i->state != INSTANCE_SCHEDULED && !r->is_found;
+    if (r->is_spare) // It is the app's youngest now, for `killSelection`.
+        LIST_FOREACH (&i->app->reservations, struct reservation, in_app, other)
+            r->since = other != r && other->since >= r->since ? other->since + 1 : r->since;
+    r->is_spare = false;
     i->reservation = r;
     list_remove(&r->in_app);
     list_append(&i->app->reservations, &r->in_app);
@@ -313,15 +380,19 @@ bool reservation_is_of_role(const struct app *app)
     return false;
 }
 
+// A definition may always come closer to what is reserved, as after a lost state.
 static const char *find_difference(const struct app *app, const struct spec *b)
 {
     const struct spec *a = &app->current.spec;
-    if (reservation_is_correction(app, b))
-        return has_same_ports(a, b) ? NULL : "ports of the host";
-    return !has_same_volumes(a, b)         ? "persistent volumes"
-           : strcmp(a->role, b->role) != 0 ? "'role'"
-           : !has_same_ports(a, b)         ? "ports of the host"
-                                           : NULL;
+    bool has_volumes = true, has_role = true;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        has_volumes &= r->is_missing || reservation_has_volumes_of(r, b, true);
+        has_role &= r->is_missing || strcmp(r->role, b->role) == 0;
+    }
+    return !has_volumes && !has_same_volumes(a, b)      ? "persistent volumes"
+           : !has_role && strcmp(a->role, b->role) != 0 ? "'role'"
+           : !has_same_ports(a, b)                      ? "ports of the host"
+                                                        : NULL;
 }
 
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition)
@@ -346,11 +417,8 @@ void reservation_wipe_unfit(struct app *app, const Marathon__App *definition)
 
 // ---- storage and the API ----
 
-static const char *const amount_keys[AMOUNT_COUNT] = {"cpus", "mem", "disk", "gpus", "volumes"};
-
-static char *write_reservation(const struct marathon *m, const char *id)
+static char *write_record(const struct reservation *r)
 {
-    const struct reservation *r = map_get(&m->reservations->by_id, id);
     if (r == NULL)
         return NULL;
     AUTO_BUF struct buf text = BUF_INIT;
@@ -366,13 +434,12 @@ static char *write_reservation(const struct marathon *m, const char *id)
     JSON_KEY_I64(&w, "since", r->since);
     if (r->left_in != 0)
         JSON_KEY_I64(&w, "left", r->left_in);
-    if (r->is_found) {
-        json_key(&w, "found");
-        json_object_open(&w);
-        for (size_t i = 0; i < AMOUNT_COUNT; i++)
-            json_key_i64(&w, amount_keys[i], r->amounts[i]);
-        json_object_close(&w);
-    }
+    if (r->is_doubted)
+        JSON_KEY_BOOL(&w, "doubted", true);
+    if (r->is_spare)
+        JSON_KEY_BOOL(&w, "spare", true);
+    if (r->is_stray)
+        DOC_KEY_OPTIONAL(&w, "user", r->user);
     doc_put_texts(&w, "values", r->values, r->value_count);
     DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < r->volume_count; i++) {
@@ -380,6 +447,7 @@ static char *write_reservation(const struct marathon *m, const char *id)
         JSON_KEY_STRING(&w, "path", r->volumes[i].path);
         JSON_KEY_STRING(&w, "uuid", r->volumes[i].uuid);
         JSON_KEY_STRING(&w, "id", r->volumes[i].id);
+        JSON_KEY_I64(&w, "thousandths", scalar_from_double(r->volumes[i].size));
         json_object_close(&w);
     }
     json_array_close(&w);
@@ -387,28 +455,58 @@ static char *write_reservation(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored)
+static char *write_reservation(const struct marathon *m, const char *id)
 {
-    struct reservation *r = reservation_new(m, id);
+    return write_record(map_get(&m->reservations->by_id, id));
+}
+
+static char *write_stray(const struct marathon *m, const char *id)
+{
+    return write_record(map_get(&m->reservations->strays, id));
+}
+
+static void read_record(struct reservation *r, const struct json_tree *stored)
+{
     const struct json_tree *volumes = json_tree_get(stored, "volumes");
-    r->app = fleet_find_app(m, json_tree_text(stored, "app"));
-    r->holder = map_get(&m->fleet->instances, json_tree_text(stored, "instance"));
+    mem_free(r->role);
+    mem_free(r->agent_id);
+    r->user = mem_strdup(doc_filled(json_tree_text(stored, "user")));
     r->role = mem_strdup(json_tree_text(stored, "role"));
     r->agent_id = mem_strdup(json_tree_text(stored, "agent"));
     r->is_used = json_tree_is_true(stored, "used");
     r->since = json_tree_integer(stored, "since");
     r->left_in = json_tree_integer(stored, "left");
-    r->is_found = json_tree_has(stored, "found");
-    for (size_t i = 0; i < AMOUNT_COUNT; i++)
-        r->amounts[i] = json_tree_integer(json_tree_get(stored, "found"), amount_keys[i]);
+    r->is_doubted = json_tree_is_true(stored, "doubted");
+    r->is_spare = json_tree_is_true(stored, "spare");
+    r->is_loaded = true;
     r->volumes = mem_calloc(volumes->count + 1, sizeof(*r->volumes));
     JSON_TREE_FOREACH (volumes, one)
         r->volumes[r->volume_count++] = (struct kept_volume){
             .path = mem_strdup(json_tree_text(one, "path")),
             .uuid = mem_strdup(json_tree_text(one, "uuid")),
             .id = mem_strdup(json_tree_text(one, "id")),
+            .size = scalar_to_double(json_tree_integer(one, "thousandths")),
         };
     r->values = doc_copy_texts(json_tree_get(stored, "values"), &r->value_count);
+}
+
+static int read_stray(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    if (reservation_lookup(m, record->id) == NULL) // An earlier release may have claimed it.
+        read_record(reservation_new_stray(m, record->id), record->json);
+    return 0;
+}
+
+const struct stored_kind stored_stray = {
+    .prefix = "stray", .id = STORED_BY_NAME, .write = write_stray, .read = read_stray};
+
+void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored)
+{
+    struct reservation *r = reservation_new(m, id);
+    read_record(r, stored);
+    r->app = fleet_find_app(m, json_tree_text(stored, "app"));
+    r->holder = map_get(&m->fleet->instances, json_tree_text(stored, "instance"));
     m->reservations->freeing_count += r->app == NULL;
     if (r->holder != NULL)
         r->holder->reservation = r;

@@ -10,10 +10,8 @@
 //
 // Invariant: a reservation is stored before the master hears of it, and is deleted only after it is
 // gone. Its id is remembered beyond that (freed.h), so a crash between any two steps leaks nothing.
-// Only a reservation that was given up is destroyed. One that the state does not know is kept for
-// its app, because the state may have been lost (inherit.h) or be an older copy. What an older
-// copy has given up is kept too (reservation_kept.c). In a secure cluster, no app gets one of
-// another user that way (reservation_user.c).
+// Only a reservation that was given up is destroyed. One that the state does not know is kept as a
+// stray (reservation_stray.c), because the state may have been lost or be an older copy.
 
 #pragma once
 
@@ -40,12 +38,6 @@ const char *reservation_agent_with_data(const struct instance *i);
 bool reservation_lacks_room(const struct instance *i);
 // Returns whether its volumes are older than a restore, and the master does not list them.
 bool reservation_is_missing(const struct instance *i);
-// Returns whether the app got some of its former volumes, and nothing told which were in use.
-bool reservation_is_guessed(const struct app *app);
-// Returns whether stand-ins on newer volumes leave no instance for the volume of an unlisted task.
-bool reservation_is_displaced(const struct app *app);
-// Appends how the app's definition differs from what was reserved for it, if it does.
-void reservation_put_misfit(const struct app *app, struct buf *out);
 int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"
 
@@ -56,42 +48,39 @@ void reservations_set_label(struct marathon *m, const char *framework_id);
 bool reservations_wait(const struct marathon *m); // for offers, to be freed
 bool reservations_have_label(const struct marathon *m);
 void reservations_add_roles(const struct marathon *m, struct map *roles); // as keys
-// Forgets the stored reservations that no task has had. In an older copy of the state they may hold
-// data by now. One that exists returns to its app when it is offered.
-void reservations_forget_unused(struct marathon *m, bool only_overdue);
-void reservations_resume(struct marathon *m);      // call when the stored state is loaded
-void reservations_void_orders(struct marathon *m); // keeps all that was to be destroyed
-// Takes a live task of the master's list, which may show that the loaded state's orders are void.
-void reservations_take_live_task(struct marathon *m, const char *task_id, int64_t started_at);
-// Likewise for a task in any state. `started_at` is 0 if it is not known.
-void reservations_take_task(struct marathon *m, const char *task_id, int64_t started_at);
-bool reservation_is_unwiped(const struct app *app); // it has got volumes back that were given up
-void reservations_note_answer(struct marathon *m);  // call when a list has been looked at
-// Appends the ids of the first few reservations that are kept and unclaimed, and returns how many
-// there are. They bear the id of that app, or of none that is known if it is NULL.
-size_t reservations_put_strays(const struct marathon *m, const struct app *app, struct buf *out);
-// Likewise for those that the app does not get, since they may be another user's. Names their
-// users.
-size_t reservations_put_withheld(const struct app *app, struct buf *out);
-// The user of a live task tells whose its volumes are, if their labels do not. Both may be NULL.
-void reservations_note_task_user(struct marathon *m, const char *volume_id, const char *user);
-void reservations_forget_task_users(struct marathon *m);
-// Returns whether one of the app's has not been compared with its present definition yet.
-bool reservation_has_untried_stray(const struct app *app);
+// Returns the reservation or the stray with that id, or NULL.
+struct reservation *reservation_lookup(const struct marathon *m, const char *id);
+// Likewise by the persistence id of one of its volumes.
+struct reservation *reservation_lookup_volume(const struct marathon *m, const char *volume_id);
+
+// ---- strays (reservation_stray.c) ----
+const struct map *reservations_strays(const struct marathon *m); // by id
+// Takes the master's list of agents, by their ids. Afterwards no reservation counts as live.
+void reservations_take_agents(struct marathon *m, const struct map *agents);
 void reservations_look_again(struct marathon *m); // asks the master, at most once a minute
-// Takes the master's list of agents. The reservations that unlisted tasks use become the first that
-// their apps' instances get, and the last that they leave.
-void reservations_take_agents(struct marathon *m, const struct json_tree *agents);
-bool reservations_are_awaited(const struct marathon *m); // some that are older than a restore
-// Returns the reservation of a task that runs on that agent, or NULL if that is not certain.
-// `volume_id` is NULL if the master does not name the task's volumes.
-struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
-                                            const char *instance_id, const char *volume_id);
-void reservations_note_holders(struct marathon *m); // call when the state turns out to be older
-bool reservation_was_held(const struct app *app, const char *volume_id); // at that moment
-// Whether the app wants more instances than it has reservations. Returns false until it knows those
-// of all its `unlisted` instances.
-bool reservations_are_too_few(const struct app *app, size_t unlisted);
+void reservations_claim(struct marathon *m, const struct app *app); // NULL: for all apps
+// Appends the first few strays with the app's id that it does not get, and returns how many there
+// are: those of other users, or else those with other paths. Without an app, it takes those whose
+// app is not defined. `out` may be NULL.
+size_t reservations_put_strays(const struct marathon *m, const struct app *app, bool are_withheld,
+                               struct buf *out);
+// Call for a live task on it. Its user, or NULL, tells whose a stray without a label is.
+void reservation_note_task(struct reservation *r, const char *user);
+
+// ---- doubts (reservation_doubt.c) ----
+void reservations_restore(struct marathon *m);     // call when the state turns out to be older
+void reservations_note_answer(struct marathon *m); // call when a list has been looked at
+void reservations_settle(struct app *app);         // claims its strays, and ends the doubts it can
+bool reservations_are_doubted(const struct marathon *m); // or there are strays
+bool reservations_await_choice(const struct app *app);   // it has more candidates than it needs
+// Lets the app go on with this reservation, which may be a stray. An instance that has to make way
+// is killed, and its volumes stay as spares. Returns -EINVAL if no app can get the reservation,
+// -ENOENT if its agent lacks it, and -EBUSY if several instances have volumes and none is doubted.
+int reservation_choose(struct reservation *r, struct error *err);
+struct findings;
+bool reservations_find_troubles(struct findings *f); // a findings_fn
+
+// ---- loading, and the master's answers ----
 void reservation_give(struct reservation *r, struct instance *i); // takes it from its holder
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.

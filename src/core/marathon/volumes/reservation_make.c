@@ -8,10 +8,11 @@
 #include "marathon/agents/blame_parts.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
-#include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
+#include "model/causes.h"
 
 // ---- PATH and MOUNT disks ----
 
@@ -185,7 +186,7 @@ void reservation_make(struct instance *i, const struct spec *spec, const Mesos__
     struct marathon *m = i->marathon;
     reservations_set_label(m, m->framework_id);
     // An instance that has had a task or a reservation may have left one with its id on some agent.
-    bool is_taken = i->incarnation > 0 || i->is_loaded || map_has(&m->reservations->by_id, i->id) ||
+    bool is_taken = i->incarnation > 0 || i->is_loaded || reservation_lookup(m, i->id) != NULL ||
                     freed_has(m, i->id);
     const char *id = is_taken ? instance_draw_id(i->app, arena) : i->id;
     struct reservation *r = reservation_new(m, id);
@@ -286,9 +287,9 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
     }
     // Agents of older releases refuse operations that ask for feedback.
     m->reservations->asks_no_feedback =
-        m->reservations->asks_no_feedback || strstr(message, "requested feedback") != NULL;
+        m->reservations->asks_no_feedback || operation_cause(status) == CODE_FEEDBACK_REFUSED;
     // If only the offer had expired, the app has not failed.
-    if (!m->reservations->asks_no_feedback && strstr(message, "invalid offers") == NULL) {
+    if (!m->reservations->asks_no_feedback && operation_cause(status) != CODE_INVALID_OFFERS) {
         struct task_failure failure = {
             .task_id = r->holder != NULL ? r->holder->id : r->id,
             .state = "TASK_ERROR",

@@ -7,12 +7,9 @@
 #include <string.h>
 
 #include "auth/roster.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "marathon/definition/maker.h"
-#include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/recovery/freed.h"
 #include "marathon/volumes/reservation_parts.h"
 
 static bool is_secure(const struct marathon *m)
@@ -55,65 +52,35 @@ bool reservation_changes_user(const struct app *app, const Marathon__App *defini
     return !is_same_user(m, reservation_user_of(app), user_for(m, definition));
 }
 
-// ---- what the master tells ----
+// ---- strays ----
 
-void reservations_note_task_user(struct marathon *m, const char *volume_id, const char *user)
+void reservation_note_task(struct reservation *r, const char *user)
 {
-    if (is_secure(m) && volume_id != NULL)
-        mem_free(map_put(&m->reservations->task_users, volume_id,
-                         mem_strdup(user != NULL ? user : NO_USER)));
-}
-
-void reservations_forget_task_users(struct marathon *m)
-{
-    MAP_FOREACH (&m->reservations->task_users, entry)
-        mem_free(entry->value);
-    map_free(&m->reservations->task_users);
-}
-
-// A list names a task's volume only while the task lives. So that task's user is stored, until an
-// app gets the volume. A list that lacks the volume proves nothing: its agent may be away.
-static void note_seen_user(struct marathon *m, const Mesos__V1__Resource *resource)
-{
-    struct reservations *all = m->reservations;
-    const char *label = reservation_of_volume(m, resource);
-    if (label == NULL || map_has(&all->by_id, label) || freed_has(m, label))
+    r->is_live = true;
+    if (!r->is_stray || r->user != NULL || r->volume_count == 0)
         return;
-    if (reservation_find_label(resource, USER_LABEL) != NULL)
-        return;
-    const Mesos__V1__Volume *place = resource->disk->volume;
-    if (place != NULL && strchr(place->container_path, '/') != NULL)
+    if (strchr(r->volumes[0].path, '/') != NULL)
         return; // it is a pod's, and so the service's user's, whoever runs in the pod
-    const char *user = map_get(&all->task_users, resource->disk->persistence->id);
-    if (user == NULL || text_is_equal(user, map_get(&all->seen_users, label)))
-        return;
-    mem_free(map_put(&all->seen_users, label, mem_strdup(user)));
-    marathon_keep(m, &stored_seen_user, label);
+    r->user = mem_strdup(user != NULL ? user : NO_USER);
+    reservation_keep(r);
 }
 
-void reservations_note_seen_users(struct marathon *m, const Mesos__V1__Offer *offer)
+bool reservation_is_withheld(const struct reservation *r, const struct app *app)
 {
-    for (size_t i = 0; is_secure(m) && i < offer->n_resources; i++)
-        note_seen_user(m, offer->resources[i]);
-}
-
-void reservation_forget_seen_user(struct marathon *m, const char *label)
-{
-    AUTO_FREE char *user = map_remove(&m->reservations->seen_users, label);
-    if (user != NULL)
-        marathon_keep(m, &stored_seen_user, label);
-}
-
-static char *write_seen_user(const struct marathon *m, const char *id)
-{
-    return mem_strdup(map_get(&m->reservations->seen_users, id));
+    const struct marathon *m = app->marathon;
+    if (!is_secure(m))
+        return false;
+    if (r->user != NULL)
+        return !is_same_user(m, r->user, reservation_user_of(app));
+    const char *account = app_user(app) != NULL ? app_user(app) : m->options.user;
+    return roster_find_member_by_user(m->options.roster, account) != NULL;
 }
 
 static int read_seen_user(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    char *user = mem_strndup(record->bytes, record->size);
-    mem_free(map_put(&m->reservations->seen_users, record->id, user));
+    if (reservation_lookup(m, record->id) == NULL)
+        reservation_new_stray(m, record->id)->user = mem_strndup(record->bytes, record->size);
     return 0;
 }
 
@@ -121,57 +88,6 @@ const struct stored_kind stored_seen_user = {
     .prefix = "seen-user",
     .id = STORED_BY_NAME,
     .is_text = true,
-    .write = write_seen_user,
+    .write = stored_write_nothing,
     .read = read_seen_user,
 };
-
-// Returns NULL if the user is not known.
-static const char *read_user(const struct marathon *m, const Mesos__V1__Offer *offer,
-                             const char *label)
-{
-    for (size_t i = 0; i < offer->n_resources; i++) {
-        const char *user = reservation_find_label(offer->resources[i], USER_LABEL);
-        if (user != NULL && text_is_equal(reservation_own_label(m, offer->resources[i]), label))
-            return user;
-    }
-    return map_get(&m->reservations->seen_users, label);
-}
-
-// ---- those of other users ----
-
-const char *reservation_tell_user(const char *user, struct arena *arena)
-{
-    if (user[0] == '\0')
-        return "user unknown";
-    if (text_is_equal(user, NO_USER))
-        return "of an app without a 'user'";
-    return arena_printf(arena, "of '%s'", user);
-}
-
-static void withhold(struct marathon *m, const char *label, const char *user, const char *host)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    AUTO_FREE char *former = map_put(&m->reservations->withheld, label, mem_strdup(user));
-    if (former == NULL)
-        log_warning("The reservation %s on %s (%s) is kept from the app of that id, which may be "
-                    "another user's. The app's warning says how to get it back",
-                    label, host, reservation_tell_user(user, arena));
-    reservation_note_stray(m, label, host);
-}
-
-bool reservation_is_withheld_from(const struct app *app, const Mesos__V1__Offer *offer,
-                                  const char *label)
-{
-    struct marathon *m = app->marathon;
-    if (!is_secure(m))
-        return false;
-    const char *user = read_user(m, offer, label);
-    const char *account = app_user(app) != NULL ? app_user(app) : m->options.user;
-    bool is_own = user != NULL ? is_same_user(m, user, reservation_user_of(app))
-                               : roster_find_member_by_user(m->options.roster, account) == NULL;
-    if (is_own)
-        mem_free(map_remove(&m->reservations->withheld, label));
-    else
-        withhold(m, label, user != NULL ? user : "", offer->hostname);
-    return !is_own;
-}

@@ -15,9 +15,3 @@ void freed_forget_all(struct marathon *m); // reservations only
 void freed_add_tasks(const struct instance *i); // those that may still run
 bool freed_has_task(const struct marathon *m, const char *task_id);
 void freed_remove_task(struct marathon *m, const char *task_id); // it has ended
-
-// A removed instance with volumes is remembered with the number of its last task. That tells the
-// ended tasks of this state from those of a later one.
-void freed_add_instance(const struct instance *i);
-bool freed_has_instance(const struct marathon *m, const char *instance_id);
-bool freed_is_later_task(const struct marathon *m, const char *instance_id, const char *task_id);

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/recovery/freed.h"
+#include "marathon/instances/freed.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
-#include "marathon/volumes/reservation_parts.h"
 
 enum { RESERVATIONS_MAX = 2000, TASKS_MAX = 50000 }; // then the older half goes
-enum { LATER_MAX = 100 }; // tasks of an instance that are looked back over
 
 // ---- a list: id -> seconds since 1970 ----
 
@@ -60,30 +57,30 @@ static char *write_entry(const struct map *list, const char *id)
 
 void freed_add(struct marathon *m, const char *id)
 {
-    add(m, &m->reservations->freed, &stored_freed, RESERVATIONS_MAX, id);
+    add(m, &m->fleet->freed, &stored_freed, RESERVATIONS_MAX, id);
 }
 
 bool freed_has(const struct marathon *m, const char *id)
 {
-    return map_has(&m->reservations->freed, id);
+    return map_has(&m->fleet->freed, id);
 }
 
 void freed_forget_all(struct marathon *m)
 {
-    MAP_FOREACH (&m->reservations->freed, entry)
+    MAP_FOREACH (&m->fleet->freed, entry)
         marathon_keep(m, &stored_freed, entry->key);
-    map_clear(&m->reservations->freed);
+    map_clear(&m->fleet->freed);
 }
 
 static char *write_freed(const struct marathon *m, const char *id)
 {
-    return write_entry(&m->reservations->freed, id);
+    return write_entry(&m->fleet->freed, id);
 }
 
 static int read_freed(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    put(&m->reservations->freed, record->id, json_tree_integer(record->json, "at"));
+    put(&m->fleet->freed, record->id, json_tree_integer(record->json, "at"));
     return 0;
 }
 
@@ -116,47 +113,6 @@ void freed_remove_task(struct marathon *m, const char *task_id)
 {
     if (map_remove(&m->fleet->given_up, task_id) != NULL)
         marathon_keep(m, &stored_given_up, task_id);
-}
-
-// An instance has two entries among the tasks: its id, and its id with the number of its last task.
-// Returns the second one if its number is a little below `number`, or NULL.
-static char *find_last_before(const struct marathon *m, const char *instance_id, uint64_t number)
-{
-    for (uint64_t back = 1; back <= number && back <= LATER_MAX; back++) {
-        AUTO_FREE char *key =
-            mem_printf("%s.%llu", instance_id, (unsigned long long)(number - back));
-        if (freed_has_task(m, key))
-            return TAKE_PTR(key);
-    }
-    return NULL;
-}
-
-void freed_add_instance(const struct instance *i)
-{
-    struct marathon *m = i->marathon;
-    if (!m->is_recovered || i->incarnation == 0 || i->app->current.spec.volume_count == 0)
-        return;
-    AUTO_FREE char *former = find_last_before(m, i->id, i->incarnation); // if it was reclaimed
-    AUTO_FREE char *last = mem_printf("%s.%u", i->id, i->incarnation);
-    if (former != NULL)
-        freed_remove_task(m, former);
-    add(m, &m->fleet->given_up, &stored_given_up, TASKS_MAX, i->id);
-    add(m, &m->fleet->given_up, &stored_given_up, TASKS_MAX, last);
-}
-
-bool freed_has_instance(const struct marathon *m, const char *instance_id)
-{
-    return freed_has_task(m, instance_id);
-}
-
-bool freed_is_later_task(const struct marathon *m, const char *instance_id, const char *task_id)
-{
-    const char *dot = strrchr(task_id, '.');
-    uint64_t number;
-    if (dot == NULL || text_parse_u64(dot + 1, &number, NULL) < 0)
-        return false;
-    AUTO_FREE char *last = find_last_before(m, instance_id, number);
-    return last != NULL;
 }
 
 static char *write_given_up(const struct marathon *m, const char *id)

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When the service asks the master for its list of tasks. Only that list has the tasks' stamps. The
+// service asks before its first launch, and when it hears of a task that it does not know.
+// restore.c takes the answer.
+
+#pragma once
+
+#include "marathon/state/state.h"
+
+struct listing {
+    struct marathon *marathon;
+    bool awaits_first; // nothing is launched or destroyed until then
+    bool has_whole;    // the last question for the whole list has succeeded
+    bool is_asking, asks_whole, wants_list, wants_whole;
+    int64_t asked_at; // monotonic
+    size_t question_count, answered_count;
+    struct timer timer;
+};
+
+void listing_begin(struct marathon *m);
+// Without `is_whole` the list has only the newest tasks, and no agents.
+void listing_want(struct marathon *m, bool is_whole);
+void listing_ask_soon(struct marathon *m); // if a list is wanted
+void listing_note_answer(struct marathon *m, bool has_failed);
+void listing_repeat(struct marathon *m); // after the next subscription
