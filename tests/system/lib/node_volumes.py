@@ -44,7 +44,8 @@ def describe(top):
             with path.open("rb") as file:
                 head = file.read(8 << 20)
                 file.seek(max(0, there.st_size - 8192))
-                facts += [there.st_nlink, there.st_size, hash(head + file.read()), {key: os.getxattr(path, key) for key in os.listxattr(path)}]
+                facts += [there.st_nlink, there.st_size, hash(head + file.read()),
+                          {key: os.getxattr(path, key) for key in os.listxattr(path)}]
         found[str(path.relative_to(top))] = facts
     return found
 
@@ -54,7 +55,8 @@ class Node:
 
     def __init__(self, master, agent, ask_master=None, ask_agent=None, principal=None):
         self.agent, self.ask_master, self.ask = agent, ask_master or master.request, ask_agent or agent.request
-        self.id = next(one["id"] for one in self.ask_master("GET", "/slaves").json()["slaves"] if one["pid"].endswith(":%d" % agent.flags["port"]))
+        self.id = next(one["id"] for one in self.ask_master("GET", "/slaves").json()["slaves"]
+                       if one["pid"].endswith(":%d" % agent.flags["port"]))
         self.resources, self.maker = {}, {"principal": principal} if principal else {}
 
     def call(self, kind, **body):
@@ -98,7 +100,8 @@ class Node:
         """Seals the volume, and returns the rest of a request to copy it."""
         answer = self.post("seal", name)
         assert answer.status == 200, answer.text
-        return {"from": {"host": "127.0.0.1", "port": self.agent.flags["port"], "id": name, "ticket": answer.json()["ticket"]}, "used": answer.json()["used"]}
+        return {"from": {"host": "127.0.0.1", "port": self.agent.flags["port"], "id": name, "ticket": answer.json()["ticket"]},
+                "used": answer.json()["used"]}
 
     def copy(self, name, order):
         """The first answer that is not 202."""

@@ -3,6 +3,7 @@
 
 import gzip
 import http.client
+import json
 import lzma
 import os
 import socket
@@ -13,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import make_task, wait_for
+from harness import make_task, scalar, wait_for
 from lib.node_volumes import Node, describe, make_tar, mount
 from lib.small_disk import Disk
 
@@ -179,7 +180,7 @@ def test_a_damaged_copy_does_not_count(node):
 def test_a_mount_disk(cluster, master):
     disk = Disk(cluster, "2m")
     inside, source = Path(disk.inside), {"type": "MOUNT", "mount": {"root": disk.path}}
-    resources = '[{"name":"disk","type":"SCALAR","scalar":{"value":64},"disk":{"source":{"type":"MOUNT","mount":{"root":"%s"}}}}]' % disk.path
+    resources = json.dumps([{**scalar("disk", 64), "disk": {"source": source}}])
     node = Node(master, cluster.start_agent(master, prefix=disk.prefix, resources=resources))
     node.create("v", source=source)
     (inside / "lost+found").mkdir()
