@@ -427,6 +427,10 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     for name in agents:
         (work_dir / name).mkdir()
     assert b"No quorum" in command_line.Cli(cluster, "127.0.0.1:%d" % find_port()).run(reset).stderr
+    note = work_dir / ("marathon.cluster" if is_service else "registry.cluster")
+    note.write_text("0a1b2c3d-0000-4000-8000-000000000000")  # the group that answers is of another cluster
+    assert b"No quorum" in cli.run(reset).stderr
+    note.unlink()
     note = work_dir / ("marathon.db.in-zookeeper" if is_service else "registry.db.in-zookeeper")
     note.touch()
     assert b"is in ZooKeeper" in cli.run(reset).stderr

@@ -169,7 +169,7 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
 
 
 def test_a_lost_quorum_the_usage_of_all_masters_and_the_files_of_earlier_releases(secure):
-    secure.start(masters=2, services=True, people=[], calm=False)
+    secure.start(masters=2, services=True, people=[], calm=False, service_flags={"election_timeout": "2secs"})
     m1, m2, _ = secure.machines
     deploy("web", m1)
     for machine in m1, m2:  # each records the tasks that end while it leads

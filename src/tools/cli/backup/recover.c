@@ -10,7 +10,7 @@
 #include "cli/cli_progress.h"
 
 // A member that has just started, or has just lost its quorum, first looks for the others.
-enum { PATIENCE_S = 20, PAUSE_US = 500 * 1000 };
+enum { PATIENCE_S = 45, PAUSE_US = 500 * 1000 };
 
 struct group_here {
     const char *program;

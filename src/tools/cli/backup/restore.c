@@ -27,6 +27,7 @@
 #include "cli/cli_progress.h"
 #include "cli/cli_story.h"
 #include "cli/join/own_host.h"
+#include "env/env.h"
 #include "net/restored.h"
 #include "settings/folder.h"
 #include "store/ended.h"
@@ -502,7 +503,13 @@ static int restore(struct restore *a, struct error *err)
 int cli_cluster_restore(struct cli *cli, struct error *err)
 {
     struct restore a = {.cli = cli, .contents = CONTENTS_INIT};
-    int r = restore(&a, err);
+    // The first loop seeds the maps, so it must not come after the backup's maps are filled.
+    struct env *env;
+    int r = env_new(&env, err);
+    if (r < 0)
+        return r;
+    env_free(env);
+    r = restore(&a, err);
     contents_free(&a.contents);
     return r;
 }

@@ -144,10 +144,16 @@ static void tell_leader(struct cli *cli, const struct schedule *s, double age, c
     memory->was_on = s->directory != NULL || !is_told;
 }
 
+// These also come of an election, or of a new CA.
+static bool may_pass(const struct error *err)
+{
+    return err->code == CLI_ERROR_UNREACHABLE || err->code == CLI_ERROR_DENIED ||
+           err->code == CLI_ERROR_NOT_FOUND;
+}
+
 static void note_failure(struct memory *memory, const struct error *err)
 {
-    if (++memory->failures == QUIET_RETRIES ||
-        (memory->failures == 1 && err->code != CLI_ERROR_UNREACHABLE))
+    if (++memory->failures == QUIET_RETRIES || (memory->failures == 1 && !may_pass(err)))
         fprintf(stderr, "mesos: No backup is saved: %s\n", err->text);
     memory->pause_s = memory->failures < QUIET_RETRIES ? RETRY_S : LOOK_S;
 }
@@ -171,7 +177,7 @@ static void look(struct cli *cli, struct memory *memory)
     bool is_due = age < 0 || age >= every_s;
     if (is_due && save_round(cli, &s, size, &err) != 0) {
         note_failure(memory, &err);
-        if (err.code != CLI_ERROR_UNREACHABLE || memory->failures >= QUIET_RETRIES)
+        if (!may_pass(&err) || memory->failures >= QUIET_RETRIES)
             tell_leader(cli, &s, 0, err.text, memory);
         return;
     }
