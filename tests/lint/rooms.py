@@ -26,8 +26,8 @@ ROOMS = {
     "state": (BASE[:1], ALL),
     "instances": (BASE[:2], "amounts.h app.h health.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h"),
     "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h presence.h room.h"),
-    "volumes": (BASE[:4], "reservation.h"),
-    "recovery": (BASE[:5], "age.h inherit.h loss.h"),
+    "volumes": (BASE[:4], "reservation.h volume.h"),
+    "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
     "scheduler": (BASE[:6], "blame_place.h launch.h member.h offers.h placing.h silent.h spread.h status.h sticky.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "apps": (BASE + ["names"], "apps.h"),
@@ -38,7 +38,7 @@ ROOMS = {
     "api": (BASE + ["apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
 }
 # Headers that only the rooms of BASE and the top may include.
-BASE_HEADERS = ["instances/fleet.h", "agents/blame_parts.h", "volumes/reservation_parts.h"]
+BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "agents/blame_parts.h", "volumes/reservation_parts.h"]
 # The most files that may call each other in a cycle.
 CYCLE_MAX = 15
 # The core's interface to its shell. Each room defines its own part of it.
