@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Refusals and warnings have codes in headers, so that clients need not read their words."""
+
+from marathon_service import Marathon
+
+IDLE = {"cmd": "true", "instances": 0}
+
+
+def test_refusals_and_warnings_have_codes(cluster, master):
+    answer = master.post("/api/v1", {"type": "REACTIVATE_AGENT", "reactivate_agent": {"agent_id": {"value": "none"}}})
+    assert (answer.status, answer.headers["Meseta-Code"]) == (400, "agent_active")
+
+    marathon = Marathon(cluster, master).start()
+    answer = marathon.ask("POST", "/v2/apps", {"id": "/idle", "instanses": 1, **IDLE})
+    assert answer.headers["Meseta-Warning-Codes"] == "unknown_field" and len(answer.json()["warnings"]) == 1
+    assert marathon.ask("GET", "/v2/apps/No_Id").headers["Meseta-Code"] == "invalid_id"
+    assert marathon.ask("PUT", "/v2/apps/idle?restart=false&force=true", {"cmd": "false"}).headers["Meseta-Code"] == "needs_restart"
+    # A refusal that quotes the words of another refusal does not get its code.
+    answer = marathon.ask("GET", "/v1/runs?state=ask%20without%20restart%3Dfalse")
+    assert "ask without restart=false" in answer.text and answer.headers["Meseta-Code"] == "no_such_state"
