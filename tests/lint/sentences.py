@@ -26,13 +26,6 @@ FORMATS = {
 }
 # Matches that still wait for a code. This list must only shrink.
 DEBTS = {
-    ("apps_restore.c", "STOPPED"),
-    ("job_restore.c", "JOB_RESTORED"),
-    ("run_restore.c", "NEWER_END_TEXT"),
-    ("run_restore.c", "Task has duplicate ID"),
-    ("run_restore.c", "Task reuses the ID"),
-    ("reservation_make.c", "requested feedback"),
-    ("reservation_make.c", "invalid offers"),
     ("v1_containers.c", "ORDER_GUARD_TEXT"),
     ("local_process.c", "DEFAULT_LIMITS_LACK"),
     ("cli_spread.c", "ROSTER_GROUP_RECOVERY"),
@@ -51,7 +44,8 @@ C_MATCH = re.compile(r"\b(strstr|strcasestr|memmem|sscanf|fnmatch|text_starts_wi
 C_CONSTANT = re.compile(r"(?:#define (\w+)[ \\\n]+|\b(\w+)\[\]\s*=\s*)((?:%s[\s\\]*)+)" % STRING)
 JS_STRING = r"""(?:'(?:[^'\\\n]|\\.)*'|%s|`[^`$\n]*`)""" % STRING
 JS_PATTERN = r"/(?![*/])(?:[^/\\\n\[]|\\.|\[[^\]\n]*\])+/\w*"
-JS_MATCH = re.compile(r"\.(?:includes|startsWith|endsWith|indexOf|match|matchAll|search)\((%s|%s)|[!=]== (%s)|(?<=[(!\s])(%s)\.(?:test|exec)\("
+JS_MATCH = re.compile(r"\.(?:includes|startsWith|endsWith|indexOf|match|matchAll|search)\((%s|%s)"
+                      r"|[!=]== (%s)|(?<=[(!\s])(%s)\.(?:test|exec)\("
                       % (JS_STRING, JS_PATTERN, JS_STRING, JS_PATTERN))
 WORDS = re.compile(r"[A-Za-z]{2}[,:]? [A-Za-z]")
 MESSAGE = re.compile(r"\b(message|warning|refusal|obstacle|why|problem|undone|fault|failure)\b(?!->)|\b(err|why|error)(->|\.)text")
@@ -98,8 +92,10 @@ def find_faults(texts, excuses):
 def check_sentences_see():
     """The check finds each way to match a sentence, and passes what is no sentence."""
     header = '#define GONE_TEXT \\\n    "The agent is gone"\n'
-    bad = [("a.c", 'strstr(text, "has been removed")'), ("a.c", "text_ends_with(f(s, g(1)), GONE_TEXT)"), ("a.c", 'strstr(err->text, "DRAINING")'),
-           ("a.c", 'strcmp(s,\n "Not found") == 0'), ("a.c", 'sscanf(s, "exited with %d", &n)'), ("a.c", 'char mark[] = "is ignored"; strstr(s, mark)'),
+    bad = [("a.c", 'strstr(text, "has been removed")'), ("a.c", "text_ends_with(f(s, g(1)), GONE_TEXT)"),
+           ("a.c", 'strstr(err->text, "DRAINING")'),
+           ("a.c", 'strcmp(s,\n "Not found") == 0'), ("a.c", 'sscanf(s, "exited with %d", &n)'),
+           ("a.c", 'char mark[] = "is ignored"; strstr(s, mark)'),
            ("a.js", "x = !/^Not started/.test(s)"), ("a.js", "s.includes('was changed')"), ("a.js", "s === 'Not found'")]
     good = [("a.c", 'strstr(url, "://")'), ("a.c", "strcmp(a->message, b->message)"), ("a.c", 'strncmp(value, "Basic ", 6)'),
             ("a.c", 'log_info("has been removed")'), ("a.js", "x = /^TASK_/.test(s)"), ("src/core/model/sentences.c", bad[0][1])]
