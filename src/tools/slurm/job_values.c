@@ -42,6 +42,7 @@ static const char *reason_of(const struct slurm_job *job)
                                           {"OUT_OF_MEMORY", "OutOfMemory"},
                                           {"NODE_FAIL", "NodeDown"},
                                           {"Maintenance", "ReqNodeNotAvail"},
+                                          {"Volume", "ReqNodeNotAvail"},
                                           {"UserLimit", "AssociationResourceLimit"},
                                           {"NeverFits", "PartitionConfig"}};
     const char *reason = json_tree_text(job->element, "reason");

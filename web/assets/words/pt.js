@@ -430,6 +430,7 @@ export default {
   'Waiting': 'Esperando',
   'Waits for another run': 'Espera por outra execução',
   'Waits for its retry': 'Espera a nova tentativa',
+  'Waits for its volume': 'Espera o seu volume',
   'Its user was removed': 'O seu usuário foi removido',
   'Waits for its time': 'Espera a hora marcada',
   'Waits for earlier runs': 'Espera execuções anteriores',

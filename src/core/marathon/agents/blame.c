@@ -508,7 +508,7 @@ static void count_program(struct blame *all, struct known_agent *agent, const st
         if (other != NULL)
             map_remove(&other->programs, name);
     }
-    if (!is_only_here || spec->constraint_count > 0 || spec->volume_count > 0)
+    if (!is_only_here || spec->constraint_count + spec->volume_count + spec->mount_count > 0)
         return;
     if (agent->programs.count < (size_t)2 * PROGRAMS_MIN)
         map_put(&agent->programs, name, agent);

@@ -52,9 +52,9 @@ static void warn_of_relative(struct rest_call *c, const Marathon__App *app,
              !is_provided(c->arena, app, host))
         rest_warn(c,
                   "%s: the volume at '%.200s' loses its data at each restart, because the relative "
-                  "hostPath '%.200s' is in the task's sandbox. To keep data, replace hostPath by "
-                  "\"persistent\": {\"size\": MB}",
-                  app->id, inner, host);
+                  "hostPath '%.200s' is in the task's sandbox. To keep data, write the entry "
+                  "{volume: NAME, containerPath: %.200s}",
+                  app->id, inner, host, inner);
 }
 
 // ---- a persistent volume that an image's program does not find ----

@@ -73,6 +73,8 @@ const char *job_run_tell(struct job_run *run, size_t *looks)
 {
     if (run->message != NULL || run->app == NULL || run->app->scheduled_count == 0)
         return run->message;
+    if (volumes_hinder(run->job->marathon, &run->app->current))
+        return "it waits for its volume";
     bool is_known = is_fit_known(run);
     const char *misfit = is_known || *looks < ANSWER_LOOKS_MAX ? job_run_misfit(run) : NULL;
     if (!is_known)

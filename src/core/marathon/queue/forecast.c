@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "marathon/queue/round.h"
+#include "marathon/volumes/volume.h"
 
 #define FRESH_NS NS_PER_S        // a forecast lasts so long, unless the queue changes
 #define COSTLY_NS (2 * NS_PER_S) // a costly one lasts so long in any case
@@ -592,6 +593,8 @@ static const char *find_queued_reason(const struct run *run)
     struct forecast *f = get_forecast(run->marathon);
     if (run->reservation != NULL && !booking_lets_start(run, marathon_now_ms(run->marathon)))
         return "Reservation";
+    if (run->app != NULL && volumes_hinder(run->marathon, &run->app->current))
+        return "Volume";
     enum fit fit = line_find_fit(run->line);
     if (fit == FIT_NEVER)
         return "NeverFits";

@@ -8,7 +8,9 @@
 #include "marathon/instances/app.h"
 #include "marathon/state/rest.h"
 
-#define MEMBER_VOLUME "a persistent volume, which the service reserves in its own name"
+#define MEMBER_VOLUME                                                                              \
+    "a persistent volume of the app itself (write the entry {volume: NAME, containerPath: PATH} "  \
+    "instead)"
 
 // Whether an admin's definition for the user `next` would take work from a member, or from one who
 // was. `maker` and `user` are those of the present definition. All three may be NULL.

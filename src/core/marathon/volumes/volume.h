@@ -45,6 +45,7 @@ double volumes_lacking_disk(const struct marathon *m, const struct spec *spec); 
 // exist yet is no reason.
 const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
                                   struct arena *arena);
+bool volumes_hinder(const struct marathon *m, const struct version *version); // there is a reason
 // Returns whether the master's list of agents is new enough to conclude that a volume is absent.
 bool volumes_are_known(struct marathon *m);
 // Creates the version's volumes that do not exist, on the offer's agent. The rest is as above.

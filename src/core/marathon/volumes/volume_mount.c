@@ -159,6 +159,14 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
     return NULL;
 }
 
+bool volumes_hinder(const struct marathon *m, const struct version *version)
+{
+    if (version->spec.mount_count == 0)
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return volumes_find_obstacle(m, version, arena) != NULL;
+}
+
 bool volumes_are_known(struct marathon *m)
 {
     if (nodes_are_answered(m) && m->volumes->list_count == nodes_count_lists(m))

@@ -12,12 +12,14 @@
 #include "cli/cli_drain.h"
 #include "cli/cli_parts.h"
 #include "cli/node/cli_node.h"
+#include "cli/volume/cli_volume.h"
 #include "model/task_state.h"
 
 struct cost {
     const struct cli_node *node;
     size_t task_count;
     struct json_tree *volumes; // their ids
+    struct json_tree *named;   // the names of the named volumes whose current copy is there
     bool has_absent_agent;     // the master knows no volumes of such an agent
     bool has_silent_agent;     // it will not hear that it must kill its tasks
     // The masters that would remain. Both are 0 if the node is no master.
@@ -71,6 +73,24 @@ static int count_masters(struct cli *cli, struct cost *cost, struct error *err)
     return 0;
 }
 
+// Unlike the master, the service remembers the volumes of an absent agent.
+static void find_named_volumes(struct cli *cli, struct cost *cost)
+{
+    const struct json_tree *rows;
+    struct error ignored;
+    cost->named = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    if ((cost->volumes->count == 0 && !cost->has_absent_agent) ||
+        cli_volume_read_rows(cli, &rows, &ignored) != 0)
+        return;
+    JSON_TREE_FOREACH (rows, row) {
+        if (json_tree_has(row, "app") || json_tree_has(row, "copyOf"))
+            continue;
+        NODE_AGENTS_FOREACH (cost->node, agent)
+            if (strcmp(agent->id, json_tree_text(row, "agentId")) == 0)
+                json_tree_add(cost->named, json_tree_copy(cli->arena, json_tree_get(row, "name")));
+    }
+}
+
 static int find_cost(struct cli *cli, struct cost *cost, struct error *err)
 {
     const struct cli_node *node = cost->node;
@@ -79,6 +99,7 @@ static int find_cost(struct cli *cli, struct cost *cost, struct error *err)
         cost->has_absent_agent |= agent->presence != AGENT_IS_REGISTERED;
         cost->has_silent_agent |= !node_agent_is_connected(agent);
     }
+    find_named_volumes(cli, cost);
     int r = cli_master_walk_tasks(cli, count_task, cost, err);
     if (r == 0)
         r = count_masters(cli, cost, err);
@@ -115,8 +136,17 @@ static void tell_tasks_and_volumes(struct cli *cli, const struct cost *cost)
         fprintf(stderr, "  Volumes:  %zu: %s.\n", volumes, cli_node_join(cli, cost->volumes, ", "));
     else
         fprintf(stderr, "  Volumes:  not known while the node is away.\n");
+    if (cost->named->count == 0) {
+        fprintf(stderr,
+                "            Their data stays on its disks. Their apps get new, empty volumes.\n");
+        return;
+    }
     fprintf(stderr,
-            "            Their data stays on its disks. Their apps get new, empty volumes.\n");
+            "            Their data stays on its disks. Apps' own volumes are replaced by empty "
+            "ones.\n"
+            "            No task could mount these named volumes any more: %s.\n"
+            "            `mesos volume move NAME NODE` saves a volume while its node answers.\n",
+            cli_node_join(cli, cost->named, ", "));
 }
 
 static void tell_cost(struct cli *cli, const struct cost *cost)

@@ -232,6 +232,11 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
     return 0;
 }
 
+static const struct json_tree *volumes_of(const struct json_tree *app)
+{
+    return json_tree_get(json_tree_get(app, "container"), "volumes");
+}
+
 static int run_app_info(struct cli *cli, struct error *err)
 {
     struct json_tree *json, *pod;
@@ -261,6 +266,11 @@ static int run_app_info(struct cli *cli, struct error *err)
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_app_first_line(cli, cmd) : NULL);
     const char *user = json_tree_text(app, "user");
     cli_field(cli, "User", user[0] != '\0' ? cli_clean(cli->arena, user) : NULL);
+    JSON_TREE_FOREACH (volumes_of(app), one)
+        if (json_tree_has(one, "volume"))
+            cli_fieldf(cli, "Volume", "%s at %s%s", json_tree_text(one, "volume"),
+                       json_tree_text(one, "containerPath"),
+                       text_is_equal(json_tree_text(one, "mode"), "RO") ? ", read-only" : "");
     cli_field(cli, "Version", json_tree_text(app, "version"));
     const char *message = json_tree_text(failure, "message");
     if (failure->type == JSON_TREE_OBJECT)
@@ -378,11 +388,17 @@ static int run_app_delete(struct cli *cli, struct error *err)
         r = find_app(cli, &app, err);
     if (r != 0)
         return r;
+    const char *kept = "";
+    if (pod == NULL)
+        JSON_TREE_FOREACH (volumes_of(app), one)
+            if (json_tree_has(one, "volume"))
+                kept = arena_printf(cli->arena, "%sThe volume %s is kept. ", kept,
+                                    json_tree_text(one, "volume"));
     if (cli_app_has_volumes(pod != NULL ? pod : app))
-        r = cli_confirm(cli, err, "Delete %s, and destroy its volumes with their data?",
-                        cli->words[0]);
+        r = cli_confirm(cli, err, "%sDelete %s, and destroy its %svolumes with their data?", kept,
+                        cli->words[0], kept[0] != '\0' ? "own persistent " : "");
     else
-        r = cli_confirm(cli, err, "Delete %s and end all its instances?", cli->words[0]);
+        r = cli_confirm(cli, err, "%sDelete %s and end all its instances?", kept, cli->words[0]);
     const char *id = pod != NULL ? json_tree_text(pod, "id") : cli->words[0];
     const struct cli_change change = {
         .method = "DELETE",
@@ -392,7 +408,11 @@ static int run_app_delete(struct cli *cli, struct error *err)
         .is_pod = pod != NULL,
         .done = "Deleted",
     };
-    return r != 0 ? r : cli_app_change(cli, &change, err);
+    if (r == 0)
+        r = cli_app_change(cli, &change, err);
+    if (r == 0 && kept[0] != '\0')
+        cli_say(cli, "%s`mesos volume remove` destroys a volume", kept);
+    return r;
 }
 
 // ---- the commands ----
@@ -554,7 +574,8 @@ const struct cli_command cli_app_commands[] = {
      .run = cli_app_rollback},
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
-     .help = "Its instances get their grace period. Its persistent volumes are destroyed.",
+     .help = "Its instances get their grace period. Its own persistent volumes are destroyed, and "
+             "its named volumes are kept.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE, UNTIL_DONE, YES},
      .examples = {{"app delete shop/web", "ask for confirmation first"},

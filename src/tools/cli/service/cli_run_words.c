@@ -18,6 +18,7 @@ static const char *const reasons[][2] = {
     {"UserLimit", "its user is at a limit"},
     {"Maintenance", "waits for the end of maintenance"},
     {"Reservation", "waits because of a reservation"},
+    {"Volume", "waits for its volume"},
     {"Held", "is held"},
     {"HeldByAdmin", "is held by an admin"},
     {"HeldByRestore", "is held by a restore"},
