@@ -127,7 +127,7 @@ static bool is_proof(struct marathon *m, const struct entry *e)
 {
     uint32_t incarnation;
     if (e->task.origin != ORIGIN_UNKNOWN)
-        return stamp_is_proof(m, &e->stamp, m->epochs->has_restored || inherit_is_taking_over(m));
+        return stamp_is_proof(m, &e->stamp, m->epochs->has_restored || m->epochs->has_taken_over);
     if (m->epochs->restored_at != 0)
         return false;
     const struct instance *i = instance_of_task(m, e->task.id, &incarnation);
@@ -300,6 +300,10 @@ static void take_list(struct reading *l, bool is_whole)
     runs_settle(m);
     if (!is_whole)
         return;
+    if (m->epochs->has_taken_over && !m->epochs->has_listed_loss) {
+        m->epochs->has_listed_loss = true;
+        marathon_keep(m, &stored_inheritance, "");
+    }
     reservations_take_agents(m, &l->agents);
     for (struct entry *e = l->entries; e < end; e++)
         if (e->is_live)

@@ -180,6 +180,21 @@ static void test_one_restore_accounts_for_an_epoch(void **state)
     story_end(&s);
 }
 
+static void test_a_copy_from_after_a_loss_is_noticed(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/apps", APP("/web"), 201);
+    story_save(&s);
+    story_restart(&s);
+    change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
+    story_restore(&s);
+    story_pass(&s, 30);
+    assert_true(w->task_count == 2 && !w->tasks[1].is_killed && is_listed(&s, &w->tasks[1]));
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +203,7 @@ int main(void)
         WITH(backup, test_each_launch_has_one_stamp_that_no_user_sets),
         WITH(backup, test_only_a_stamp_tells_of_a_task_that_was_given_up),
         WITH_BOTH(test_no_clock_decides),
+        WITH_BOTH(test_a_copy_from_after_a_loss_is_noticed),
         WITH_BOTH(test_a_newer_task_without_a_stamp_waits_for_a_person),
         WITH_BOTH(test_one_restore_accounts_for_an_epoch),
     };

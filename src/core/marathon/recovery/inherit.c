@@ -51,6 +51,8 @@ static void begin(struct marathon *m, bool has_tasks)
 void inherit_begin(struct marathon *m)
 {
     begin(m, true);
+    m->epochs->has_taken_over = true;
+    m->epochs->has_listed_loss = false;
     marathon_keep(m, &stored_inheritance, "");
     listing_want(m, true); // for the lost epochs, and the numbers of runs that have ended
 }
@@ -76,6 +78,7 @@ static char *write_inheritance(const struct marathon *m, const char *id)
     struct json_writer w;
     doc_begin(&w, &text);
     JSON_KEY_BOOL(&w, "tasks", m->inheritance->has_tasks);
+    JSON_KEY_BOOL(&w, "listed", m->epochs->has_listed_loss);
     JSON_KEY_I64(&w, "lostAt", m->inheritance->lost_at);
     DOC_OPEN_OBJECT(&w, "users");
     MAP_FOREACH (&m->unlisted->accepted, app)
@@ -90,6 +93,8 @@ static int read_inheritance(struct marathon *m, const struct stored_record *reco
 {
     (void)err;
     begin(m, json_tree_is_true(record->json, "tasks"));
+    m->epochs->has_listed_loss = json_tree_is_true(record->json, "listed");
+    m->epochs->has_taken_over = m->inheritance->has_tasks && !m->epochs->has_listed_loss;
     m->inheritance->lost_at = json_tree_integer(record->json, "lostAt");
     JSON_TREE_FOREACH (json_tree_get(record->json, "users"), app)
         if (app->key != NULL && app->text != NULL)

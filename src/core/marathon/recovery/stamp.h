@@ -34,6 +34,8 @@ struct epochs {
     int64_t restored_at;      // ms, for people: the last restore; 0: there was none
     int64_t restored_version; // later versions are changes since that restore
     bool has_restored;        // that was in this process
+    bool has_taken_over;      // this process is the first to see the tasks of a lost state
+    bool has_listed_loss;     // some process has seen them
     bool awaits_agents;       // they may still return with tasks from before that restore
 };
 
