@@ -363,7 +363,10 @@ static bool use_copy(struct rest_call *c, struct volume_copy *copy)
 
 static bool use_reservation(struct rest_call *c, struct reservation *r)
 {
-    return REFUSE(c, 409, "'%s' has no choice to make", r->app->id);
+    struct error err;
+    if (volumes_hold_reservation(c->marathon, r->id))
+        return REFUSE(c, 409, "The volume '%s' is being moved or resized", c->id);
+    return reservation_choose(r, &err) == 0 || REFUSE(c, 409, "%s", err.text);
 }
 
 static void rest_use_copy(struct rest_call *c)
@@ -401,6 +404,15 @@ static bool remove_reservation(struct rest_call *c, struct reservation *r)
     if (r->holder != NULL || volumes_hold_reservation(c->marathon, r->id))
         return REFUSE(c, 409, "An instance of '%s' has the volume '%s'. Scale the app down first",
                       r->app->id, c->id);
+    if (r->is_live)
+        return REFUSE(c, 409, "A task that the service does not list has the volume '%s'", c->id);
+    if (r->is_stray) {
+        map_remove(&c->marathon->reservations->strays, r->id);
+        reservation_keep(r);
+        r->is_stray = false;
+        map_put(&c->marathon->reservations->by_id, r->id, r);
+        marathon_note_role(c->marathon, r->role);
+    }
     reservation_give_up(r);
     return true;
 }

@@ -59,17 +59,21 @@ static int compare_rows(const void *left, const void *right)
 // The caller frees the rows.
 static struct volume_row *list_rows(const struct marathon *m, size_t *ret_count)
 {
+    const struct map *const lists[] = {reservations_all(m), reservations_strays(m)};
     size_t most = m->volumes->copies.count, count = 0;
-    MAP_FOREACH (reservations_all(m), entry)
-        most += ((const struct reservation *)entry->value)->volume_count;
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+        MAP_FOREACH (lists[i], entry)
+            most += ((const struct reservation *)entry->value)->volume_count;
     struct volume_row *rows = mem_calloc(most + 1, sizeof(*rows));
     MAP_FOREACH (&m->volumes->copies, entry)
         if (has_own_row(m, entry->value))
             rows[count++] = row_of_copy(m, entry->value);
-    MAP_FOREACH (reservations_all(m), entry) {
-        struct reservation *r = entry->value;
-        for (size_t at = 0; r->app != NULL && at < r->volume_count; at++)
-            rows[count++] = row_of_kept(m, r, at);
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        MAP_FOREACH (lists[i], entry) {
+            struct reservation *r = entry->value;
+            for (size_t at = 0; (r->app != NULL || r->is_stray) && at < r->volume_count; at++)
+                rows[count++] = row_of_kept(m, r, at);
+        }
     }
     *ret_count = count;
     return rows;
@@ -92,7 +96,10 @@ const char *volume_row_user(const struct marathon *m, const struct volume_row *r
 {
     if (row->reservation == NULL)
         return row->copy->user;
-    const char *user = app_user(row->reservation->app);
+    const struct reservation *r = row->reservation;
+    if (r->is_stray) // without a known user, it is the admins'
+        return r->user != NULL && strcmp(r->user, NO_USER) != 0 ? r->user : "root";
+    const char *user = app_user(r->app);
     return user != NULL ? user : m->options.user;
 }
 
@@ -101,11 +108,15 @@ int64_t volume_row_size(const struct marathon *m, const struct volume_row *row)
     if (row->copy != NULL)
         return row->copy->size;
     const struct node_volume *listed = volume_row_listed(m, row);
+    if (listed == NULL && (row->reservation->volumes[row->at].size > 0 || row->reservation->is_stray))
+        return (int64_t)row->reservation->volumes[row->at].size;
+    if (listed != NULL)
+        return listed->size;
     const struct spec *spec = &row->reservation->app->current.spec;
-    for (size_t i = 0; listed == NULL && i < spec->volume_count; i++)
+    for (size_t i = 0; i < spec->volume_count; i++)
         if (strcmp(spec->volumes[i].path, row->reservation->volumes[row->at].path) == 0)
             return (int64_t)spec->volumes[i].size;
-    return listed != NULL ? listed->size : 0;
+    return 0;
 }
 
 const struct node_volume *volume_row_listed(const struct marathon *m, const struct volume_row *row)
@@ -115,6 +126,17 @@ const struct node_volume *volume_row_listed(const struct marathon *m, const stru
         if (text_is_equal(node->volumes[i].id, id_of(row)))
             return &node->volumes[i];
     return NULL;
+}
+
+static const char *find_state_of(const struct reservation *r)
+{
+    if (r->is_missing)
+        return "missing";
+    if (r->is_stray)
+        return "unclaimed";
+    if (r->is_doubted && reservations_await_choice(r->app))
+        return "undecided";
+    return !r->is_used ? "creating" : r->holder == NULL ? "spare" : "ready";
 }
 
 const char *volume_row_state(const struct marathon *m, const struct volume_row *row)
@@ -130,10 +152,7 @@ const char *volume_row_state(const struct marathon *m, const struct volume_row *
     if (!copy_is_reachable(m, &(struct volume_copy){.agent_id = TEXT(agent_of(row))}))
         return "unreachable";
     if (copy == NULL)
-        return row->reservation->is_missing       ? "missing"
-               : !row->reservation->is_used       ? "creating"
-               : row->reservation->holder == NULL ? "spare"
-                                                  : "ready";
+        return find_state_of(row->reservation);
     if (copy->is_missing)
         return "missing";
     if (v == NULL)
@@ -202,7 +221,7 @@ static void show_row(struct rest_call *c, const struct volume_row *row, struct m
     const char *message = v != NULL ? v->message : map_get(&m->volumes->messages, id_of(row));
     DOC_KEY_OPTIONAL(w, "message", message);
     if (r != NULL) {
-        JSON_KEY_STRING(w, "app", r->app->id);
+        JSON_KEY_STRING(w, "app", r->is_stray ? r->stray_of : r->app->id);
         JSON_KEY_STRING(w, "reservation", r->id);
     } else if (v == NULL) {
         JSON_KEY_STRING(w, "copyOf", row->copy->name);
