@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/adopt.h"
+#include "marathon/definition/doc.h"
 #include "marathon/inspection.h"
 #include "marathon/volumes/reservation.h"
 #include "volume_stories.h"
@@ -45,7 +46,10 @@ static void choose(struct story *s, const char *volume)
     struct world *w = &s->w;
     assert_non_null(strstr(show_troubles(w), arena_printf(w->arena, "volume use %s", volume)));
     assert_non_null(find_warning(w, "mesos volume use"));
-    assert_int_equal(reservation_choose(reservation_lookup_volume(w->core, volume), NULL), 0);
+    const char *path = arena_printf(w->arena, "/v2/volumes/%s", volume);
+    world_get(w, "/v2/volumes");
+    assert_non_null(strstr(w->answer.body.data, "undecided"));
+    assert_int_equal(world_ask(w, "POST", arena_printf(w->arena, "%s/use", path), NULL), 200);
     story_pass(s, 40);
     assert_null(strstr(show_troubles(w), "volume_in_doubt"));
     assert_string_equal(live_volume(w), volume);
@@ -333,6 +337,24 @@ static void test_a_person_chooses_between_volumes(void **state)
         expect_volume_to_stay(&s, volume);
         story_end(&s);
     }
+}
+
+static void test_a_volume_that_no_app_claims_is_listed_and_removed(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *path = arena_printf(w->arena, "/v2/volumes/%s", live_volume(w));
+    story_lose_state(&s);
+    story_pass(&s, 5);
+    assert_true(doc_is(json_tree_get(world_get(w, path), "volume"), "state", "unclaimed"));
+    assert_int_equal(world_ask(w, "DELETE", path, NULL), 409);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    story_restart(&s);
+    change(&s, "DELETE", path, NULL, 204);
+    assert_true(world_is_free(w));
+    story_end(&s);
 }
 
 static void test_a_choice_that_cannot_be_followed_is_refused(void **state)
@@ -662,6 +684,7 @@ int main(void)
         cmocka_unit_test(test_a_definition_with_another_type_of_disk),
         cmocka_unit_test(test_a_pod_keeps_its_volume),
         cmocka_unit_test(test_a_person_chooses_between_volumes),
+        cmocka_unit_test(test_a_volume_that_no_app_claims_is_listed_and_removed),
         cmocka_unit_test(test_a_choice_that_cannot_be_followed_is_refused),
         cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
         cmocka_unit_test(test_only_a_live_task_rules_out_a_spare_of_the_backup),

@@ -7,7 +7,7 @@
 #include "world_master.h"
 
 #define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
-#define MOUNT(name) "{'volume':'" name "','containerPath':'/data','size':100}"
+#define MOUNT(name) "{'volume':'" name "','containerPath':'data','size':100}"
 #define APP(id, more, mounts)                                                                      \
     "{'id':'" id "','cmd':'x','cpus':1," more "'container':{'volumes':[" mounts "]}}"
 #define DB APP("/db", "", MOUNT("data"))
@@ -279,6 +279,36 @@ static void test_a_resize_needs_no_restart(void **state)
     finish(&c);
 }
 
+static void test_a_resize_that_the_master_refuses_ends(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "POST", "/v2/volumes/data/resize", "{'size':200}", 202, "");
+    w->loses_calls = true;
+    master_offer(w);
+    world_store(w);
+    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
+    Mesos__V1__Scheduler__Event__UpdateOperationStatus update =
+        MESOS__V1__SCHEDULER__EVENT__UPDATE_OPERATION_STATUS__INIT;
+    Mesos__V1__OperationStatus status = MESOS__V1__OPERATION_STATUS__INIT;
+    Mesos__V1__OperationID id = MESOS__V1__OPERATION_ID__INIT;
+    id.value = FORMAT(w, "volume:%s/1", volume_of(&w->tasks[0]));
+    status.operation_id = &id;
+    status.state = MESOS__V1__OPERATION_STATE__OPERATION_ERROR;
+    status.message = TEXT("Not authorized");
+    update.status = &status;
+    event.type = MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS;
+    event.update_operation_status = &update;
+    marathon_take_event(w->core, &event, w->now);
+    w->loses_calls = false;
+    pass(&c, 10);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "Not authorized");
+    assert_string_equal(list(&c), "data a1 100 ready");
+    assert_false(w->wants_offers);
+    finish(&c);
+}
+
 static void test_a_move_survives_a_restart_at_any_time(void **state)
 {
     (void)state;
@@ -364,6 +394,28 @@ static void test_a_person_goes_back_to_the_original(void **state)
     pass(&c, 20);
     expect_db(&c, 1, 2);
     assert_true(directory(&c, moved)->is_sealed);
+    finish(&c);
+}
+
+// The volume may have moved away since that order, to a node that has not returned yet.
+static void test_a_backup_unseals_nothing(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    const char *original = volume_of(&w->tasks[0]);
+    c.copy_status = 503;
+    move_to(&c, "a2");
+    pass(&c, 30);
+    send(&c, "DELETE", "/v2/volumes/data/move", "", 200, "");
+    map_put(&w->stored, "backup", TEXT("{}"));
+    restart(&c);
+    pass(&c, 100);
+    assert_true(directory(&c, original)->is_sealed);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "undecided");
+    send(&c, "POST", "/v2/volumes/data/use", "", 200, "");
+    pass(&c, 20);
+    expect_db(&c, 1, 2);
     finish(&c);
 }
 
@@ -475,6 +527,11 @@ static void test_members_have_only_their_own(void **state)
     send(&c, "POST", "/v2/volumes", "{'name':'x','size':5}", 403, "");
     pass(&c, 30);
     assert_int_equal(w->task_count, 1);
+    w->login = "ann";
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 10);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "\"usedBy\":[]");
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
     finish(&c);
 }
 
@@ -520,6 +577,8 @@ int main(void)
         cmocka_unit_test(test_the_first_task_creates_a_volume_where_it_fits),
         cmocka_unit_test(test_jobs_run_where_their_volume_is),
         cmocka_unit_test(test_a_resize_needs_no_restart),
+        cmocka_unit_test(test_a_resize_that_the_master_refuses_ends),
+        cmocka_unit_test(test_a_backup_unseals_nothing),
         cmocka_unit_test(test_a_move_survives_a_restart_at_any_time),
         cmocka_unit_test(test_a_move_that_fails_returns_to_the_original),
         cmocka_unit_test(test_a_loaded_move_that_is_cancelled_keeps_its_target),

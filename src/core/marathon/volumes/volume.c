@@ -51,12 +51,19 @@ void volume_note(struct marathon *m, struct volume *v, const char *format, ...)
     volume_keep(m, v);
 }
 
+// Only admins can run a task as root, and that task could mount the directory anyway.
+bool volume_allows_user(const struct marathon *m, const struct volume *v, const char *user)
+{
+    user = doc_filled(user) != NULL ? user : m->options.user;
+    return strcmp(user, v->user) == 0 || strcmp(user, "root") == 0;
+}
+
 bool volume_is_mounted_by(const struct volume *v, const struct instance *i)
 {
     const struct spec *spec = &i->app->current.spec;
     for (size_t at = 0; at < spec->mount_count; at++)
         if (strcmp(spec->mounts[at].name, v->name) == 0)
-            return true;
+            return volume_allows_user(i->marathon, v, app_user(i->app));
     return false;
 }
 

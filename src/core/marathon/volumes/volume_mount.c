@@ -12,19 +12,12 @@ static const struct volume *find(const struct marathon *m, const char *name)
     return map_get(&m->volumes->by_name, name);
 }
 
-// Only admins can run a task as root, and that task could mount the directory anyway.
-static bool may_mount(const struct marathon *m, const struct volume *v, const char *user)
-{
-    user = doc_filled(user) != NULL ? user : m->options.user;
-    return strcmp(user, v->user) == 0 || strcmp(user, "root") == 0;
-}
-
 // ---- definitions ----
 
 static bool check_owner(struct rest_call *c, const char *id, const char *user,
                         const struct volume *v)
 {
-    if (may_mount(c->marathon, v, user))
+    if (volume_allows_user(c->marathon, v, user))
         return true;
     if (asker_is_member(c))
         return asker_refuse(
@@ -123,7 +116,7 @@ static const char *tell_obstacle(const struct marathon *m, const struct volume *
                                  struct arena *arena)
 {
     const struct volume_copy *copy = v->current;
-    if (!may_mount(m, v, user))
+    if (!volume_allows_user(m, v, user))
         return "is another user's";
     if (v->is_undecided)
         return "has several copies. `mesos volume list` shows them, and `mesos volume use` chooses";

@@ -101,6 +101,8 @@ static void finish_reservation(struct marathon *m, struct reservation *r)
         copy_free(m, v->target);
         volume_free(m, v);
     }
+    doc_free_texts(TAKE_PTR(r->values), r->value_count); // they were the former agent's
+    r->value_count = 0;
     map_put(&m->reservations->by_id, r->id, r);
     marathon_keep(m, &stored_reservation, r->id);
     reservation_use(r);
@@ -164,6 +166,12 @@ void volumes_restore(struct marathon *m)
 {
     MAP_FOREACH (&m->volumes->by_name, entry) {
         struct volume *v = entry->value;
+        if (v->current->is_unsettled) { // a later state may have sealed it for good
+            v->current->is_unsettled = false;
+            v->is_undecided = v->current->reservation == NULL;
+            copy_keep(m, v->current);
+            volume_keep(m, v);
+        }
         if (v->target == NULL || !v->transfer.is_loaded)
             continue;
         // The agents know how far it has come. The target is found again like any unknown copy.
@@ -268,7 +276,8 @@ static void take_progress(struct marathon *m, struct volume *v, int status,
                           const struct json_tree *json)
 {
     int64_t bytes = status == 200 ? v->transfer.total : json_tree_integer(json, "bytes");
-    if (bytes > v->transfer.bytes || status == 200) {
+    if (bytes > v->transfer.most_bytes || status == 200) {
+        v->transfer.most_bytes = bytes;
         v->transfer.progress_at = m->now.mono;
         if (v->message != NULL)
             volume_keep(m, v);
@@ -386,7 +395,8 @@ static void settle_copy(struct marathon *m, struct volume_copy *copy)
     bool is_due = copy->state != COPY_MADE || (is_current && v->size != copy->size);
     all->wants_offers |= is_due && copy_is_reachable(m, copy);
     all->new_count += copy->state == COPY_NEW;
-    if (copy->is_unsettled && (v == NULL || v->target == NULL) && may_ask(m, copy)) {
+    if (copy->is_unsettled && (v == NULL || (v->target == NULL && !v->is_undecided)) &&
+        may_ask(m, copy)) {
         copy->was_current = is_current;
         ask(m, copy, REQUEST_SETTLE, is_current ? "/volumes/unseal" : "/volumes/seal", NULL);
     }

@@ -9,6 +9,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume_parts.h"
+#include "model/causes.h"
 #include "model/volume_labels.h"
 
 #define OPERATION(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
@@ -177,6 +178,7 @@ static void resize(struct order *o, struct volume *v, const Mesos__V1__Resource 
         note_no_room(o, v, more);
         return;
     }
+    v->current->former_size = v->current->size;
     mem_free(TAKE_PTR(v->message));
     volume_keep(o->m, v);
 }
@@ -282,24 +284,26 @@ size_t volumes_create_lacking(struct marathon *m, const struct version *version,
 void volumes_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status)
 {
     const char *id = WIRE_GET(status->operation_id, value);
-    if (id == NULL || !text_starts_with(id, ID_PREFIX) ||
-        status->state != MESOS__V1__OPERATION_STATE__OPERATION_FAILED)
+    bool is_of_agent = status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED;
+    bool is_of_master = status->state == MESOS__V1__OPERATION_STATE__OPERATION_ERROR &&
+                        operation_cause(status) != CODE_INVALID_OFFERS;
+    if (id == NULL || !text_starts_with(id, ID_PREFIX) || (!is_of_agent && !is_of_master))
         return;
     id += strlen(ID_PREFIX);
     struct volume_copy *copy = map_get_n(&m->volumes->copies, id, strcspn(id, "/"));
     if (copy == NULL)
         return;
     const char *why = status->message != NULL ? status->message : "no reason given";
-    log_warning("The agent on %s has refused to change the volume %s: %s", copy->node, copy->id,
-                why);
+    log_warning("A change of the volume %s on %s was refused: %s", copy->id, copy->node, why);
     struct volume *v = copy_find_volume(m, copy);
     copy->is_refused = copy->state == COPY_REMOVING;
     m->volumes->is_touched = true;
     if (v == NULL)
         return;
-    volume_note(m, v, "The agent on %s has refused it: %.500s", copy->node, why);
+    volume_note(m, v, "The %s has refused it: %.500s", is_of_agent ? "agent" : "master", why);
     if (v->target == copy)
         volume_cancel_move(m, v);
     else if (v->current == copy)
-        v->size = copy->size;
+        v->size = copy->former_size != 0 ? copy->former_size : copy->size;
+    volume_keep(m, v);
 }

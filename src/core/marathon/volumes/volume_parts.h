@@ -25,19 +25,21 @@ struct volume_copy {
     enum copy_state state;
     bool is_unsettled; // its agent has yet to seal it, or to unseal it if it is the current copy
     // The rest is not stored.
-    bool is_missing;    // the master lists its agent without it
-    bool is_asking;     // a request to its agent is under way
-    bool was_current;   // when that request was sent
-    bool has_tried;     // to settle it
-    bool is_refused;    // its agent has not destroyed it, so the next try waits
-    int64_t ask_at;     // monotonic: no request goes before then
-    int64_t changed_at; // monotonic: when its last operation was sent; 0: none was
+    bool is_missing;     // the master lists its agent without it
+    bool is_asking;      // a request to its agent is under way
+    bool was_current;    // when that request was sent
+    int64_t former_size; // before the last resize that was sent; 0: none was
+    bool has_tried;      // to settle it
+    bool is_refused;     // its agent has not destroyed it, so the next try waits
+    int64_t ask_at;      // monotonic: no request goes before then
+    int64_t changed_at;  // monotonic: when its last operation was sent; 0: none was
 };
 
 // The progress of a move, which a new leader finds out again.
 struct transfer {
     char *ticket; // from the sealed source; NULL: none yet
     int64_t total, bytes;
+    int64_t most_bytes;  // of any attempt: only more than that is progress
     int64_t progress_at; // monotonic
     bool is_done;
     bool is_loaded; // an older state may have a move that has long ended
@@ -88,6 +90,7 @@ struct volume *copy_find_volume(const struct marathon *m, const struct volume_co
 bool copy_is_in_use(const struct marathon *m, const struct volume_copy *copy); // current, or target
 bool copy_is_lagging(const struct marathon *m, const struct volume_copy *copy);
 bool copy_is_reachable(const struct marathon *m, const struct volume_copy *copy);
+bool volume_allows_user(const struct marathon *m, const struct volume *v, const char *user);
 bool volume_is_mounted_by(const struct volume *v, const struct instance *i); // or will be
 void volumes_wake_at(struct marathon *m, int64_t deadline);
 

@@ -108,7 +108,8 @@ int64_t volume_row_size(const struct marathon *m, const struct volume_row *row)
     if (row->copy != NULL)
         return row->copy->size;
     const struct node_volume *listed = volume_row_listed(m, row);
-    if (listed == NULL && (row->reservation->volumes[row->at].size > 0 || row->reservation->is_stray))
+    if (listed == NULL &&
+        (row->reservation->volumes[row->at].size > 0 || row->reservation->is_stray))
         return (int64_t)row->reservation->volumes[row->at].size;
     if (listed != NULL)
         return listed->size;
@@ -184,8 +185,12 @@ static void collect_users(struct rest_call *c, struct map *lists)
 {
     MAP_FOREACH (instances_all(c->marathon), entry) {
         const struct app *app = ((const struct instance *)entry->value)->app;
-        for (size_t at = 0; at < app->current.spec.mount_count; at++)
-            note_user(c, find_users(c, lists, app->current.spec.mounts[at].name), app->id);
+        for (size_t at = 0; at < app->current.spec.mount_count; at++) {
+            const char *name = app->current.spec.mounts[at].name;
+            const struct volume *v = map_get(&c->marathon->volumes->by_name, name);
+            if (v != NULL && volume_is_mounted_by(v, entry->value))
+                note_user(c, find_users(c, lists, name), app->id);
+        }
     }
 }
 
