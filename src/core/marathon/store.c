@@ -8,14 +8,17 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/recovery/stamp.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/former.h"
+#include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 #include "model/cluster_id.h"
 

@@ -14,11 +14,14 @@
 
 #include "marathon/instances/instance.h"
 #include "marathon/state/rest.h"
+#include "marathon/state/stored.h"
 
 // A retry waits this long for another agent than the one that has failed it.
 #define BLAME_PATIENCE_MS 60000
 // Retries without a limit end after so many launches in a row that could not be started.
 #define BLAME_ENDLESS_STARTS_MAX 30
+
+extern const struct stored_kind stored_rests;
 
 void blame_begin(struct marathon *m);
 void blame_free(struct marathon *m);

@@ -131,14 +131,6 @@ void tenancy_follow(struct instance *i);        // call when its state has chang
 void tenancy_release(struct instance *i);       // its task holds nothing any more
 struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind);
 
-// ---- inherit.c ----
-void inherit_init(struct marathon *m);
-void inherit_free(struct marathon *m);
-// Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
-bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
-// Call at each reconciliation. Returns whether the next one should follow soon.
-bool inherit_reconcile(struct marathon *m);
-
 // ---- events.c ----
 void event_instance_added(struct marathon *m, const struct instance *i, int64_t version);
 void event_instance_changed(struct marathon *m, const struct instance *i, const char *condition);

@@ -35,6 +35,4 @@ void instances_count(const struct marathon *m, struct marathon_counts *counts);
 
 // ---- what it stores ----
 extern const struct stored_kind stored_version, stored_failure, stored_earlier, stored_instance;
-extern const struct stored_kind stored_reservation, stored_reserver, stored_seen_user, stored_freed;
-extern const struct stored_kind stored_inheritance, stored_delay, stored_rests;
-extern const struct stored_kind stored_given_up, stored_stray;
+extern const struct stored_kind stored_delay, stored_freed, stored_given_up;

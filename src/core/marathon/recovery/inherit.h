@@ -8,6 +8,7 @@
 
 #include "marathon/instances/instance.h"
 #include "marathon/recovery/verdict.h"
+#include "marathon/state/stored.h"
 
 // A task of the master's list.
 struct newer_task {
@@ -18,6 +19,15 @@ struct newer_task {
     const char *user;               // NULL: the framework's
     const struct json_tree *record; // for instance_read; NULL: it does not fit the app's definition
 };
+
+// ---- life cycle, and the master's statuses ----
+void inherit_init(struct marathon *m);
+void inherit_free(struct marathon *m);
+// Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
+bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
+// Call at each reconciliation. Returns whether the next one should follow soon.
+bool inherit_reconcile(struct marathon *m);
+extern const struct stored_kind stored_inheritance;
 
 // ---- the framework ----
 void inherit_begin(struct marathon *m); // it has been taken over

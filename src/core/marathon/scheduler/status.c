@@ -11,6 +11,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/findings.h"

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "marathon/instances/instance.h"
+#include "marathon/state/stored.h"
 
 // ---- what an app's owner decides ----
 void reservation_wipe(struct instance *i); // frees its reservation once its task has ended
@@ -87,3 +88,6 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);
 // Returns whether the status answers a question about the agent of a reservation, and acts on it.
 bool reservations_take_probe(struct marathon *m, const Mesos__V1__TaskStatus *status);
+
+// ---- what is stored ----
+extern const struct stored_kind stored_reservation, stored_reserver, stored_seen_user, stored_stray;
