@@ -314,6 +314,25 @@ static void test_a_reservation_with_only_its_volume_is_completed(void **state)
     world_close(&w);
 }
 
+static void test_a_reservation_that_a_crash_kept_from_the_master_is_made_again(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_resizing(&w);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/db", "{\"instances\":2}"), 200);
+    struct resources *before = resources_copy(w.agents[0].left);
+    for (int turn = 0; turn < 100 && resources_is_equal(before, w.agents[0].left); turn++)
+        world_turn(&w, 1);
+    resources_free(w.agents[0].left);
+    w.agents[0].left = before; // as if the call had not arrived
+    world_crash(&w);
+    world_pass(&w, 10);
+    assert_int_equal(world_count(&w, "/db"), 1);
+    world_pass(&w, 15);
+    assert_int_equal(world_count(&w, "/db"), 2);
+    world_close(&w);
+}
+
 // The volumes, the role and the host ports cannot change; all else can.
 static void test_changes(void **state)
 {
@@ -633,6 +652,7 @@ int main(void)
         cmocka_unit_test(test_another_id),
         cmocka_unit_test(test_wipe),
         cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_a_reservation_that_a_crash_kept_from_the_master_is_made_again),
         cmocka_unit_test(test_the_reservation_follows_the_definition),
         cmocka_unit_test(test_a_reservation_with_only_its_volume_is_completed),
         cmocka_unit_test(test_crashes),

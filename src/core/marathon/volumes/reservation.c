@@ -134,6 +134,7 @@ static void on_timer(struct timer *timer, struct instant now)
         reservation_free(r); // it was freed, or its agent is gone
     } else if (r->is_loaded) {
         app_touch(r->app);
+        queue_want_offers(r->marathon);
         reservation_free(r); // in an older copy of the state it may hold data by now
     } else {
         app_touch(r->app);
