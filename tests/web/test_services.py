@@ -343,7 +343,8 @@ def test_by_keyboard(marathon, pages):
     page.wait("location.hash == '#/'")
 
 
-VIEWS = ["#/", "#/group/shop", "#/jobs", "#/pods", "#/?state=running", "#/apps/shop/web", "#/deployments", "#/new", "#/edit/shop/web", "#/apps/none", "#/nowhere"]
+VIEWS = ["#/", "#/group/shop", "#/jobs", "#/pods", "#/volumes", "#/?state=running", "#/apps/shop/web", "#/deployments",
+         "#/new", "#/edit/shop/web", "#/apps/none", "#/nowhere"]
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])

@@ -21,6 +21,7 @@ export const SECTIONS = [
   { id: 'apps', title: t('Apps'), tabs: [
     { path: '/apps', title: t('Apps'), under: ['/group', '/instances', '/new', '/edit'] },
     { path: '/pods', title: t('Pods') },
+    { path: '/volumes', title: t('Volumes') },
     { path: '/deployments', title: t('Deployments') },
   ] },
   { id: 'jobs', title: t('Jobs'), tabs: [

@@ -35,7 +35,11 @@ const PLACES = {
   app: (subject, query) => href(`/apps/${seg(subject)}`, query),
   job: (subject, query) => href(`/jobs/${seg(subject)}`, query),
   run: (subject, query) => href(`/runs/${seg(subject)}`, query),
+  volume: (subject, query) => href(`/volumes/${seg(subject)}`, query),
 };
+
+// Their part is `app`, but their subject is a volume.
+const OF_VOLUMES = ['volume_undecided', 'volume_missing', 'volume_move_stuck'];
 
 /** @param {List} list */
 function sumUp(list) {
@@ -78,7 +82,7 @@ function machineOf({ command, part, subject }) {
 function Item({ trouble }) {
   const [kind, name] = SEVERITIES[trouble.severity] ?? SEVERITIES.warning;
   const [text, remedy] = troubleWords(trouble);
-  const to = PLACES[trouble.part]?.(trouble.subject, { service: /@service\/([^@]+)$/.exec(trouble.id)?.[1] });
+  const to = PLACES[OF_VOLUMES.includes(trouble.kind) ? 'volume' : trouble.part]?.(trouble.subject, { service: /@service\/([^@]+)$/.exec(trouble.id)?.[1] });
   return html`<li class=${kind} data-kind=${trouble.kind}>
     <p class="trouble-when"><span class=${`pill ${kind}`}>${name}</span> <span class="muted"><${Time} at=${trouble.since / 1000} /></span></p>
     <div><p class="trouble-text">${to ? html`<a href=${to}>${text}</a>` : text}</p>

@@ -15,6 +15,7 @@ import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './com
 import { Failures } from './failures.js';
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
+import { Mounts } from './volume_bits.js';
 
 /** What an instance's ports lead to: those of a checked HTTPS port by HTTPS. */
 export function Addresses({ app, task }) {
@@ -68,6 +69,7 @@ function App({ app, warnings }) {
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
   const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
       <${AppActions} app=${app} />
@@ -77,6 +79,7 @@ function App({ app, warnings }) {
       ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
+      [t('Volumes'), mounts.length > 0 ? html`<${Mounts} of=${mounts} />` : null],
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}

@@ -6,6 +6,7 @@ import { t } from '../words.js';
 
 const list = () => import('./list.js');
 const queue = () => import('./queue.js');
+const volumes = () => import('./volumes.js');
 const files = () => import('./files.js');
 
 // Where the frame's search looks from these pages.
@@ -20,6 +21,8 @@ export const routes = [
   { path: '/instances/:task', title: t('Instance'), css: 'pages/files.css', page: () => import('./instance.js') },
   { path: '/pods', title: t('Pods'), key: 'p', page: () => import('./pods.js') },
   { path: '/pods/:pod*', title: t('Pod'), page: () => import('./pods.js') },
+  { path: '/volumes', title: t('Volumes'), key: 'v', part: 'AllVolumes', page: volumes },
+  { path: '/volumes/:volume', title: t('Volume'), part: 'OneVolume', page: volumes },
   { path: '/jobs', title: t('Cron jobs'), key: 'j', search: JOBS, page: () => import('./jobs.js') },
   { path: '/jobs/:job', title: t('Cron job'), search: JOBS, page: () => import('./one_job.js') },
   { path: '/runs', title: t('Batch jobs'), key: 'u', search: RUNS, page: () => import('./runs.js') },

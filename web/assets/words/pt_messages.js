@@ -3,6 +3,21 @@
 // Portuguese for the common messages of masters, agents and services (`said` in ../words.js). {0}, {1} … stand for any text, in
 // this order. The first row that matches a whole message counts. Other messages stay English.
 export default {
+  // volumes
+  'The volume \'{0}\' exists already{1}': 'O volume \'{0}\' já existe{1}',
+  ', and is another user\'s. Choose another name': ', e é de outro usuário. Escolha outro nome',
+  '\'{0}\' is no name for a volume: it {1}': '\'{0}\' não é nome de volume: ele {1}',
+  'must have 1 to 100 letters, digits, \'_\', \'.\' and \'-\', and begin with a letter or digit': 'deve ter de 1 a 100 letras, dígitos, \'_\', \'.\' e \'-\', e começar com letra ou dígito',
+  'The node {0} has {1} MB of disk left, and {2} MB are needed. Nothing was changed': 'O nó {0} tem {1} MB de disco livres, e são necessários {2} MB. Nada foi alterado',
+  'No node has {0} MB of disk left. The most is {1} MB': 'Nenhum nó tem {0} MB de disco livres. O máximo é {1} MB',
+  '\'{0}\' mounts the volume \'{1}\'. Delete it, scale it to 0, or wait for its end': '\'{0}\' monta o volume \'{1}\'. Apague-o, escale-o para 0 ou espere o seu fim',
+  '\'{0}\' has another copy of \'{1}\' mounted. Scale it to 0, or end it, first': '\'{0}\' tem outra cópia de \'{1}\' montada. Antes, escale-o para 0 ou encerre-o',
+  'An instance of \'{0}\' has the volume \'{1}\'. Scale the app down first': 'Uma instância de \'{0}\' tem o volume \'{1}\'. Antes, reduza as instâncias do app',
+  'The job \'{0}\' has the volume \'{1}\' mounted. Wait for its end, or cancel it': 'O job \'{0}\' tem o volume \'{1}\' montado. Espere o seu fim, ou cancele-o',
+  'It waits until {0} has {1} MB of disk that are not reserved or in use': 'Ele espera até que {0} tenha {1} MB de disco que não estejam reservados nem em uso',
+  'The move waits for {0}: {1}': 'A mudança espera por {0}: {1}',
+  'The move to {0} has failed, and was cancelled. The agent on {1} says: {2}': 'A mudança para {0} falhou, e foi cancelada. O agente em {1} diz: {2}',
+  'The move to {0} was cancelled': 'A mudança para {0} foi cancelada',
   // who may
   'To get in, open the link that `mesos dashboard` has printed': 'Para entrar, abra o link que `mesos dashboard` mostrou',
   'To get in, run `mesos dashboard` on a machine of the cluster, or on a laptop after `mesos login`, and open its link': 'Para entrar, execute `mesos dashboard` numa máquina do cluster, ou num notebook depois de `mesos login`, e abra o link',
