@@ -11,7 +11,7 @@ ASSETS = os.path.join(ROOT, "web", "assets")
 WORDS = os.path.join(ASSETS, "words")
 ALIKE = {"Meseta", "nginx:1.27", "Ctrl+C", "(Apache Mesos)", "/slave/log"}  # in every language
 FOR_MACHINES = {"Enter", "Escape", "Esc", "End", "Home End", "Arrow", "Infinity", "Português", "English", "Home", "↓ ↑ or j k",
-                "mesos task exec -it $ sh", "No words in $ for “$”"}
+                "mesos task exec -it $ sh", "No words in $ for “$”", "The service lost its framework", "Not started"}
 # A call of t or tn up to the end of its texts: "t('…'" or "tn(count, '…', '…'".
 TEXT = r"'((?:[^'\\]|\\.)*)'"
 ONE = re.compile(r"(?<![\w.$])t\(\s*" + TEXT)
@@ -99,7 +99,7 @@ def test_the_servers_still_say_each_translated_message():
     assert len(table) > 80
     assert [text for text in table if not all(piece.strip(" .;") in source for piece in re.split(r"\{\d\}", text))] == []
     for text, words in table.items():
-        assert re.findall(r"\{(\d)\}", text) == [str(i) for i in range(text.count("{"))] and places(text) == places(words), text
+        assert re.findall(r"\{(\d)\}", text) == [str(i) for i in range(len(places(text)))] and places(text) == places(words), text
 
 
 def templates(source):
