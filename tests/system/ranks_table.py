@@ -117,8 +117,8 @@ AFTER_LOCK = {"/meseta/lock": ADMIN}
 LOCKSMITH = {**AFTER_LOCK, **{name: who for name, who in MASTER.items()
                               if isinstance(name, str) and name.startswith("/meseta/") and name not in ("/meseta/link", "/meseta/leader")}}
 
-POSTED = {"/meseta/restored": {}, "/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
-          "/meseta/pass": {"user": "bob", "request": "none"}}
+POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
+          "/meseta/restored": {}, "/meseta/pass": {"user": "bob", "request": "none"}}
 
 # Every command of `mesos`, but those that ask the service: test_service_ranks.py has these. The asker `agent` is root on an agent's
 # machine, and `task` is ann there. That machine does not vouch.
