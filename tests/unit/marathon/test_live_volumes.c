@@ -667,9 +667,28 @@ static void test_an_unlisted_first_task_hands_its_volume_on(void **state)
     restore_without_list(&s);
 }
 
+// Otherwise its warning would advise a wipe, for an agent that is gone.
+static void test_a_volume_follows_an_agent_without_offers(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+    story_save(&s);
+    world_rename_agent(w, 0);
+    w->agents[0].is_deactivated = true;
+    story_restore(&s);
+    story_pass(&s, 5);
+    const struct json_tree *row = json_tree_get(world_get(w, "/v2/volumes"), "volumes")->first;
+    assert_string_equal(json_tree_text(row, "agentId"), w->agents[0].name);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
         cmocka_unit_test(test_several_instances_keep_their_volumes),

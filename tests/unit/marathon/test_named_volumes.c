@@ -570,6 +570,43 @@ static void test_an_apps_own_volumes_move_together(void **state)
     }
 }
 
+static void test_a_volume_without_a_filled_copy_can_be_removed(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 10);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "");
+    directory(&c, json_tree_text(json_tree_get(w->json, "volume"), "id"))->is_empty = true;
+    send(&c, "POST", "/v2/volumes/data/use", "", 200, "");
+    pass(&c, 10);
+    assert_string_equal(list(&c), "data a1 100 undecided");
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    pass(&c, 50);
+    assert_true(world_is_free(w));
+    finish(&c);
+}
+
+// So it is after a restore to the time before a move.
+static void test_an_apps_sealed_volume_is_opened_by_a_choice(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    send(&c, "POST", "/v2/apps", APP("/db", "'constraints':[['hostname','IS','a1']],", OWN_VOLUMES),
+         201, "");
+    pass(&c, 20);
+    directory(&c, volume_of(world_task(w, "/db", 0)))->is_sealed = true;
+    send(&c, "PUT", "/v2/apps/db", "{'instances':0}", 200, "");
+    pass(&c, 20);
+    send(&c, "POST", path_of(&c, "a1", "/use"), "", 200, "");
+    send(&c, "PUT", "/v2/apps/db", "{'instances':1}", 200, "");
+    pass(&c, 50);
+    expect_db(&c, 1, 2);
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -588,6 +625,8 @@ int main(void)
         cmocka_unit_test(test_bad_requests_change_nothing),
         cmocka_unit_test(test_members_have_only_their_own),
         cmocka_unit_test(test_an_apps_own_volumes_move_together),
+        cmocka_unit_test(test_a_volume_without_a_filled_copy_can_be_removed),
+        cmocka_unit_test(test_an_apps_sealed_volume_is_opened_by_a_choice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

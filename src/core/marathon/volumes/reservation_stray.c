@@ -83,8 +83,15 @@ static void note_listed(struct marathon *m, const struct json_tree *list, const 
         AUTO_FREE char *text = doc_print(one);
         ProtobufCMessage *message;
         if (wire_json_decode(&mesos__v1__resource__descriptor, arena, text, strlen(text), &message,
-                             NULL) == 0)
-            reservation_note(m, (Mesos__V1__Resource *)message, agent_id);
+                             NULL) < 0)
+            continue;
+        const Mesos__V1__Resource *volume = (const void *)message;
+        struct reservation *r = reservation_note(m, volume, agent_id);
+        // The list may be older than a launch, so only volumes without a task follow it.
+        if (r != NULL && r->app != NULL &&
+            (r->holder == NULL || r->holder->state == INSTANCE_SCHEDULED) &&
+            reservation_find_volume(r, volume->disk->persistence->id) != NULL)
+            reservation_follow(r, agent_id);
     }
 }
 

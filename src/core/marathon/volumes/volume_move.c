@@ -162,6 +162,18 @@ void volume_choose(struct marathon *m, struct volume *v, struct volume_copy *cop
     end_move(m, v);
 }
 
+void volumes_unseal(struct marathon *m, struct reservation *r)
+{
+    if (!copy_is_reachable(m, &(struct volume_copy){.agent_id = r->agent_id}))
+        return; // the instance would wait for an agent that may return under another id
+    for (size_t at = 0; at < r->volume_count; at++) {
+        if (find_sibling(m, r, at) != NULL)
+            continue; // the end of its move decides
+        const struct volume *v = volume_borrow(m, &(struct volume_row){.reservation = r, .at = at});
+        unsettle(m, v->current);
+    }
+}
+
 void volumes_restore(struct marathon *m)
 {
     MAP_FOREACH (&m->volumes->by_name, entry) {

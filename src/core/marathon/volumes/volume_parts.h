@@ -109,6 +109,8 @@ struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
 // ---- volume_move.c ----
 void volume_cancel_move(struct marathon *m, struct volume *v);
 void volume_choose(struct marathon *m, struct volume *v, struct volume_copy *copy);
+// An older state may lack the move for which the volumes of an app's instance were sealed.
+void volumes_unseal(struct marathon *m, struct reservation *r);
 // Makes a record for one of an app's own volumes, which keeps the app's instance from starting.
 struct volume_row;
 struct volume *volume_borrow(struct marathon *m, const struct volume_row *row);

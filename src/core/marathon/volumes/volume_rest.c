@@ -366,7 +366,10 @@ static bool use_reservation(struct rest_call *c, struct reservation *r)
     struct error err;
     if (volumes_hold_reservation(c->marathon, r->id))
         return REFUSE(c, 409, "The volume '%s' is being moved or resized", c->id);
-    return reservation_choose(r, &err) == 0 || REFUSE(c, 409, "%s", err.text);
+    if (reservation_choose(r, &err) < 0)
+        return REFUSE(c, 409, "%s", err.text);
+    volumes_unseal(c->marathon, r);
+    return true;
 }
 
 static void rest_use_copy(struct rest_call *c)
@@ -378,6 +381,17 @@ static void rest_use_copy(struct rest_call *c)
         answer_volume(c, c->id, 200);
 }
 
+// A volume's only copy may be the unfilled target of a move, which nobody can choose.
+static bool has_choice(const struct marathon *m, const struct volume *v)
+{
+    size_t count = 0;
+    MAP_FOREACH (&m->volumes->copies, entry) {
+        const struct volume_copy *copy = entry->value;
+        count += copy_find_volume(m, copy) == v && !copy->is_missing;
+    }
+    return v->is_undecided && count > 1;
+}
+
 static bool remove_named(struct rest_call *c, struct volume *v)
 {
     struct marathon *m = c->marathon;
@@ -386,7 +400,7 @@ static bool remove_named(struct rest_call *c, struct volume *v)
         return REFUSE(c, 409,
                       "'%s' mounts the volume '%s'. Delete it, scale it to 0, or wait for its end",
                       i->app->id, v->name);
-    if (v->target != NULL || v->is_undecided || strcmp(c->id, v->name) != 0)
+    if (v->target != NULL || has_choice(m, v) || strcmp(c->id, v->name) != 0)
         return REFUSE(c, 409,
                       "'%s' is the current copy of a volume, or is moving, or has not been chosen "
                       "among its copies. `mesos volume list` shows its state",
