@@ -114,6 +114,8 @@ static void link_frame(void *ctx, const void *data, size_t size)
                                      acknowledge->task_id->value, acknowledge->uuid.data);
     if (to_agent->acknowledge_operation != NULL && !a->is_ending)
         agent_disk_note_operation(a, to_agent->acknowledge_operation);
+    if (to_agent->registered != NULL)
+        a->admitted_at = sim->now.mono;
     if (to_agent->shutdown_framework != NULL)
         ledger_framework_shut_down(sim->ledger, to_agent->shutdown_framework->framework_id->value,
                                    a->id);

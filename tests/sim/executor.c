@@ -264,8 +264,11 @@ static void task_moves(struct timer *timer, struct instant now)
     case STATE(RUNNING):
         if (work_has_task(task->id) && !sim->config.is_scripted)
             work_books_begin_command(sim->services, task->id);
-        if (sim->config.has_restores)
-            restore_books_begin_command(sim->services->restores, task);
+        if (sim->config.has_restores &&
+            !restore_books_begin_command(sim->services->restores, task)) {
+            end_task(task, STATE(FAILED));
+            break;
+        }
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);
         if (work_fails_on(c->host, task->id)) {

@@ -4,7 +4,8 @@
 //
 // - It destroys data only on a person's order. A task that is launched on the volume after that
 //   order takes the order back.
-// - No volume has two tasks.
+// - None of an app's own volumes has two tasks.
+// - No task gets a copy that a move has outdated, and no empty volume replaces a named one.
 // - An app stays on the volumes that the service has seen it use, or the service tells of its data.
 // - It kills a task that is newer than its state only after a person's change.
 // - It runs no element a second time without a release.
@@ -16,10 +17,13 @@
 
 #include "base/text.h"
 #include "model/task_state.h"
+#include "model/volume_labels.h"
 #include "sim/restores.h"
+#include "wire/shape.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define ASTRAY_MAX_NS NS_PER_MIN // more than any trouble waits before it is shown
+#define LIST_LAG_NS (30 * NS_PER_S) // of the service's list of nodes
+#define ASTRAY_MAX_NS NS_PER_MIN    // more than any trouble waits before it is shown
 
 // ---- the books ----
 
@@ -56,7 +60,7 @@ static bool is_live(const struct restores *r, const struct launch *launch)
 
 static bool is_blind(const struct restores *r)
 {
-    return r->plain_copy_at != 0 && r->has_answer && !r->has_proof;
+    return r->plain_copy_at != 0 && r->has_answer && (!r->has_proof || r->is_copy_of_takeover);
 }
 
 static bool is_proof(const struct restores *r, const struct launch *launch)
@@ -78,13 +82,29 @@ static struct book_volume *note_volume(struct restores *r, const char *id)
     volume = mem_zalloc(sizeof(*volume));
     volume->id = mem_strdup(id);
     volume->app = restore_app_of(id);
+    volume->lineage = restore_tick(r);
     map_put(&r->volumes, id, volume);
     return volume;
 }
 
-static bool has_data(const struct book_volume *volume)
+// Returns NULL if no agent has the volume.
+static const struct agent_host *find_agent(const struct restores *r,
+                                           const struct book_volume *volume)
 {
-    return volume->writer != NULL && agent_disk_has_volume(volume->agent, volume->id);
+    for (size_t i = 0; i < r->sim->config.agent_count; i++)
+        if (agent_disk_has_volume(&r->sim->agents[i], volume->id))
+            return &r->sim->agents[i];
+    return NULL;
+}
+
+bool restore_volume_exists(const struct restores *r, const struct book_volume *volume)
+{
+    return find_agent(r, volume) != NULL;
+}
+
+static bool has_data(const struct restores *r, const struct book_volume *volume)
+{
+    return volume->writer != NULL && restore_volume_exists(r, volume);
 }
 
 static bool is_ordered(const struct book_volume *volume)
@@ -135,19 +155,64 @@ static void check_destroy(struct restores *r, const char *id)
 {
     const struct book_volume *volume = map_get(&r->volumes, id);
     TRACE(r->sim, "the service destroys %s", id);
-    if (volume == NULL || !has_data(volume))
+    if (volume == NULL || !has_data(r, volume))
         return;
     mark(r->sim, MARK_DATA_DESTROYED);
-    if (is_ordered(volume))
+    if (is_ordered(volume) || (volume->source != NULL && has_data(r, volume->source)))
         return;
     // The copy's own order may still stand, unless the master can show the task that came after it.
     const struct master_host *master = &r->sim->masters[r->all->hosts[0].stream_master];
-    bool could_know = !r->has_failed_answer && is_proof(r, volume->writer) &&
+    bool could_know = !r->has_failed_answer && !r->is_copy_of_takeover &&
+                      is_proof(r, volume->writer) &&
                       master_lists_task(master, r->all->framework_id, volume->writer->id);
     REQUIRE(r->sim, is_blind(r) && !volume->writer->is_known && !could_know,
             "data are destroyed %s: those of task %s in %s",
             volume->ordered_at != 0 ? "by an order that was taken back" : "without an order",
             volume->writer->id, id);
+}
+
+static bool has_label(const Mesos__V1__Resource *resource, const char *key)
+{
+    const Mesos__V1__Resource__ReservationInfo *info =
+        resource->n_reservations > 0 ? resource->reservations[0] : resource->reservation;
+    const Mesos__V1__Labels *labels = WIRE_GET(info, labels);
+    for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
+        if (strcmp(labels->labels[i]->key, key) == 0)
+            return true;
+    return false;
+}
+
+// The service cannot know of a named volume whose agent it has not been shown.
+static void check_new_named(struct restores *r, const struct book_volume *made)
+{
+    MAP_FOREACH (&r->volumes, entry) {
+        const struct book_volume *other = entry->value;
+        if (other->app != RESTORE_APPS || !has_data(r, other) || is_ordered(other))
+            continue;
+        const struct agent_host *agent = find_agent(r, other);
+        bool is_away = master_leading(r->sim) == NULL ||
+                       !master_has_active_agent(r->sim, agent->id) ||
+                       r->sim->now.mono - agent->admitted_at < LIST_LAG_NS;
+        mark(r->sim, MARK_NAMED_FORKED);
+        REQUIRE(r->sim, r->has_created || is_away || other->ordered_at != 0,
+                "an empty volume replaces a named one: %s is created, and %s has data", made->id,
+                other->id);
+    }
+}
+
+static void note_create(struct restores *r, const Mesos__V1__Resource *resource)
+{
+    struct book_volume *volume = note_volume(r, volume_id_of(resource));
+    TRACE(r->sim, "the service creates %s", volume->id);
+    if (restore_volume_exists(r, volume))
+        return; // the master refuses it
+    bool is_target = has_label(resource, VOLUME_LABEL_COPY);
+    if (volume->app == RESTORE_APPS && !is_target)
+        check_new_named(r, volume);
+    volume->state = is_target ? VOLUME_IS_UNFILLED : VOLUME_IS_OPEN;
+    volume->writer = NULL;
+    volume->source = NULL;
+    volume->lineage = restore_tick(r);
 }
 
 static bool is_released_since(const struct restores *r, const struct launch *launch)
@@ -188,6 +253,10 @@ static void note_launch(struct restores *r, const Mesos__V1__TaskInfo *info)
         CHECK(launch->volume_count < LAUNCH_VOLUMES_MAX);
         launch->volumes[launch->volume_count++] = note_volume(r, id);
     }
+    WIRE_FOREACH (info->container, volumes, one)
+        if (WIRE_GET(one->source, named_volume) != NULL)
+            launch->volumes[launch->volume_count++] =
+                note_volume(r, one->source->named_volume->persistence_id);
     TRACE(r->sim, "the service launches %s on %s with %s", launch->id, launch->agent_id,
           launch->volume_count > 0 ? launch->volumes[0]->id : "no volume");
     if (launch->app < RESTORE_APPS)
@@ -207,6 +276,12 @@ static bool is_surplus(const struct restores *r, const struct launch *launch)
     return app->was_deploying && app->is_defined && count > app->instances;
 }
 
+static bool is_changed_since(const struct restores *r, const struct launch *launch)
+{
+    uint64_t changed_at = r->apps[launch->app].changed_at;
+    return changed_at > launch->called_at || (changed_at != 0 && r->is_copy_of_takeover);
+}
+
 static void check_kill(struct restores *r, const char *task_id)
 {
     struct launch *launch = restore_find_launch(r, task_id, NULL);
@@ -218,9 +293,8 @@ static void check_kill(struct restores *r, const char *task_id)
     if (is_judged) {
         mark(r->sim, MARK_NEWER_TASK_REPLACED);
         REQUIRE(r->sim,
-                launch->app == RESTORE_APPS
-                    ? is_released_since(r, launch)
-                    : r->apps[launch->app].changed_at > launch->called_at || is_surplus(r, launch),
+                launch->app == RESTORE_APPS ? is_released_since(r, launch)
+                                            : is_changed_since(r, launch) || is_surplus(r, launch),
                 "a newer task is killed without a person's change: %s", task_id);
     }
     launch->is_killed = true;
@@ -234,6 +308,8 @@ void restore_books_call(struct restores *r, const Mesos__V1__Scheduler__Call *ca
         const Mesos__V1__Offer__Operation *one = call->accept->operations[i];
         for (size_t k = 0; one->launch != NULL && k < one->launch->n_task_infos; k++)
             note_launch(r, one->launch->task_infos[k]);
+        for (size_t k = 0; one->create != NULL && k < one->create->n_volumes; k++)
+            note_create(r, one->create->volumes[k]);
         for (size_t k = 0; one->destroy != NULL && k < one->destroy->n_volumes; k++)
             check_destroy(r, volume_id_of(one->destroy->volumes[k]));
     }
@@ -266,7 +342,7 @@ void restore_books_forget_current(struct restores *r, size_t app)
 {
     MAP_FOREACH (&r->volumes, entry) {
         struct book_volume *volume = entry->value;
-        if (app == RESTORE_APPS || volume->app == app)
+        if (volume->app == app)
             volume->is_current = false;
     }
 }
@@ -323,7 +399,21 @@ void restore_books_list(struct restores *r, const struct json_tree *tasks, bool 
 
 // ---- what happens on the agents ----
 
-void restore_books_begin_command(struct restores *r, struct exec_task *task)
+static void check_is_newest(struct restores *r, const struct launch *launch,
+                            const struct book_volume *volume)
+{
+    uint64_t written_at = volume->writer != NULL ? volume->writer->begun_at : 0;
+    MAP_FOREACH (&r->volumes, entry) {
+        const struct book_volume *other = entry->value;
+        if (other->lineage == volume->lineage && other->writer != NULL &&
+            other->writer->begun_at > written_at)
+            REQUIRE(r->sim, !has_data(r, other) || is_ordered(other),
+                    "a task gets an outdated copy: %s runs on %s, and %s has written to %s",
+                    launch->id, volume->id, other->writer->id, other->id);
+    }
+}
+
+bool restore_books_begin_command(struct restores *r, struct exec_task *task)
 {
     struct agent_host *agent = task->container->host;
     struct launch *launch = restore_find_launch(r, task->id, agent->id);
@@ -331,19 +421,35 @@ void restore_books_begin_command(struct restores *r, struct exec_task *task)
         launch = restore_find_launch(r, task->id, NULL); // the agent is losing its id
     REQUIRE(r->sim, launch != NULL, "task %s runs, and nobody launched it", task->id);
     for (size_t i = 0; i < launch->volume_count; i++) {
+        if (launch->volumes[i]->state != VOLUME_IS_OPEN) {
+            TRACE(r->sim, "task %s cannot mount %s", launch->id, launch->volumes[i]->id);
+            mark(r->sim, MARK_COPY_REFUSED_TASK);
+            return false;
+        }
+    }
+    launch->begun_at = restore_tick(r);
+    for (size_t i = 0; i < launch->volume_count; i++) {
         struct book_volume *volume = launch->volumes[i];
-        REQUIRE(r->sim, volume->writer == NULL || !is_live(r, volume->writer),
+        bool is_named = volume->app == RESTORE_APPS;
+        check_is_newest(r, launch, volume);
+        REQUIRE(r->sim, is_named || volume->writer == NULL || !is_live(r, volume->writer),
                 "a volume has two tasks: %s and %s", volume->writer->id, launch->id);
         if (is_ordered(volume) && launch->called_at > volume->ordered_at)
             mark(r->sim, MARK_DATA_ORDER_VOID);
-        mark(r->sim, MARK_DATA_WRITTEN);
+        mark(r->sim, is_named ? MARK_NAMED_WRITTEN : MARK_DATA_WRITTEN);
+        struct book_volume *source = TAKE_PTR(volume->source);
+        if (source != NULL) {
+            mark(r->sim, MARK_COPY_WRITTEN);
+            volume->is_current |= source->is_current;
+            source->is_current = false;
+        }
         volume->writer = launch;
-        volume->agent = agent;
         mem_free(volume->agent_id);
         volume->agent_id = mem_strdup(launch->agent_id);
     }
     launch->has_begun = true;
     task->launch = launch;
+    return true;
 }
 
 // ---- what the service shows ----
@@ -353,8 +459,8 @@ static const struct book_volume *find_idle_current(const struct restores *r, siz
 {
     MAP_FOREACH (&r->volumes, entry) {
         const struct book_volume *volume = entry->value;
-        if (volume->app == app && volume->is_current && has_data(volume) && !is_ordered(volume) &&
-            !is_live(r, volume->writer))
+        if (volume->app == app && volume->is_current && has_data(r, volume) &&
+            !is_ordered(volume) && !is_live(r, volume->writer))
             return volume;
     }
     return NULL;

@@ -66,6 +66,92 @@ static void answer_held(struct restores *r, const char *number)
     restore_act_on_run(r, run.json, service_chance(r->all, 0.7) ? "release" : "cancel");
 }
 
+static bool is_newer(const struct book_volume *a, const struct book_volume *b)
+{
+    if (b == NULL || (b->writer == NULL && a->writer != NULL))
+        return true;
+    return a->writer != NULL && a->writer->begun_at > b->writer->begun_at;
+}
+
+// She looks at the data of the named volume's copies. Returns NULL if none has any use.
+static struct book_volume *find_newest_copy(struct restores *r)
+{
+    struct book_volume *best = NULL;
+    JSON_TREE_FOREACH (restore_list_volumes(r), row) {
+        struct book_volume *one = map_get(&r->volumes, json_tree_text(row, "id"));
+        if (one != NULL && one->app == RESTORE_APPS && one->state != VOLUME_IS_UNFILLED &&
+            strcmp(json_tree_text(row, "state"), "removing") != 0 &&
+            restore_volume_exists(r, one) && is_newer(one, best))
+            best = one;
+    }
+    return best;
+}
+
+static void choose_copy(struct restores *r)
+{
+    struct book_volume *best = find_newest_copy(r);
+    if (best != NULL && restore_use_volume(r, best)) {
+        mark(r->sim, MARK_PERSON_CHOSE_COPY);
+        return;
+    }
+    if (r->apps[RESTORE_MOUNTER].instances > 0)
+        restore_scale(r, RESTORE_MOUNTER, 0);
+    JSON_TREE_FOREACH (restore_list_volumes(r), row)
+        if (best == NULL && is_patience_over(r) &&
+            strcmp(json_tree_text(row, "name"), RESTORE_NAMED) == 0)
+            restore_remove_volume(r, row);
+}
+
+static struct book_volume *find_candidate(struct restores *r, const struct json_tree *trouble,
+                                          size_t app)
+{
+    if (strcmp(json_tree_text(trouble, "kind"), "volume_in_doubt") != 0)
+        return NULL;
+    struct book_volume *volume =
+        map_get(&r->volumes, json_tree_get(trouble, "values")->first->text);
+    return volume != NULL && volume->app == app ? volume : NULL;
+}
+
+// Each candidate has a trouble. She chooses the newest data, or another candidate if that is
+// refused.
+static void choose_volume(struct restores *r, const struct json_tree *troubles, size_t app)
+{
+    struct book_volume *best = NULL;
+    JSON_TREE_FOREACH (troubles, trouble) {
+        struct book_volume *one = find_candidate(r, trouble, app);
+        if (one != NULL && is_newer(one, best))
+            best = one;
+    }
+    bool has_chosen = best != NULL && restore_use_volume(r, best);
+    JSON_TREE_FOREACH (troubles, trouble) {
+        struct book_volume *one = find_candidate(r, trouble, app);
+        if (!has_chosen && one != NULL && one != best)
+            has_chosen = restore_use_volume(r, one);
+    }
+    if (has_chosen)
+        mark(r->sim, MARK_PERSON_CHOSE_VOLUME);
+}
+
+// The failure of such a task says that its volume is sealed, or was never filled.
+static void answer_crashes(struct restores *r, size_t app)
+{
+    const struct json_tree *shown = json_tree_get(restore_show_app(r, app).json, "app");
+    const char *id = json_tree_text(json_tree_get(shown, "lastTaskFailure"), "taskId");
+    const struct launch *launch = restore_find_launch(r, id, NULL);
+    for (size_t i = 0; launch != NULL && i < launch->volume_count; i++) {
+        struct book_volume *volume = launch->volumes[i];
+        if (volume->state == VOLUME_IS_OPEN)
+            continue;
+        if (app == RESTORE_MOUNTER)
+            choose_copy(r);
+        else if (volume->state == VOLUME_IS_SEALED && restore_use_volume(r, volume))
+            mark(r->sim, MARK_PERSON_UNSEALED);
+        else if (volume->state == VOLUME_IS_UNFILLED)
+            restore_wipe(r, app, id);
+        return;
+    }
+}
+
 static void answer(struct restores *r, const struct json_tree *trouble)
 {
     const char *kind = json_tree_text(trouble, "kind");
@@ -76,8 +162,14 @@ static void answer(struct restores *r, const struct json_tree *trouble)
         accept_loss(r);
     else if (strcmp(kind, "run_held_by_restore") == 0)
         answer_held(r, subject);
+    else if (strcmp(kind, "volume_move_stuck") == 0)
+        restore_cancel_move(r, subject);
+    else if (strcmp(kind, "volume_undecided") == 0 || strcmp(kind, "volume_missing") == 0)
+        choose_copy(r);
     else if (app == RESTORE_APPS)
         return;
+    else if (text_ends_with(kind, "_crashes"))
+        answer_crashes(r, app);
     else if (text_starts_with(kind, "tasks_un") && ends_tasks)
         end_unlisted(r, app);
     else if (strcmp(kind, "tasks_undefined") == 0 || strcmp(kind, "undefined_app_down") == 0)
@@ -124,6 +216,14 @@ static void follow_warnings(struct restores *r, size_t app)
     }
 }
 
+static void replace_unreachable_copy(struct restores *r)
+{
+    JSON_TREE_FOREACH (restore_list_volumes(r), row)
+        if (strcmp(json_tree_text(row, "name"), RESTORE_NAMED) == 0 &&
+            strcmp(json_tree_text(row, "state"), "unreachable") == 0)
+            choose_copy(r);
+}
+
 // ---- the end ----
 
 static bool has_kept_volumes(const struct json_tree *warnings, size_t app)
@@ -150,15 +250,22 @@ static void delete_all(struct restores *r)
             restore_define(r, app, 1, ++r->last_command);
         }
     }
+    JSON_TREE_FOREACH (restore_list_volumes(r), row)
+        if (!json_tree_has(row, "app") && strcmp(json_tree_text(row, "state"), "removing") != 0)
+            restore_remove_volume(r, row);
 }
 
 static void act(struct restores *r)
 {
-    JSON_TREE_FOREACH (restore_look(r), trouble)
+    const struct json_tree *troubles = restore_look(r);
+    JSON_TREE_FOREACH (troubles, trouble)
         answer(r, trouble);
+    for (size_t app = 0; app < RESTORE_APPS; app++)
+        choose_volume(r, troubles, app);
     if (!is_patience_over(r))
         return;
     mark_agents_gone(r);
+    replace_unreachable_copy(r);
     for (size_t app = 0; app < RESTORE_APPS; app++)
         follow_warnings(r, app);
 }

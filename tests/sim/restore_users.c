@@ -23,6 +23,8 @@ static const struct {
     {"/db", VOLUMES(VOLUME("data"))},
     {"/mail", VOLUMES(VOLUME("spool") "," VOLUME("index")) ",'killSelection':'OLDEST_FIRST'"},
     {"/web", ""},
+    [RESTORE_MOUNTER] = {"/files", VOLUMES("{'containerPath':'/data','volume':'" RESTORE_NAMED
+                                           "','size':2}")},
 };
 
 const char *restore_app_id(size_t app)
@@ -36,11 +38,6 @@ size_t restore_app_of(const char *id)
     while (app < RESTORE_APPS && !text_starts_with(id, apps[app].id + 1))
         app++;
     return app;
-}
-
-bool restore_app_has_volumes(size_t app)
-{
-    return apps[app].volumes[0] != '\0';
 }
 
 // ---- asking ----
@@ -72,6 +69,10 @@ struct reply restore_ask(struct restores *r, const char *method, const char *tar
         .client = "10.0.3.4",
     };
     struct marathon_answer answer;
+    // The shell would hold the request until the list has come. This one may be refused instead.
+    bool needs_nodes = text_starts_with(target, "/v2/volumes");
+    if (needs_nodes)
+        marathon_awaits_nodes(host->core, &request, service_now(r->all));
     marathon_request(host->core, &request, &answer, service_now(r->all));
     struct reply reply = {.status = answer.status};
     reply.text = arena_strdup(sim->scratch, answer.body.size > 0 ? answer.body.data : "");
@@ -80,7 +81,9 @@ struct reply restore_ask(struct restores *r, const char *method, const char *tar
     if (strcmp(method, "GET") != 0)
         TRACE(sim, "a person asks for %s %s %s: %d %s", method, target, json, reply.status,
               reply.status / 100 == 2 ? "" : reply.text);
-    REQUIRE(sim, reply.status / 100 == 2 || reply.status == 404 || reply.status == 409,
+    REQUIRE(sim,
+            reply.status / 100 == 2 || reply.status == 404 || reply.status == 409 ||
+                (needs_nodes && (reply.status == 422 || reply.status == 503)),
             "a person asks for %s %s %s and gets %d: %s", method, target, json, reply.status,
             reply.text);
     service_host_touch(host);
@@ -194,9 +197,8 @@ void restore_delete(struct restores *r, size_t app)
     r->apps[app].saved_command = 0;
 }
 
-static void scale(struct restores *r, size_t app)
+void restore_scale(struct restores *r, size_t app, unsigned instances)
 {
-    unsigned instances = (unsigned)service_draw(r->all, INSTANCES_MAX + 1);
     if (change(r, app, "PUT", path_of(r, app, "?force=true"),
                arena_printf(r->sim->scratch, "{'instances':%u}", instances)))
         r->apps[app].saved_instances = instances;
@@ -213,15 +215,121 @@ static void roll_back(struct restores *r, size_t app, const struct json_tree *sh
             "");
 }
 
-static void wipe(struct restores *r, size_t app, const struct json_tree *shown)
+void restore_wipe(struct restores *r, size_t app, const char *task_id)
 {
-    const struct json_tree *task = json_tree_get(shown, "tasks")->first;
-    const char *id =
-        task != NULL && service_chance(r->all, 0.7) ? json_tree_text(task, "id") : NULL;
-    const char *rest =
-        id != NULL ? arena_printf(r->sim->scratch, "/tasks/%s?wipe=true", id) : "/tasks?wipe=true";
+    const char *rest = task_id != NULL
+                           ? arena_printf(r->sim->scratch, "/tasks/%s?wipe=true", task_id)
+                           : "/tasks?wipe=true";
     if (change(r, app, "DELETE", path_of(r, app, rest), ""))
-        restore_books_order(r, app, id);
+        restore_books_order(r, app, task_id);
+}
+
+// ---- volumes ----
+
+const struct json_tree *restore_list_volumes(struct restores *r)
+{
+    return json_tree_get(restore_ask(r, "GET", "/v2/volumes", "").json, "volumes");
+}
+
+// The service may end the tasks of the volume's app for it.
+static bool change_volume(struct restores *r, const char *method, const char *name,
+                          const char *rest, const char *body)
+{
+    size_t app = restore_app_of(name) < RESTORE_APPS ? restore_app_of(name) : RESTORE_MOUNTER;
+    return change(r, app, method, arena_printf(r->sim->scratch, "/v2/volumes/%s%s", name, rest),
+                  body);
+}
+
+bool restore_remove_volume(struct restores *r, const struct json_tree *row)
+{
+    const char *name = json_tree_text(row, "name");
+    struct book_volume *volume = map_get(&r->volumes, json_tree_text(row, "id"));
+    if (!change_volume(r, "DELETE", name, "", ""))
+        return false;
+    if (strcmp(name, RESTORE_NAMED) == 0) {
+        mark(r->sim, MARK_NAMED_REMOVED);
+        restore_books_order(r, RESTORE_APPS, NULL);
+    } else if (volume != NULL) {
+        volume->ordered_at = restore_tick(r);
+        if (json_tree_has(row, "app") &&
+            volume->writer != NULL) // An instance's volumes go together.
+            restore_books_order(r, volume->app, volume->writer->id);
+    }
+    return true;
+}
+
+// A person's choice is right, whatever the other copies hold. An instance's volumes go together.
+static void note_choice(struct restores *r, struct book_volume *chosen)
+{
+    MAP_FOREACH (&r->volumes, entry) {
+        struct book_volume *volume = entry->value;
+        if (volume == chosen || (chosen->app < RESTORE_APPS && volume->writer == chosen->writer))
+            volume->lineage = restore_tick(r);
+    }
+    restore_books_forget_current(r, chosen->app);
+}
+
+bool restore_use_volume(struct restores *r, struct book_volume *volume)
+{
+    if (!change_volume(r, "POST", volume->id, "/use", ""))
+        return false;
+    note_choice(r, volume);
+    return true;
+}
+
+void restore_cancel_move(struct restores *r, const char *name)
+{
+    if (change_volume(r, "DELETE", name, "/move", ""))
+        mark(r->sim, MARK_MOVE_CANCELLED);
+}
+
+// The move of a sealed copy is a choice of it.
+static void move(struct restores *r, const struct json_tree *row, const char *node)
+{
+    if (!change_volume(r, "POST", json_tree_text(row, "name"), "/move",
+                       arena_printf(r->sim->scratch, "{'node':'%s'}", node)))
+        return;
+    struct book_volume *volume = map_get(&r->volumes, json_tree_text(row, "id"));
+    if (volume != NULL && volume->state == VOLUME_IS_SEALED)
+        note_choice(r, volume);
+}
+
+// The named volume comes up more often than each of the others.
+static const struct json_tree *draw_row(struct restores *r)
+{
+    const struct json_tree *found = NULL;
+    bool wants_named = service_chance(r->all, 0.7);
+    size_t count = 0;
+    JSON_TREE_FOREACH (restore_list_volumes(r), row)
+        if (text_starts_with(json_tree_text(row, "name"), RESTORE_NAMED) == wants_named &&
+            service_draw(r->all, ++count) == 0)
+            found = row;
+    return found;
+}
+
+static void act_on_volume(struct restores *r)
+{
+    struct services *s = r->all;
+    struct arena *arena = r->sim->scratch;
+    const struct json_tree *row = draw_row(r);
+    const char *name = row != NULL ? json_tree_text(row, "name") : NULL;
+    uint64_t choice = service_draw(s, 10);
+    if (row == NULL) {
+        r->has_created |= restore_ask(r, "POST", "/v2/volumes",
+                                      "{'name':'" RESTORE_NAMED "','user':'joe','size':2}")
+                              .status == 201;
+    } else if (json_tree_has(row, "move")) {
+        restore_cancel_move(r, name);
+    } else if (choice < 6) {
+        const char *node = operator_machine(r->sim, service_draw(s, r->sim->config.agent_count));
+        move(r, row, node);
+    } else if (choice < 8) {
+        unsigned size = 1 + (unsigned)service_draw(s, 4);
+        if (change_volume(r, "POST", name, "/resize", arena_printf(arena, "{'size':%u}", size)))
+            mark(r->sim, MARK_NAMED_RESIZED);
+    } else {
+        restore_remove_volume(r, row);
+    }
 }
 
 // ---- runs ----
@@ -258,14 +366,16 @@ static void act(struct restores *r)
     size_t app = (size_t)service_draw(s, RESTORE_APPS);
     const struct book_app *book = &r->apps[app];
     const struct json_tree *shown = json_tree_get(restore_show_app(r, app).json, "app");
-    uint64_t choice = service_draw(s, 20);
-    if (choice < 3) {
+    uint64_t choice = service_draw(s, r->sim->seed % 3 == 0 ? 20 : 28);
+    if (choice >= 20) {
+        act_on_volume(r);
+    } else if (choice < 3) {
         submit(r);
     } else if (!book->is_defined) {
         unsigned instances = 1 + (unsigned)service_draw(s, 2);
         restore_define(r, app, instances, ++r->last_command);
     } else if (choice < 9) {
-        scale(r, app);
+        restore_scale(r, app, (unsigned)service_draw(s, INSTANCES_MAX + 1));
     } else if (choice < 12) {
         restore_define(r, app, book->instances, ++r->last_command);
     } else if (choice < 14) {
@@ -273,7 +383,9 @@ static void act(struct restores *r)
     } else if (choice < 16) {
         roll_back(r, app, shown);
     } else if (choice < 18) {
-        wipe(r, app, shown);
+        const struct json_tree *task = json_tree_get(shown, "tasks")->first;
+        restore_wipe(r, app,
+                     task != NULL && service_chance(s, 0.7) ? json_tree_text(task, "id") : NULL);
     } else {
         unsigned instances = book->instances;
         restore_delete(r, app);

@@ -91,12 +91,11 @@ static void on_copy_due(struct timer *timer, struct instant now)
     after(r->sim, timer, service_spread(r->all, 5 * NS_PER_S, 3 * NS_PER_MIN));
 }
 
-static bool has_deployment(const struct state_copy *copy, size_t app)
+static bool has_record(const struct state_copy *copy, const char *prefix, const char *text)
 {
-    const char *id = restore_app_id(app);
     for (size_t i = 0; i < copy->count; i++)
-        if (text_starts_with(copy->items[i].key, "deployment/") &&
-            memmem(copy->items[i].value, copy->items[i].size, id, strlen(id)) != NULL)
+        if (text_starts_with(copy->items[i].key, prefix) &&
+            memmem(copy->items[i].value, copy->items[i].size, text, strlen(text)) != NULL)
             return true;
     return false;
 }
@@ -111,12 +110,14 @@ static void put_copy_back(struct restores *r, size_t slot, bool is_sealed)
     copy->items[copy->count] = (struct master_item){"backup", seal, strlen(seal)};
     disk_replace(&r->all->disk, copy->items, copy->count + is_sealed);
     r->plain_copy_at = is_sealed ? 0 : copy->taken_at;
+    r->is_copy_of_takeover = !is_sealed && has_record(copy, "inheritance", "\"tasks\":true");
     r->is_lost = false;
     LIST_FOREACH (&r->launches, struct launch, link, launch)
         launch->is_known = (launch->copies >> slot) & 1u;
     for (size_t app = 0; app < RESTORE_APPS; app++) {
         r->apps[app].changed_at = copy->changed_at[app];
-        r->apps[app].is_shrinking = r->apps[app].was_deploying = has_deployment(copy, app);
+        r->apps[app].is_shrinking = r->apps[app].was_deploying =
+            has_record(copy, "deployment/", restore_app_id(app));
         if (r->apps[app].was_deploying)
             mark(r->sim, MARK_RESTORED_IN_DEPLOYMENT);
     }
@@ -130,6 +131,7 @@ static void lose_state(struct restores *r)
     TRACE(r->sim, "==== the state is lost ====");
     disk_replace(&r->all->disk, NULL, 0);
     r->plain_copy_at = 0;
+    r->is_copy_of_takeover = false;
     r->is_lost = true;
     LIST_FOREACH (&r->launches, struct launch, link, launch)
         launch->is_known = false;
@@ -167,7 +169,9 @@ static void on_restore_due(struct timer *timer, struct instant now)
         lose_state(r);
     else
         put_copy_back(r, slot, how > 2);
-    restore_books_forget_current(r, RESTORE_APPS);
+    for (size_t app = 0; app < RESTORE_APPS; app++)
+        restore_books_forget_current(r, app);
+    r->has_created = false;
     mark_absences(r->sim);
     after(r->sim, &s->hosts[0].start, service_spread(s, 100 * NS_PER_MS, NS_PER_MIN));
     after(r->sim, timer, service_spread(s, NS_PER_MIN, 15 * NS_PER_MIN));
@@ -294,6 +298,7 @@ void restores_begin(struct services *s)
     r->all = s;
     r->sim = s->sim;
     list_init(&r->launches);
+    list_init(&r->requests);
     r->copy_timer.run = on_copy_due;
     r->restore_timer.run = on_restore_due;
     r->clock_timer.run = on_clock_due;
@@ -314,6 +319,7 @@ struct restores *restores_free(struct restores *r)
     timer_cancel(&r->sim->timers, &r->person_timer);
     for (size_t i = 0; i < RESTORE_COPIES; i++)
         arena_free(r->copies[i].arena);
+    restore_copies_free(r);
     restore_books_free(r);
     mem_free(r);
     return NULL;

@@ -13,12 +13,18 @@
 #include "sim/container.h"
 #include "sim/services.h"
 
-enum { RESTORE_APPS = 3, RESTORE_COPIES = 4, LAUNCH_VOLUMES_MAX = 2 };
+#define RESTORE_NAMED "store" // the named volume, which the app RESTORE_MOUNTER mounts
 
+enum { RESTORE_APPS = 4, RESTORE_MOUNTER = 3, RESTORE_COPIES = 4, LAUNCH_VOLUMES_MAX = 2 };
+
+// One of an app's own volumes, or a copy of the named one.
 struct book_volume {
     char *id;
-    size_t app;
-    struct agent_host *agent;
+    size_t app; // RESTORE_APPS: it is named
+    enum { VOLUME_IS_OPEN, VOLUME_IS_SEALED, VOLUME_IS_UNFILLED } state;
+    uint64_t ticket;             // of its seal; 0: none
+    uint64_t lineage;            // the same for the copies that moves have made of each other
+    struct book_volume *source;  // has filled it, and no task has run on it since; or NULL
     char *agent_id;              // as it was when the volume was last seen in use
     const struct launch *writer; // the last task that has run on it; NULL: it has no data
     uint64_t ordered_at;         // when a person last ordered its destruction; 0: never
@@ -34,9 +40,9 @@ struct launch {
     char *run, *element; // their names; NULL: it is an app's
     struct book_volume *volumes[LAUNCH_VOLUMES_MAX];
     size_t volume_count;
-    uint64_t called_at, sent_at; // 0: it was never sent
-    bool is_known;               // the present state has made it
-    unsigned copies;             // a bit for each copy that has made it
+    uint64_t called_at, sent_at, begun_at; // 0: it was never sent
+    bool is_known;                         // the present state has made it
+    unsigned copies;                       // a bit for each copy that has made it
     bool has_begun, is_killed;
     bool is_told_away;     // unreachable, lost or unknown, so the service may give it up
     bool is_told_finished; // by its agent
@@ -71,7 +77,9 @@ struct restores {
     struct timer copy_timer, restore_timer, clock_timer;
     struct state_copy copies[RESTORE_COPIES];
     uint64_t plain_copy_at; // the state is a copy without a seal from then; 0: it is not
-    bool is_lost;           // the state was lost, and no copy has replaced it
+    // That copy still expects the tasks of a lost state, and cannot tell newer tasks from those.
+    bool is_copy_of_takeover;
+    bool is_lost; // the state was lost, and no copy has replaced it
     // ---- restore_books.c ----
     struct list launches;
     struct map by_task_id; // the newest launch
@@ -79,7 +87,10 @@ struct restores {
     struct map released;   // name of a run -> when a person last released or cancelled it
     struct book_app apps[RESTORE_APPS];
     bool has_answer, has_failed_answer; // to this process's questions for the master's tasks
-    bool has_proof; // this process was shown a task that is newer than the plain copy
+    bool has_proof;   // this process was shown a task that is newer than the plain copy
+    bool has_created; // a person has asked for a new named volume since the last restore
+    // ---- restore_copies.c ----
+    struct list requests; // to agents
     // ---- restore_users.c, restore_person.c ----
     struct timer user_timer, person_timer;
     struct inspection *inspection; // NULL while the service is down
@@ -110,11 +121,12 @@ void restore_books_sent(struct restores *r, const Mesos__V1__Scheduler__Call *ca
 void restore_books_update(struct restores *r, const Mesos__V1__TaskStatus *status);
 // `tasks` is NULL if the question has failed.
 void restore_books_list(struct restores *r, const struct json_tree *tasks, bool is_whole);
-void restore_books_begin_command(struct restores *r, struct exec_task *task);
+// Returns false if the task cannot mount a volume.
+bool restore_books_begin_command(struct restores *r, struct exec_task *task);
 // Takes the response to GET /v2/apps/ID, and whether the service tells of the app's data.
 void restore_books_look(struct restores *r, size_t app, const struct json_tree *shown,
                         bool is_warned);
-void restore_books_forget_current(struct restores *r, size_t app); // RESTORE_APPS: of all apps
+void restore_books_forget_current(struct restores *r, size_t app);
 // A person orders the destruction of the app's volumes, or with a `task_id` of that task's.
 void restore_books_order(struct restores *r, size_t app, const char *task_id);
 struct launch *restore_find_launch(const struct restores *r, const char *task_id,
@@ -122,10 +134,15 @@ struct launch *restore_find_launch(const struct restores *r, const char *task_id
 // Returns the launches whose tasks live on the agents, up to a NULL, in the scratch arena.
 struct launch **restore_list_live(const struct restores *r);
 
+bool restore_volume_exists(const struct restores *r, const struct book_volume *volume);
+
+// ---- restore_copies.c ----
+void restore_copies_ask(void *ctx, const struct marathon_agent_request *request);
+void restore_copies_free(struct restores *r);
+
 // ---- restore_users.c ----
 const char *restore_app_id(size_t app);
 size_t restore_app_of(const char *id); // of a task, a volume or a reservation; RESTORE_APPS: none
-bool restore_app_has_volumes(size_t app);
 // `target` may have a query, and `body` is JSON with single quotes. The reply is in the scratch
 // arena.
 struct reply restore_ask(struct restores *r, const char *method, const char *target,
@@ -134,6 +151,13 @@ struct reply restore_show_app(struct restores *r, size_t app);
 // Shows the books each app. Returns the troubles that `mesos status` would list.
 const struct json_tree *restore_look(struct restores *r);
 void restore_define(struct restores *r, size_t app, unsigned instances, unsigned command);
+void restore_scale(struct restores *r, size_t app, unsigned instances);
+// `row` is from GET /v2/volumes. Returns whether the service has agreed.
+bool restore_remove_volume(struct restores *r, const struct json_tree *row);
+bool restore_use_volume(struct restores *r, struct book_volume *volume);
+void restore_cancel_move(struct restores *r, const char *name);
+const struct json_tree *restore_list_volumes(struct restores *r);
+void restore_wipe(struct restores *r, size_t app, const char *task_id); // NULL: all
 void restore_restart(struct restores *r, size_t app);
 void restore_delete(struct restores *r, size_t app);
 void restore_act_on_run(struct restores *r, const struct json_tree *run, const char *action);

@@ -399,8 +399,10 @@ static void make_core(struct service_host *host)
                                        .list_nodes = service_nodes_ask,
                                        .publish = on_publish,
                                        .is_heard = is_heard};
-    if (host->all->sim->config.has_restores)
+    if (host->all->sim->config.has_restores) {
         effects.list_agents = service_nodes_ask_presence;
+        effects.ask_agent = restore_copies_ask;
+    }
     struct marathon_options options;
     marathon_options_init(&options);
     options.role = host->all->role;

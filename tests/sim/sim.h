@@ -155,8 +155,9 @@ struct agent_host {
     struct timer death;
     unsigned boots;
     int64_t down_since;
-    bool cleans_up; // the next start is with --recover=cleanup
-    bool is_ending; // an operator stopped it: it starts anew when it has ended
+    int64_t admitted_at; // monotonic: by a master, last
+    bool cleans_up;      // the next start is with --recover=cleanup
+    bool is_ending;      // an operator stopped it: it starts anew when it has ended
     bool stays_down;
     bool is_hindered;
     size_t attribute_size; // 0: it has none
