@@ -214,7 +214,7 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
                                : arena_printf(c->arena, "/v2/apps%s/tasks/%s", app->id, i->id);
         if (reservation_is_missing(i)) {
             rest_warn(c,
-                      "%s: an instance waits for volumes of the backup, which the master does not "
+                      "%s: an instance waits for volumes which the master does not "
                       "list on the agent %s. If they were destroyed, DELETE "
                       "%s?wipe=true frees it for spare volumes, or new ones. That destroys "
                       "whatever volumes it has by then, so check first that it still waits",
@@ -228,8 +228,10 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
                       "other work there, or go back with `mesos app rollback %s`",
                       app->id, agent_id, app->id);
         (void)presence_is_fresh(i->app); // for the next request
-        if (presence_is_connected(c->marathon, agent_id))
+        if (presence_is_connected(c->marathon, agent_id)) {
+            reservations_look_again(c->marathon); // The agent may never have made them.
             continue;
+        }
         rest_warn(c,
                   "%s: an instance waits for its volumes on the agent %s, which is not connected, "
                   "or cannot start tasks. "

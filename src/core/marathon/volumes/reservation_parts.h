@@ -42,7 +42,7 @@ struct reservation {
     bool is_doubted;     // it may not hold the app's current data (reservation_doubt.c)
     bool is_spare;       // an instance gets it only after all others
     bool is_live;        // the master's last list has a live task on it
-    bool is_missing;     // it is doubted or a spare, and that list shows its agent without it
+    bool is_missing; // it is doubted, a spare or awaited, and that list shows its agent without it
     // For a stray (reservation_stray.c).
     bool is_stray;
     char *stray_of; // the id of the app in its label; "": that names none

@@ -104,7 +104,9 @@ void reservations_take_agents(struct marathon *m, const struct map *agents)
             struct reservation *r = entry->value;
             const struct json_tree *agent = map_get(agents, r->agent_id);
             r->is_live = false;
-            r->is_missing = (r->is_doubted || r->is_spare) && agent != NULL &&
+            bool is_awaited =
+                r->is_used && r->holder != NULL && r->holder->state == INSTANCE_SCHEDULED;
+            r->is_missing = (r->is_doubted || r->is_spare || is_awaited) && agent != NULL &&
                             json_tree_has(agent, "reserved_resources_full");
         }
     }
