@@ -685,9 +685,31 @@ static void test_a_volume_follows_an_agent_without_offers(void **state)
     story_end(&s);
 }
 
+static void test_only_destroyed_volumes_leave_no_choice(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    deploy_with_spare(&s);
+    story_save(&s);
+    change(&s, "DELETE", "/v2/apps/db", NULL, 200);
+    story_restore(&s);
+    story_pass(&s, 40);
+    assert_null(find_warning(w, "mesos volume use"));
+    for (int round = 0; round < 2 && world_count(w, "/db") == 0; round++) {
+        const char *path = find_warning(w, "/v2/apps/db/tasks/");
+        assert_non_null(path);
+        change(&s, "DELETE", arena_strndup(w->arena, path, strcspn(path, " ")), NULL, 200);
+        story_pass(&s, 40);
+    }
+    assert_int_equal(world_count(w, "/db"), 1);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_destroyed_volumes_leave_no_choice),
         cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),

@@ -71,6 +71,7 @@ struct tally_of_doubts {
     size_t sure;       // neither doubted nor spare
     size_t taken;      // those, and the doubted ones of instances that may still run
     size_t open, live; // the other doubted ones; of those, with a live task
+    size_t missing;    // of the open ones: the master does not list them, so nobody can choose them
 };
 
 static bool has_task(const struct reservation *r)
@@ -87,6 +88,7 @@ static struct tally_of_doubts count_doubts(const struct app *app)
         t.taken += is_sure || has_task(r);
         t.open += is_open;
         t.live += is_open && r->is_live;
+        t.missing += is_open && r->is_missing;
     }
     return t;
 }
@@ -95,7 +97,7 @@ bool reservations_await_choice(const struct app *app)
 {
     struct tally_of_doubts t = count_doubts(app);
     size_t wanted = app->is_removed ? 0 : app->current.spec.instances;
-    return t.open > 0 && wanted > 0 && t.taken + t.open > wanted;
+    return t.open > t.missing && wanted > 0 && t.taken + t.open > wanted;
 }
 
 bool reservations_are_doubted(const struct marathon *m)

@@ -164,6 +164,8 @@ void volume_choose(struct marathon *m, struct volume *v, struct volume_copy *cop
 
 void volumes_unseal(struct marathon *m, struct reservation *r)
 {
+    if (m->effects.ask_agent == NULL)
+        return;
     if (!copy_is_reachable(m, &(struct volume_copy){.agent_id = r->agent_id}))
         return; // the instance would wait for an agent that may return under another id
     for (size_t at = 0; at < r->volume_count; at++) {
