@@ -85,12 +85,14 @@ const char *master_lacks_resources(struct sim *sim, const struct agent_host *a)
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         REQUIRE(sim, resources_scalar(total, names[i]) == resources_scalar(base, names[i]),
                 "agent %s has come to another amount of %s", id, names[i]);
-    if (!resources_is_equal(total, base))
-        return arena_printf(sim->scratch, "not all of agent %s is as it was in the beginning", id);
-    if (resources_is_equal(total, agent->total))
+    bool is_whole = resources_is_equal(total, base);
+    if (is_whole && resources_is_equal(total, agent->total))
         return NULL;
     AUTO_BUF struct buf text = BUF_INIT;
     resources_put_text(total, &text);
+    if (!is_whole)
+        return arena_printf(sim->scratch, "agent %s is not as it was in the beginning: %s", id,
+                            text.data);
     buf_puts(&text, ", and its master believes in ");
     resources_put_text(agent->total, &text);
     return arena_printf(sim->scratch, "agent %s has %s", id, text.data);

@@ -460,7 +460,7 @@ static const struct book_volume *find_idle_current(const struct restores *r, siz
     MAP_FOREACH (&r->volumes, entry) {
         const struct book_volume *volume = entry->value;
         if (volume->app == app && volume->is_current && has_data(r, volume) &&
-            !is_ordered(volume) && !is_live(r, volume->writer))
+            volume->state == VOLUME_IS_OPEN && !is_ordered(volume) && !is_live(r, volume->writer))
             return volume;
     }
     return NULL;

@@ -115,7 +115,10 @@ static void put_copy_back(struct restores *r, size_t slot, bool is_sealed)
     LIST_FOREACH (&r->launches, struct launch, link, launch)
         launch->is_known = (launch->copies >> slot) & 1u;
     for (size_t app = 0; app < RESTORE_APPS; app++) {
-        r->apps[app].changed_at = copy->changed_at[app];
+        // The resize of an app's volume goes on, and restarts whichever task has the volume.
+        const char *volumes = arena_printf(r->sim->scratch, "volume%s#", restore_app_id(app));
+        r->apps[app].changed_at =
+            has_record(copy, volumes, "size") ? restore_tick(r) : copy->changed_at[app];
         r->apps[app].is_shrinking = r->apps[app].was_deploying =
             has_record(copy, "deployment/", restore_app_id(app));
         if (r->apps[app].was_deploying)
