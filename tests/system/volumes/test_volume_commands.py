@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from cli import AMBIGUOUS, FAILED, NOT_FOUND, USAGE, Cli
+from cli import AMBIGUOUS, DENIED, FAILED, NOT_FOUND, USAGE, Cli
 from harness import wait_for
 from lib.node_volumes import describe, make_tar
 from marathon_service import FakeService, Marathon
@@ -166,7 +166,7 @@ def test_an_older_service(cluster):
 
 
 def test_two_members(secure):
-    secure.start(agents=0, services=True, people=("ann", "bob"), master_flags={"allocation_interval": "50ms"},
+    secure.start(agents=0, services=True, people=("ann", "bob", "vic"), master_flags={"allocation_interval": "50ms"},
                  service_flags={"mesos_role": "services"})
     for name in "n1", "n2":
         secure.join("agent", name=name).start_agent(hostname=name, resources="cpus:2;mem:1024;disk:4096")
@@ -184,6 +184,8 @@ def test_two_members(secure):
     assert secure.mesos("bob", "volume", "list", "-q") == ""
     for words in "export hers -", "resize hers 2G", "move hers n1", "remove --yes hers", "use " + rows[1]["id"]:
         assert run("bob", "mesos volume " + words)[0] == NOT_FOUND
+        assert run("vic", "mesos volume " + words)[0] in (DENIED, NOT_FOUND)
+    assert run("vic", "mesos volume create mine")[0] == DENIED
     for words in "volume create hers", "volume import hers /dev/null", "job submit --sandbox --volume=hers:data true":
         status, said = run("bob", "mesos " + words)
         assert status != 0 and "another user's" in said, said
