@@ -147,6 +147,7 @@ ROWS = [
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("a secure cluster", "", [
         ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True),
+        ("a volume's move, to tar over ssh, time", "volumes", figure("time_ratio"), 1.3, False),
         ("leader's CPU per node at a restart, in bare handshakes", "nodes", figure("restart_handshakes"), 1.5, False),
         ("the same at a failover", "nodes", figure("failover_handshakes"), 1.5, False),
         ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), 30, False),
