@@ -39,9 +39,11 @@ struct order {
     struct volume_owner owner;
     uint64_t size, length;
     bool is_move;
-    bool is_members; // "member": the files are read or written with the owner's rights only
-    bool replaces;   // "replace"
-    bool closes;     // "close": only the owner may enter the new content
+    bool is_users;     // the owner is not root, though this node may not know her
+    bool is_members;   // "member": the files are read or written with the owner's rights only
+    bool replaces;     // "replace"
+    bool closes;       // "close": only the owner may enter the new content
+    bool stays_closed; // "stay-closed": likewise, if that is true of the old content
     char ticket[VOLUME_WORD_SIZE];
 };
 
@@ -55,6 +57,7 @@ static void end_with(pid_t parent)
 static int find_owner(const char *name, struct order *o, struct error *err)
 {
     const struct passwd *user = name[0] != '\0' ? getpwnam(name) : NULL;
+    o->is_users = name[0] != '\0' && (user == NULL || user->pw_uid != 0);
     if (user == NULL && o->is_members)
         return error_set(err, -EACCES, "This node has no user '%s'", name);
     if (user == NULL || user->pw_uid == 0)
@@ -114,6 +117,9 @@ static int pack(struct order *o, struct error *err)
     if ((r = become_owner(o, err)) < 0)
         return r;
     r = volume_pack(fd, STDOUT_FILENO, &options, err);
+    bool may_pass = r == -EBUSY || r == -ENOMEM || r == -ENFILE;
+    if (r < 0 && o->is_move && !may_pass)
+        return -ENOTSUP;
     return r == -EACCES && o->is_members ? error_wrap(err, r, "Ask an admin for this export") : r;
 }
 
@@ -127,6 +133,7 @@ static int unpack_here(const struct order *o, const struct volume_staging *stagi
         .size_max = o->is_move ? 0 : o->size,
         .is_mount_point = staging->is_inside,
         .needs_checksum = o->is_move,
+        .is_untrusted = o->is_users && !o->is_move,
     };
     bool gives = o->owner.user != NULL && geteuid() == 0;
     if (fchdir(staging->new_fd) < 0 ||
@@ -193,6 +200,12 @@ static int check_receive(const struct order *o, struct error *err)
     return r < 0 ? r : volume_record_set(&o->place, "state", volume_state_name(state), err);
 }
 
+static bool is_closed(int fd)
+{
+    struct stat there;
+    return fstat(fd, &there) == 0 && (there.st_mode & 077) == 0;
+}
+
 static int unpack(const struct order *o, struct error *err)
 {
     int r = volume_check_disk(&o->place, err);
@@ -204,7 +217,8 @@ static int unpack(const struct order *o, struct error *err)
         r = o->is_move ? check_receive(o, err) : check_import(o, err);
     if (r == 0)
         r = unpack_in_child(o, &staging, err);
-    if (r == 0 && o->closes && fchmod(staging.new_fd, 0700) < 0)
+    if (r == 0 && (o->closes || (o->stays_closed && is_closed(staging.data_fd))) &&
+        fchmod(staging.new_fd, 0700) < 0)
         r = error_errno(err, -errno, "Failed to close the new content to other users");
     if (r == 0)
         r = volume_staging_commit(&staging, err);
@@ -223,11 +237,13 @@ static bool has_word(char **words, const char *word)
     return *words != NULL;
 }
 
-static int exit_status_of(int code)
+static int exit_status_of(int code, bool is_move)
 {
     switch (-code) {
     case EBADMSG:
         return VOLUME_EXIT_BAD_ARCHIVE;
+    case ENOTSUP:
+        return is_move ? VOLUME_EXIT_UNMOVABLE : VOLUME_EXIT_BAD_ARCHIVE;
     case EBUSY:
         return VOLUME_EXIT_CONFLICT;
     case EFBIG:
@@ -261,6 +277,7 @@ int main(int argc, char **argv)
     o.is_members = has_word(words, "member");
     o.replaces = has_word(words, "replace");
     o.closes = has_word(words, "close");
+    o.stays_closed = has_word(words, "stay-closed");
     bool unpacks = strcmp(argv[1], "import") == 0 || strcmp(argv[1], "receive") == 0;
     if (!unpacks && setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         (void)setlocale(LC_CTYPE, "en_US.UTF-8");
@@ -271,5 +288,5 @@ int main(int argc, char **argv)
     if (r == 0)
         return EXIT_SUCCESS;
     fprintf(stderr, "%s\n", err.text);
-    return exit_status_of(r);
+    return exit_status_of(r, o.is_move);
 }

@@ -28,7 +28,7 @@
 
 // ---- changing the owner, on a thread ----
 
-enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED, DETAIL_IS_COPY };
+enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED, DETAIL_IS_COPY, DETAIL_CLOSES_NEW };
 
 static int check_usable(const char *path, struct error *err)
 {
@@ -40,6 +40,13 @@ static int check_usable(const char *path, struct error *err)
     };
     int code = volume_require_open(&place, err);
     return code < 0 ? code : volume_staging_finish(&place, err);
+}
+
+static bool is_new(const char *path, const struct stat *there)
+{
+    bool has_content = true;
+    return (there->st_mode & 07777) == 0755 && volume_has_content(path, &has_content, NULL) == 0 &&
+           !has_content;
 }
 
 static int give(const char *path, uint64_t how, bool is_shared, struct error *err)
@@ -58,7 +65,8 @@ static int give(const char *path, uint64_t how, bool is_shared, struct error *er
         return error_errno(err, -errno,
                            "Failed to change the ownership of the persistent volume at '%s'", path);
     }
-    bool closes = !is_owned && *lookup_detail(path, DETAIL_IS_CLOSED) != '\0';
+    bool closes = is_owned ? *lookup_detail(path, DETAIL_CLOSES_NEW) != '\0' && is_new(path, &now)
+                           : *lookup_detail(path, DETAIL_IS_CLOSED) != '\0';
     if (closes && fchmod(fd, 0700) < 0)
         return error_errno(err, -errno, "Failed to close the persistent volume at '%s'", path);
     return is_shared ? volume_gids_give(fd, path, gid, err) : 0;
@@ -118,10 +126,17 @@ static int begin_giving(struct container *container, const struct container_volu
         container->spec->is_among_strangers && !is_shared && !container->spec->is_docker;
     if (volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL)
         is_closed &= is_mount_disk(volume->resource); // the others are in a closed directory
+    // So is a new volume that keeps its owner, which is usually root. But an image, a pod's too,
+    // expects to reach its volume after it has given up root.
+    bool closes_new =
+        is_closed && container->spec->is_command_task && container_wants_image(container) == NULL;
     bool is_copy = volume_find_label(volume->resource, VOLUME_LABEL_COPY) != NULL;
     const char *const details[] = {container->owner->options.work_dir,
                                    is_mount_disk(volume->resource) ? "yes" : "",
-                                   is_closed ? "yes" : "", is_copy ? "yes" : "", NULL};
+                                   is_closed ? "yes" : "",
+                                   is_copy ? "yes" : "",
+                                   closes_new ? "yes" : "",
+                                   NULL};
     lookup_begin_with(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
                       volume->source, details, (uint64_t)uid << 32 | (group != 0 ? group : gid),
                       lookup);

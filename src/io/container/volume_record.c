@@ -15,7 +15,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/disk_marks.h"
-#include "container/volume_access.h"
 #include "container/volume_staging.h"
 
 enum { MOUNT_NAME_MAX = 200, VOLUME_MODE = 0755 };
@@ -170,11 +169,6 @@ int volume_make_directory(const struct volume_place *place, struct error *err)
     }
     if (r == 0)
         r = path_make_directories(place->path, VOLUME_MODE, err);
-    // The new volume's user may have been denied. The agent sets the ACL anew after the operation.
-    AUTO_FREE char *role = mem_strdup(place->path);
-    *strrchr(role, '/') = '\0';
-    if (r == 0)
-        r = volume_access_deny(role, NULL, 0, err);
     return r < 0 ? r : sync_parents(place->path, err);
 }
 

@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """An agent exports, imports and copies the content of volumes."""
 
+import contextlib
 import gzip
 import http.client
 import json
 import lzma
 import os
+import pwd
 import socket
+import stat
+import struct
 import subprocess
 import tarfile
 import threading
@@ -81,6 +85,9 @@ def test_all_kinds_of_files_come_through(cluster, master, node):
     other = Node(master, cluster.start_agent(master))
     target = other.create("c", is_copy=True)
     assert other.find("c")["state"] == "empty" and other.export("c").status == other.put("c", archive).status == 409
+    sealed = other.post("seal", "c")
+    assert sealed.status == 200 and "ticket" not in sealed.json()
+    assert other.post("unseal", "c").status == 409 and other.find("c")["state"] == "empty"
     order = node.order("a")
     assert order == node.order("a") and order["used"] > 3 << 20
     assert node.find("a")["state"] == "sealed" and node.put("a", archive, REPLACE).status == 409 and node.export("a").status == 200
@@ -128,6 +135,32 @@ def test_a_bad_archive_changes_nothing(cluster, node):
     assert os.listdir(outside) == ["file"] and (outside / "file").stat().st_nlink == 1
 
 
+def test_an_import_grants_the_owner_nothing(node):
+    uid, gid = pwd.getpwnam("nobody")[2:4]
+    capability = struct.pack("<5I", 0x2000001, 1 << 13, 0, 0, 0)
+    source = node.create("roots")
+    for name, owner in {"roots": (0, 0), "hers": (uid, gid), "mixed": (uid, 0)}.items():
+        (source / name).touch()
+        os.chown(source / name, *owner)
+        (source / name).chmod(0o6755)
+        os.setxattr(source / name, "security.capability", capability)
+        os.setxattr(source / name, "user.note", b"kept")
+    archive = node.export("roots").body
+    os.mknod(source / "null", stat.S_IFCHR | 0o666, os.makedev(1, 3))
+    with_device = node.export("roots").body
+    for user, modes in ("nobody", [0o755, 0o6755, 0o4755]), ("not-on-this-node", [0o755] * 3):
+        path = node.create(user, user)
+        assert node.put(user, archive).status == 200
+        files = [path / name for name in ("roots", "hers", "mixed")]
+        assert [stat.S_IMODE(file.stat().st_mode) for file in files] == modes
+        assert [os.listxattr(file) for file in files] == [["user.note"]] * 3
+        answer = node.put(user, with_device, REPLACE)
+        assert answer.status == 400 and "device" in answer.text
+    imported, moved = node.create("imported"), node.create("moved", "nobody", is_copy=True)
+    assert node.put("imported", with_device).status == node.copy("moved", node.order("roots")).status == 200
+    assert describe(imported) == describe(moved) == describe(source)
+
+
 def test_an_interrupted_import_leaves_the_old_content(cluster, master, node):
     path = node.create("v")
     (path / "old").write_text("old")
@@ -160,21 +193,64 @@ def test_an_export_breaks_off_when_a_task_gets_the_volume(cluster, master, node)
     connection.close()
 
 
+@contextlib.contextmanager
+def source_that_sends(order, body, run="1"):
+    """Yields the order for a stand-in of the source agent, which answers one request."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        def serve():
+            with server.accept()[0] as peer:
+                peer.recv(4096)
+                peer.sendall(b"HTTP/1.1 200 OK\r\nMeseta-Run: %s\r\nContent-Length: %d\r\n\r\n" % (run.encode(), len(body)) + body)
+        threading.Thread(target=serve, daemon=True).start()
+        yield {**order, "from": {**order["from"], "port": server.getsockname()[1]}}
+
+
 def test_a_damaged_copy_does_not_count(node):
     (node.create("a") / "file").write_bytes(os.urandom(100000))
     target, order = node.create("b", is_copy=True), node.order("a")
     body = bytearray(node.agent.get("/volumes/pull?id=a", headers={"Meseta-Ticket": order["from"]["ticket"]}).body)
     body[50000] ^= 1
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        def serve():
-            with server.accept()[0] as peer:
-                peer.recv(4096)
-                peer.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
-        threading.Thread(target=serve, daemon=True).start()
-        answer = node.copy("b", {**order, "from": {**order["from"], "port": server.getsockname()[1]}})
-    assert answer.status == 503 and "damaged" in answer.text
+    for run, status in ("1", 503), ("1", 503), ("2", 503), ("2", 503), ("2", 422):
+        with source_that_sends(order, body, run) as wrong:
+            answer = node.copy("b", wrong)
+        assert answer.status == status and "damaged" in answer.text
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        away = {**order, "from": {**order["from"], "port": closed.getsockname()[1]}}
+        assert [node.copy("b", away).status for _ in range(3)] == [503] * 3
     assert node.find("b")["state"] == "empty" and not os.listdir(target)
     assert node.copy("b", order).status == 200 and os.listdir(target) == ["file"]
+
+
+def test_a_copy_that_cannot_succeed_says_why(node):
+    source, target = node.create("a"), node.create("b", is_copy=True)
+    subprocess.run(["mkdir", "-p", "d/" * 901], cwd=source, check=True)
+    try:
+        order = node.order("a")
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):  # the first pull cannot tell why
+            node.agent.get("/volumes/pull?id=a", headers={"Meseta-Ticket": order["from"]["ticket"]})
+        answer = node.copy("b", order)
+    finally:
+        subprocess.run(["rm", "-r", source / "d"], check=True)
+    assert answer.status == 422 and "levels of directories" in answer.text, answer.text
+    with source_that_sends(order, gzip.compress(make_tar(("n" * 300, b"x")))) as wrong:
+        answer = node.copy("b", wrong)
+    assert answer.status == 422 and "Failed to unpack 'nnn" in answer.text, answer.text
+    assert node.find("b")["state"] == "empty" and not os.listdir(target)
+
+
+def test_a_seal_ends_a_copy(node):
+    node.create("b", is_copy=True)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(20)
+        source = {"host": "127.0.0.1", "port": server.getsockname()[1], "id": "a", "ticket": "t"}
+        assert node.post("copy", "b", **{"from": source}).status == 202
+        with server.accept()[0] as peer:
+            peer.settimeout(20)
+            assert node.post("seal", "b").status == 200
+            while peer.recv(4096):
+                pass
+    assert node.find("b")["state"] == "empty"
 
 
 def test_a_mount_disk(cluster, master):

@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """In a secure cluster, a member reaches only her own volumes."""
 
+import contextlib
 import functools
+import http.client
 import os
 import stat
 import tarfile
 
 import pytest
 
-from harness import Scheduler, wait_for
-from lib.node_volumes import Node, make_tar, mount
+from harness import Scheduler, make_task, wait_for
+from lib.node_volumes import ROLE, Node, make_tar, mount
 from secure import UIDS, run_secure
 
 secure = pytest.fixture(run_secure, name="secure")
@@ -42,15 +44,38 @@ def test_two_members(secure):
     for path in hers, roots:
         assert "Permission denied" in secure.run("bob", "ls", str(path)).stderr
 
-    # A Marathon volume of root keeps its mode, for a container that changes its user.
-    def is_readable(who):
-        return secure.run(who, "ls", str(nobodys)).returncode == 0
-    wait_for(lambda: not is_readable("ann") and not is_readable("bob"), what="the ACL")
-    assert is_readable("eve") and nobodys.stat().st_mode & 0o777 == 0o755
-    assert secure.masters.ask("POST", "/meseta/accounts", {"name": "eve", "role": "member"}).status == 200
-    wait_for(lambda: not is_readable("eve"), 30, "the ACL for a new member")
-    admin.create("linked", "ann", is_named=False)
-    wait_for(lambda: is_readable("ann") and not is_readable("bob"), what="ann's way to her own volume")
+    # A member's slow exports leave room for others.
+    (hers / "large").write_bytes(b"x" * (40 << 20))
+    with contextlib.ExitStack() as stack:
+        for _ in range(4):
+            connection = http.client.HTTPSConnection(first.address, context=secure.context("ann"))
+            stack.callback(connection.close)
+            connection.request("GET", "/volumes/archive?id=hers")
+            assert stack.enter_context(connection.getresponse()).status == 200
+        (hers / "large").unlink()
+        assert [ann.export("hers").status, bob.export("his").status, admin.export("hers").status] == [429, 200, 200]
+    wait_for(lambda: ann.export("hers").status == 200, what="the end of her exports")
+
+    # Root's task closes a new volume, and an import does not open it. A volume with data keeps its mode.
+    older = admin.create("older", "-", is_named=False)
+    (older / "file").touch()
+    scheduler = Scheduler(secure.leader.address, principal="master:m1", roles=[ROLE],
+                          capabilities=[{"type": "MULTI_ROLE"}, {"type": "RESERVATION_REFINEMENT"}])
+    scheduler.subscribe()
+    try:
+        tasks = []
+        for name in "nobodys", "older":
+            task = make_task("touch data/by-task")
+            task["resources"].append(admin.resources[name])
+            tasks.append(task)
+        scheduler.launch(scheduler.take_offer(lambda one: one["agent_id"]["value"] == admin.id), tasks)
+        wait_for(lambda: (nobodys / "by-task").exists() and (older / "by-task").exists(), 60, "both tasks")
+    finally:
+        scheduler.close()
+    assert [secure.run(who, "ls", str(nobodys)).returncode != 0 for who in ("ann", "eve")] == [True, True]
+    wait_for(lambda: admin.put("nobodys", make_tar((".", {"type": tarfile.DIRTYPE, "mode": 0o755})), "&replace=true").status == 200,
+             what="the import")
+    assert [stat.S_IMODE(path.stat().st_mode) for path in (nobodys, older)] == [0o700, 0o755]
 
     with secure.acting_as("ann"):
         scheduler = Scheduler(secure.leader.address, user="ann", principal="ann")

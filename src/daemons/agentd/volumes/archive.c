@@ -27,6 +27,8 @@ static void on_end(struct transfer *t, int status, const char *text)
 {
     struct archive_request *a = cast(t);
     env_timer_cancel(t->daemon->env, &a->timer);
+    if (a->stream != NULL && status == 422)
+        copy_keep_cause(t->daemon, t->path, text);
     if (a->stream != NULL && status == 200)
         http_stream_close(a->stream);
     else if (a->stream != NULL)
@@ -87,8 +89,10 @@ static void on_output(struct transfer *t, const void *data, size_t size)
     struct archive_request *a = cast(t);
     if (a->stream == NULL) {
         const char *type = t->kind == TRANSFER_SEND ? "application/gzip" : "application/x-tar";
+        const struct http_header run = {VOLUME_RUN_HEADER, t->daemon->contents->run};
         http_on_abort(a->request, NULL, NULL);
-        a->stream = http_respond_stream(TAKE_PTR(a->request), type, NULL, 0, on_stream_closed, a);
+        a->stream = http_respond_stream(TAKE_PTR(a->request), type, &run,
+                                        t->kind == TRANSFER_SEND ? 1 : 0, on_stream_closed, a);
         http_stream_on_drained(a->stream, on_stream_drained);
         http_stream_set_queue_max(a->stream, (size_t)QUEUED_SIZE_MAX * 4);
     }

@@ -2,9 +2,12 @@
 //
 // Pulls a sealed volume from another agent. The helper verifies the copy, and records the new
 // state. Nothing else is stored: after a restart of either agent, the next request starts anew.
+//
+// An app is down during its move, so a copy that cannot succeed must end with 422 and not with 503.
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "agentd/volumes/volumes.h"
 #include "base/mem.h"
@@ -14,21 +17,24 @@
 // The source's machine may have lost its power.
 #define SILENCE_NS (30 * NS_PER_S)
 
-enum { REFUSAL_SIZE_MAX = 600 };
+enum { REFUSAL_SIZE_MAX = 600, FAILURES_MAX = 3 };
 
 struct copy_failure {
-    int status;
+    int status; // 0 once a request has fetched it
     struct error err;
+    unsigned count;             // of failures in a row, with the source reached and not restarted
+    char run[VOLUME_WORD_SIZE]; // the source's, or empty
 };
 
 struct copy {
     struct transfer transfer;
     struct http_client *client;
-    struct http_call *call; // NULL once it has ended
-    char *source;           // "host:port"
-    int source_status;
-    struct buf refusal; // the source's body, unless its status is 200
-    struct error cause; // of the connection's failure
+    struct http_call *call;     // NULL once it has ended
+    char *source;               // "host:port"
+    int source_status;          // 0: it was not reached
+    char run[VOLUME_WORD_SIZE]; // the source's, or empty
+    struct buf refusal;         // the source's body, unless its status is 200
+    struct error cause;         // of the connection's failure
     uint64_t bytes;
     struct timer silence;
 };
@@ -42,9 +48,10 @@ static struct copy *cast(struct transfer *t)
 
 static void on_head(void *ctx, struct http_call *call, int status)
 {
-    (void)call;
     struct copy *c = ctx;
+    const char *run = http_call_header(call, VOLUME_RUN_HEADER);
     c->source_status = status;
+    text_format(c->run, sizeof(c->run), "%.32s", run != NULL ? run : "");
 }
 
 static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
@@ -88,6 +95,60 @@ static void on_silence(struct timer *timer, struct instant now)
     on_call_ended(c, NULL, &(struct error){.code = -ETIMEDOUT, .text = "it sends nothing"});
 }
 
+// ---- failures ----
+
+static struct copy_failure *make_failure(struct agent_daemon *d, const char *path)
+{
+    struct copy_failure *failure = map_get(&d->contents->copy_failures, path);
+    if (failure == NULL) {
+        failure = mem_zalloc(sizeof(*failure));
+        map_put(&d->contents->copy_failures, path, failure);
+    }
+    return failure;
+}
+
+void copy_forget(struct agent_daemon *d, const char *path)
+{
+    mem_free(map_remove(&d->contents->copy_failures, path));
+}
+
+void copy_keep_cause(struct agent_daemon *d, const char *path, const char *text)
+{
+    struct copy_failure *failure = make_failure(d, path);
+    failure->status = 422;
+    error_set(&failure->err, -EIO, "%s", text);
+}
+
+static void count_failure(struct copy_failure *failure, const struct copy *c)
+{
+    if (c->run[0] != '\0') {
+        if (failure->run[0] != '\0' && strcmp(failure->run, c->run) != 0)
+            failure->count = 0;
+        memcpy(failure->run, c->run, sizeof(failure->run));
+    }
+    // An agent that is starting or stopping answers 503.
+    bool is_reached = c->source_status != 0 && c->source_status != 503;
+    failure->count = is_reached ? failure->count + 1 : 0;
+}
+
+// `status` and `text` are the helper's. If the source has failed, they tell only of a cut archive.
+static void note_failure(const struct copy *c, int status, const char *text)
+{
+    struct copy_failure *failure = make_failure(c->transfer.daemon, c->transfer.path);
+    bool is_final = status == 507 || status == 422;
+    const char *cause = c->cause.code < 0 && !is_final ? c->cause.text : text;
+    count_failure(failure, c);
+    failure->status = is_final ? status : c->source_status == 422 ? 422 : 503;
+    if (failure->status == 503 && failure->count >= FAILURES_MAX) {
+        failure->status = 422;
+        error_set(&failure->err, -EIO, "The copy has failed %d times. %s", FAILURES_MAX, cause);
+    } else {
+        error_set(&failure->err, -EIO, "%s", cause);
+    }
+    if (failure->status != 503)
+        failure->count = 0;
+}
+
 // ---- the helper ----
 
 static void on_drained(struct transfer *t)
@@ -100,13 +161,10 @@ static void on_drained(struct transfer *t)
 static void on_end(struct transfer *t, int status, const char *text)
 {
     struct copy *c = cast(t);
-    if (status != 200) {
-        struct copy_failure *failure = mem_zalloc(sizeof(*failure));
-        failure->status = status == 507 ? 507 : 503;
-        error_set(&failure->err, -EIO, "%s",
-                  c->cause.code < 0 && status != 507 ? c->cause.text : text);
-        mem_free(map_put(&t->daemon->contents->copy_failures, t->path, failure));
-    }
+    if (status == 200)
+        copy_forget(t->daemon, t->path);
+    else
+        note_failure(c, status, text);
     env_timer_cancel(t->daemon->env, &c->silence);
     http_client_free(c->client);
     buf_free(&c->refusal);
@@ -124,10 +182,12 @@ bool copy_report(struct agent_daemon *d, struct http_request *r, const char *pat
         http_respond(r, 202, "application/json", text, (size_t)size, NULL, 0);
         return true;
     }
-    AUTO_FREE struct copy_failure *failure = map_remove(&d->contents->copy_failures, path);
-    if (failure != NULL)
-        http_respond_text(r, failure->status, "%s", failure->err.text);
-    return failure != NULL;
+    struct copy_failure *failure = map_get(&d->contents->copy_failures, path);
+    if (failure == NULL || failure->status == 0)
+        return false;
+    http_respond_text(r, failure->status, "%s", failure->err.text);
+    failure->status = 0;
+    return true;
 }
 
 void copy_start(struct agent_daemon *d, struct http_request *r, const struct agent_volume *volume,

@@ -2,8 +2,7 @@
 //
 // Keeps the records of persistent volumes (container/volume_record.h) in step with the agent's
 // resources. It runs on a thread, at the start and after each operation. No launch waits for it: a
-// volume without a record has the state that its labels and its content imply. The same work
-// keeps members out of the directories of roles (container/volume_access.h).
+// volume without a record has the state that its labels and its content imply.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,9 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/user.h"
-#include "container/volume_access.h"
 #include "container/volume_staging.h"
-#include "model/volume_labels.h"
 
 enum { RECORD_SIZE_MAX = 64 * 1024 };
 
@@ -31,20 +28,12 @@ struct record {
     bool has_failed;
 };
 
-struct denial {
-    const char *directory; // of a role
-    const char **users;
-    size_t count;
-};
-
 struct recording {
     struct env_work work;
     struct agent_daemon *daemon; // not for the thread
     struct arena *arena;
     struct record *records;
     size_t count;
-    struct denial *denials;
-    size_t denial_count;
 };
 
 struct volume_place records_place(const struct agent_daemon *d, const struct agent_volume *volume,
@@ -106,12 +95,6 @@ static int write_record(const struct record *record, struct error *err)
 static void write_records(struct env_work *work)
 {
     struct recording *recording = CONTAINER_OF(work, struct recording, work);
-    for (size_t i = 0; i < recording->denial_count; i++) {
-        const struct denial *denial = &recording->denials[i];
-        struct error err;
-        if (volume_access_deny(denial->directory, denial->users, denial->count, &err) < 0)
-            log_warning("Members may be able to read root's volumes: %s", err.text);
-    }
     for (size_t i = 0; i < recording->count; i++) {
         struct record *record = &recording->records[i];
         struct error err;
@@ -159,53 +142,6 @@ static void describe(const struct agent_volume *volume, struct buf *out)
     buf_putc(out, '\n');
 }
 
-// A task without an image reaches its volume through the role's directory. So a member who owns a
-// volume there keeps her access. All do if a volume has no label, since anybody may get it.
-static void list_denied(const struct agent_volume *volumes, size_t count, struct denial *denial,
-                        struct arena *arena)
-{
-    if (membership_roster() == NULL)
-        return;
-    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
-    struct map spared = MAP_INIT;
-    bool spares_all = false;
-    for (const struct agent_volume *volume = volumes; volume < volumes + count; volume++) {
-        if (!text_starts_with(volume->path, denial->directory))
-            continue;
-        spares_all |= volume_find_label(volume->resource, VOLUME_LABEL_USER) == NULL;
-        if (volume->user != NULL)
-            map_put(&spared, volume->user, denial);
-    }
-    denial->users = arena_calloc(arena, roster->n_accounts + 1, sizeof(denial->users[0]));
-    for (size_t i = 0; !spares_all && i < roster->n_accounts; i++) {
-        const Meseta__Roster__Roster__Account *account = roster->accounts[i];
-        const char *user = account->user != NULL ? account->user : account->name;
-        if (rank_from_role(account->role) == RANK_MEMBER && map_put(&spared, user, denial) == NULL)
-            denial->users[denial->count++] = arena_strdup(arena, user);
-    }
-    map_free(&spared);
-}
-
-static void list_denials(struct recording *recording, const struct agent_volume *volumes,
-                         size_t count)
-{
-    struct arena *arena = recording->arena;
-    struct map seen = MAP_INIT;
-    recording->denials = arena_calloc(arena, count + 1, sizeof(recording->denials[0]));
-    for (const struct agent_volume *volume = volumes; volume < volumes + count; volume++) {
-        if (volume->is_mount || volume->name != NULL)
-            continue;
-        size_t size = (size_t)(strrchr(volume->path, '/') + 1 - volume->path);
-        const char *directory = arena_strndup(arena, volume->path, size);
-        if (map_put(&seen, directory, recording) != NULL)
-            continue;
-        struct denial *denial = &recording->denials[recording->denial_count++];
-        denial->directory = directory;
-        list_denied(volumes, count, denial, arena);
-    }
-    map_free(&seen);
-}
-
 void agent_contents_record(struct agent_daemon *d)
 {
     struct agent_contents *contents = d->contents;
@@ -233,7 +169,6 @@ void agent_contents_record(struct agent_daemon *d)
             .is_named = volume->name != NULL,
         };
     }
-    list_denials(recording, volumes, count);
     contents->recording = &recording->work;
     env_work_start(d->env, ENV_POOL_PLACES, &recording->work);
 }

@@ -27,7 +27,8 @@
 #define ADMIN ACTION_LAUNCH_STANDALONE_CONTAINER
 #define MEASURING_NS (2 * NS_PER_S) // for all volumes of a list
 
-enum { TRANSFERS_MAX = 32 };
+// Exports and imports at a time. Members leave room for admins, and moves do not count.
+enum { TRANSFERS_MAX = 32, TRANSFERS_OF_MEMBERS_MAX = 24, TRANSFERS_OF_ONE_MAX = 4 };
 
 // ---- requests that need a thread ----
 
@@ -333,13 +334,24 @@ static const char *find_conflict(const struct agent_daemon *d, const struct agen
     return is_in_use(d, volume) ? "A task has the volume. Stop it first" : NULL;
 }
 
-static size_t count_transfers(const struct agent_daemon *d)
+// Responds if it returns false.
+static bool has_room(const struct agent_daemon *d, struct http_request *r,
+                     const struct transfer_order *order)
 {
-    size_t count = 0;
+    int all = 0, members = 0, own = 0;
     LIST_FOREACH (&d->contents->transfers, struct transfer, link, t) {
-        count += t->kind == TRANSFER_EXPORT || t->kind == TRANSFER_IMPORT;
+        all += t->kind == TRANSFER_EXPORT || t->kind == TRANSFER_IMPORT;
+        members += t->is_members;
+        own += t->is_members && text_is_equal(t->owner, order->volume->user);
     }
-    return count;
+    if (order->is_members && own >= TRANSFERS_OF_ONE_MAX)
+        http_respond_text(r, 429, "You run %d exports and imports on this node. Let one end first",
+                          own);
+    else if (all >= TRANSFERS_MAX || (order->is_members && members >= TRANSFERS_OF_MEMBERS_MAX))
+        http_respond_text(r, 503, "This node runs %d transfers. Try again later", all);
+    else
+        return true;
+    return false;
 }
 
 bool agent_contents_is_import(const struct http_request *r)
@@ -362,8 +374,8 @@ static void serve_archive(void *ctx, struct http_request *r)
         (void)text_parse_u64(length, &order.length, NULL);
     if (conflict != NULL)
         http_respond_text(r, 409, "%s", conflict);
-    else if (count_transfers(d) >= TRANSFERS_MAX)
-        http_respond_text(r, 503, "This node runs %d transfers. Try again later", TRANSFERS_MAX);
+    else if (!has_room(d, r, &order))
+        return;
     else if (is_import)
         archive_import(d, r, &order);
     else if (strcmp(http_method(r), "PUT") == 0)
@@ -383,8 +395,7 @@ static int lock_state(struct job *job, int *ret_fd)
         return r;
     while (flock(*ret_fd, LOCK_EX) < 0 && errno == EINTR) {
     }
-    r = volume_read_state(&item->place, &item->state, &job->err);
-    return r == 0 && item->state == VOLUME_EMPTY ? volume_require_open(&item->place, &job->err) : r;
+    return volume_read_state(&item->place, &item->state, &job->err);
 }
 
 static int seal(struct job *job)
@@ -410,6 +421,8 @@ static void seal_on_thread(struct env_work *work)
     AUTO_CLOSE int fd = -1;
     char used[VOLUME_WORD_SIZE];
     int r = lock_state(job, &fd);
+    if (r == 0 && item->state == VOLUME_EMPTY)
+        return; // it gets no task, and has nothing to copy
     if (r == 0 && item->state == VOLUME_OPEN)
         r = seal(job);
     if (r == 0)
@@ -425,7 +438,8 @@ static void answer_seal(struct job *job, struct http_request *r)
     struct json_writer w;
     json_begin(&w, &text);
     json_object_open(&w);
-    json_key_string(&w, "ticket", job->ticket);
+    if (job->items->state != VOLUME_EMPTY)
+        json_key_string(&w, "ticket", job->ticket);
     json_key_i64(&w, "used", job->items->used);
     json_object_close(&w);
     api_respond_json(r, &text);
@@ -438,6 +452,12 @@ static void serve_seal(void *ctx, struct http_request *r)
     struct job *job = read_call(d, r, &body);
     if (job == NULL)
         return;
+    // A copy would open the volume after this answer.
+    struct transfer *copy = transfer_find(d, job->volumes->path, TRANSFER_RECEIVE);
+    if (copy != NULL) {
+        transfer_abort(copy, 409, "The volume is being sealed");
+        copy_forget(d, job->volumes->path);
+    }
     // A volume that is sealed already counts as used while a launch is failing on it.
     job->is_sealing = !is_in_use(d, job->volumes) &&
                       transfer_find(d, job->volumes->path, TRANSFER_IMPORT) == NULL;
@@ -449,6 +469,8 @@ static void unseal_on_thread(struct env_work *work)
     struct job *job = CONTAINER_OF(work, struct job, work);
     AUTO_CLOSE int fd = -1;
     job->result = lock_state(job, &fd);
+    if (job->result == 0 && job->items->state == VOLUME_EMPTY)
+        job->result = volume_require_open(&job->items->place, &job->err);
     if (job->result == 0 && job->items->state == VOLUME_SEALED)
         job->result = volume_record_set(&job->items->place, "state", volume_state_name(VOLUME_OPEN),
                                         &job->err);
@@ -464,12 +486,18 @@ static void answer_done(struct job *job, struct http_request *r)
     http_respond(r, 200, "application/json", "{}", 2, NULL, 0);
 }
 
+static void answer_unseal(struct job *job, struct http_request *r)
+{
+    copy_forget(job->daemon, job->volumes->path);
+    answer_done(job, r);
+}
+
 static void serve_unseal(void *ctx, struct http_request *r)
 {
     struct json_tree *body;
     struct job *job = read_call(ctx, r, &body);
     if (job != NULL)
-        job_start(job, r, ENV_POOL_PLACES, unseal_on_thread, answer_done);
+        job_start(job, r, ENV_POOL_PLACES, unseal_on_thread, answer_unseal);
 }
 
 // ---- /volumes/pull and /volumes/copy ----
@@ -487,6 +515,8 @@ static void check_ticket_on_thread(struct env_work *work)
 static void answer_pull(struct job *job, struct http_request *r)
 {
     api_audit(r, job->volumes->id, NULL);
+    if (copy_report(job->daemon, r, job->volumes->path))
+        return;
     // The target has given an earlier request up, perhaps with its power.
     struct transfer *earlier = transfer_find(job->daemon, job->volumes->path, TRANSFER_SEND);
     if (earlier != NULL)

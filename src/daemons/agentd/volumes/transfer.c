@@ -54,6 +54,7 @@ static void end(struct transfer *t)
         log_warning("Failed to %s the volume at '%s': %s", verbs[t->kind], t->path, t->err.text);
     t->on_end(t, t->status, t->err.text);
     mem_free(t->path);
+    mem_free(t->owner);
     mem_free(t);
 }
 
@@ -78,6 +79,8 @@ static int status_of(const struct program_result *result)
         return 409;
     case VOLUME_EXIT_TOO_LARGE:
         return 413;
+    case VOLUME_EXIT_UNMOVABLE:
+        return 422;
     case VOLUME_EXIT_DISK_AWAY:
         return 503;
     case VOLUME_EXIT_NO_ROOM:
@@ -173,8 +176,8 @@ static int start_helper(struct transfer *t, const struct transfer_order *order, 
     const struct agent_volume *volume = order->volume;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     // As a launch does (container/container_volumes.c).
-    bool closes = acls_has_roster(d->agent->options.acls) && volume->user != NULL &&
-                  strcmp(volume->user, "root") != 0 && !agent_path_is_named(volume->path);
+    bool is_exposed = acls_has_roster(d->agent->options.acls) && !agent_path_is_named(volume->path);
+    bool closes = is_exposed && volume->user != NULL && strcmp(volume->user, "root") != 0;
     const char *const arguments[] = {
         arena_printf(arena, "%s/mesos-volume-archive", d->launcher_dir),
         verbs[t->kind],
@@ -188,6 +191,7 @@ static int start_helper(struct transfer *t, const struct transfer_order *order, 
         order->is_members ? "member" : "",
         order->replaces ? "replace" : "",
         closes ? "close" : "",
+        is_exposed ? "stay-closed" : "",
         NULL,
     };
     const struct program_order program = {
@@ -212,6 +216,8 @@ int transfer_start(struct agent_daemon *d, struct transfer *t, const struct tran
         return r;
     t->fd = TAKE_FD(own);
     t->path = mem_strdup(order->volume->path);
+    t->is_members = order->is_members;
+    t->owner = mem_strdup(order->volume->user);
     t->poll = mem_zalloc(sizeof(*t->poll));
     CHECK(uv_poll_init(env_loop(d->env), t->poll, t->fd) == 0); // it also sets O_NONBLOCK
     t->poll->data = t;
@@ -253,15 +259,8 @@ void agent_contents_forget(struct agent_daemon *d, const char *path)
         if (strcmp(t->path, path) == 0)
             transfer_abort(t, 409, "The volume was destroyed");
     }
-    mem_free(map_remove(&d->contents->copy_failures, path));
+    copy_forget(d, path);
     mem_free(map_remove(&d->contents->records, path));
-}
-
-static void on_roster(struct membership_follower *follower)
-{
-    struct agent_daemon *d = CONTAINER_OF(follower, struct agent_contents, follower)->daemon;
-    if (d->agent != NULL)
-        agent_contents_record(d);
 }
 
 void agent_contents_new(struct agent_daemon *d)
@@ -269,9 +268,7 @@ void agent_contents_new(struct agent_daemon *d)
     d->contents = mem_zalloc(sizeof(*d->contents));
     list_init(&d->contents->transfers);
     list_init(&d->contents->jobs);
-    d->contents->daemon = d;
-    d->contents->follower.run = on_roster;
-    membership_follow(&d->contents->follower);
+    text_format(d->contents->run, sizeof(d->contents->run), "%016" PRIx64, env_random_u64());
 }
 
 void agent_contents_free(struct agent_daemon *d)
@@ -280,7 +277,6 @@ void agent_contents_free(struct agent_daemon *d)
     LIST_FOREACH (&contents->transfers, struct transfer, link, t) {
         transfer_abort(t, 503, "The agent is stopping");
     }
-    membership_unfollow(&contents->follower);
     env_work_forget(contents->recording);
     struct map *maps[] = {&contents->copy_failures, &contents->records};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++) {

@@ -6,19 +6,18 @@
 
 #include "agentd/daemon.h"
 #include "container/volume_record.h"
-#include "net/membership.h"
 
 #define VOLUME_TICKET_HEADER "Meseta-Ticket"
+#define VOLUME_RUN_HEADER "Meseta-Run" // differs after the source agent has restarted
 
 struct agent_contents {
     struct list transfers;    // struct transfer
     struct list jobs;         // the requests that wait for a thread (routes.c)
-    struct map copy_failures; // path -> struct copy_failure, until a request has fetched it
+    struct map copy_failures; // path -> struct copy_failure of either end of a move (copy.c)
     struct map records;       // path -> the text that was last written (records.c)
     struct env_work *recording;
     bool records_are_stale;
-    struct agent_daemon *daemon;
-    struct membership_follower follower; // for new members
+    char run[VOLUME_WORD_SIZE]; // for VOLUME_RUN_HEADER
 };
 
 // ---- transfer.c ----
@@ -31,6 +30,8 @@ struct transfer {
     struct agent_daemon *daemon;
     enum transfer_kind kind;
     char *path;
+    bool is_members;
+    char *owner;         // of the volume, or NULL
     bool must_be_unused; // an export that fails if a task gets the volume
     // For the helper's output.
     void (*on_output)(struct transfer *t, const void *data, size_t size);
@@ -79,7 +80,11 @@ struct copy_source {
     const char *host, *id, *ticket;
     uint16_t port;
 };
-// Responds, and returns true, if a copy to that path is running or has just failed.
+// A response that has begun cannot tell why it breaks off. So the source keeps the cause of a
+// failure that no repeat can cure, and copy_report gives it to the next pull.
+void copy_keep_cause(struct agent_daemon *daemon, const char *path, const char *text);
+void copy_forget(struct agent_daemon *daemon, const char *path); // its failures
+// Responds, and returns true, if a copy to that path is running, or a copy has just failed there.
 bool copy_report(struct agent_daemon *daemon, struct http_request *r, const char *path);
 void copy_start(struct agent_daemon *daemon, struct http_request *r,
                 const struct agent_volume *volume, const struct copy_source *source); // responds

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/archive/volume_archive.h"
 #include "container/volume_record.h"
 
@@ -157,7 +158,7 @@ static int fail_to_write(const struct unpacking *u, const char *path)
     if (code == ENOSPC || code == EDQUOT)
         return error_set(u->err, -ENOSPC, "The volume's disk is full. Free some space on it");
     bool is_local = code == EIO || code == EROFS || code == ENOMEM || code == EMFILE;
-    return error_set(u->err, is_local ? -EIO : -EBADMSG, "Failed to unpack '%.300s': %s", path,
+    return error_set(u->err, is_local ? -EIO : -ENOTSUP, "Failed to unpack '%.300s': %s", path,
                      text_of(u->writer));
 }
 
@@ -188,6 +189,31 @@ static int put_content(struct unpacking *u, const char *path)
     return code == ARCHIVE_EOF ? 0 : fail_to_read(u);
 }
 
+// A file capability works for whoever runs the file, so the owner's files lose those too.
+static void drop_privileges(struct archive_entry *entry, const struct volume_owner *owner)
+{
+    bool is_owners = owner->user != NULL && archive_entry_uid(entry) == owner->uid;
+    mode_t mode = archive_entry_perm(entry);
+    if (!is_owners)
+        mode &= ~(mode_t)S_ISUID;
+    if (!is_owners || archive_entry_gid(entry) != owner->gid)
+        mode &= ~(mode_t)S_ISGID;
+    archive_entry_set_perm(entry, mode);
+    if (archive_entry_xattr_count(entry) == 0)
+        return;
+    struct archive_entry *all = archive_entry_clone(entry);
+    CHECK(all != NULL);
+    archive_entry_xattr_clear(entry);
+    archive_entry_xattr_reset(all);
+    const char *name;
+    const void *value;
+    size_t size;
+    while (archive_entry_xattr_next(all, &name, &value, &size) == ARCHIVE_OK)
+        if (!text_starts_with(name, "security.") && !text_starts_with(name, "trusted."))
+            archive_entry_xattr_add_entry(entry, name, value, size);
+    archive_entry_free(all);
+}
+
 static int put_entry(struct unpacking *u, struct archive_entry *entry)
 {
     const struct volume_owner *owner = &u->options->owner;
@@ -204,8 +230,11 @@ static int put_entry(struct unpacking *u, struct archive_entry *entry)
             (struct timespec){archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)};
     if (is_top && type != AE_IFDIR)
         return error_set(u->err, -EBADMSG, "The archive's entry '.' is no directory");
-    if (geteuid() != 0 && (type == AE_IFCHR || type == AE_IFBLK))
-        return error_set(u->err, -EBADMSG, "Only root can unpack the device '%.300s'", path);
+    if ((geteuid() != 0 || u->options->is_untrusted) && (type == AE_IFCHR || type == AE_IFBLK))
+        return error_set(u->err, -ENOTSUP,
+                         "Only root's volumes on an agent of root can hold a device. "
+                         "Leave out '%.300s'",
+                         path);
     int r = count(u, ENTRY_COST);
     if (r < 0 || (u->options->is_mount_point && is_foreign(path)))
         return r;
@@ -213,6 +242,8 @@ static int put_entry(struct unpacking *u, struct archive_entry *entry)
         archive_entry_set_uid(entry, owner->uid);
     if (owner->user != NULL && is_named(archive_entry_gname(entry)))
         archive_entry_set_gid(entry, owner->gid);
+    if (u->options->is_untrusted)
+        drop_privileges(entry, owner);
     if (archive_write_header(u->writer, entry) < ARCHIVE_WARN)
         return fail_to_write(u, path);
     if ((r = put_content(u, path)) < 0)

@@ -24,6 +24,7 @@ enum volume_archive_exit {
     VOLUME_EXIT_NO_ROOM,
     VOLUME_EXIT_DENIED,
     VOLUME_EXIT_DISK_AWAY,
+    VOLUME_EXIT_UNMOVABLE, // a move has met a file that no repeat can copy
 };
 
 struct volume_owner {
@@ -49,8 +50,11 @@ struct volume_unpack_options {
     uint64_t size_max;   // of all files, in bytes; 0: none
     bool is_mount_point; // likewise
     bool needs_checksum; // refuses an archive without gzip
+    // The archive may be a user's work, so it must give her no rights: devices are refused, and
+    // others' set-id bits and privileged extended attributes are dropped.
+    bool is_untrusted;
 };
 // Unpacks tar or tar.gz into the current directory, which no other process may change. Only root
 // restores owners and devices. -EBADMSG: the archive is cut, damaged, of another format, or leads
-// outside. -EFBIG: it exceeds `size_max`.
+// outside. -ENOTSUP: an entry cannot be created. -EFBIG: the archive exceeds `size_max`.
 int volume_unpack(int in_fd, const struct volume_unpack_options *options, struct error *err);
