@@ -178,5 +178,5 @@ PROGRAMS = {
     "mesos-resolve": (ALL, "MASTERS"),
 }
 # The daemons, what they start, and the programs of the other tables.
-NO_CLIENTS = ("volume-archive master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus http-check image "
-              "logrotate-logger network tcp-connect slurm-node slurm")
+NO_CLIENTS = ("volume-archive master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus "
+              "http-check image logrotate-logger network tcp-connect slurm-node slurm")
