@@ -8,6 +8,7 @@ import time
 import disks
 import operator_story
 import pages
+import volume_story
 
 SLURM = "/srv/meseta/meseta-slurm_*.deb"
 UNITS = "mesos-door mesos-master mesos-slave mesos-marathon"
@@ -119,6 +120,8 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
     victim, other = story.machines[1:]
     let_the_others_die(host, [victim, other])
     story.finish()
+    host.check("mesos cluster unset members_queue_only")
+    volume_story.follow(victim, host, other, wait_whole)
 
     # One leaves, and comes back as an agent.
     assert "--yes" in refusal(victim, "leave")
