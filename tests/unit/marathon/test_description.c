@@ -152,7 +152,9 @@ static void test_each_operation_takes_its_example(void **state)
         const char *message = json_tree_text(w.json, "message");
         bool lacks_object = status == 404 && !text_starts_with(message, "There is nothing at");
         bool lacks_host = status == 422 && strcmp(row->name, "putReservation") == 0;
-        if (status >= 400 && status != 409 && !lacks_object && !lacks_host)
+        bool lacks_role = status == 422 && strcmp(row->name, "createVolume") == 0 &&
+                          strstr(message, "--mesos_role") != NULL;
+        if (status >= 400 && status != 409 && !lacks_object && !lacks_host && !lacks_role)
             fail_msg("%s: %d %s", row->name, status, w.answer.body.data);
         world_close(&w);
     }
