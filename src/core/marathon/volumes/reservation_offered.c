@@ -125,10 +125,29 @@ const char *reservation_role_of(const Mesos__V1__Resource *reserved)
     return role != NULL ? role : "*";
 }
 
+// An agent may have made a reservation and not its volumes, for a state that is lost by now. The
+// disk for them is then still plain. A reservation with a volume is a stray, and so is known.
+static bool is_unfinished(const struct marathon *m, const Mesos__V1__Offer *offer,
+                          const char *label)
+{
+    bool has_disk = false;
+    if (reservation_lookup(m, label) != NULL)
+        return false;
+    WIRE_FOREACH (offer, resources, one) {
+        if (!text_is_equal(reservation_own_label(m, one), label))
+            continue;
+        if (is_volume(one))
+            return false;
+        has_disk |= strcmp(one->name, "disk") == 0;
+    }
+    return has_disk;
+}
+
 static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label)
 {
     struct reservation *r = map_get(&m->reservations->by_id, label);
-    bool is_given_up = r != NULL ? r->app == NULL : freed_has(m, label);
+    bool is_given_up =
+        r != NULL ? r->app == NULL : freed_has(m, label) || is_unfinished(m, offer, label);
     if (!is_given_up || reservation_hold_order(m, r, offer->agent_id->value))
         return true;
     if (r != NULL) // wait and see whether it is offered again
