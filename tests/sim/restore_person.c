@@ -198,6 +198,14 @@ static void mark_agents_gone(struct restores *r)
     }
 }
 
+static void remove_unused_volumes(struct restores *r, size_t app)
+{
+    JSON_TREE_FOREACH (restore_list_volumes(r), row)
+        if (strcmp(json_tree_text(row, "app"), restore_app_id(app)) == 0 &&
+            json_tree_get(row, "usedBy")->count == 0)
+            restore_remove_volume(r, row);
+}
+
 // All agents are back, so the volumes that an instance still waits for do not exist. Hence this is
 // no order to destroy data.
 static void follow_warnings(struct restores *r, size_t app)
@@ -205,6 +213,8 @@ static void follow_warnings(struct restores *r, size_t app)
     JSON_TREE_FOREACH (json_tree_get(restore_show_app(r, app).json, "warnings"), warning) {
         if (strstr(warning->text, "POST /v2/tasks/delete") != NULL)
             end_unlisted(r, app);
+        if (strstr(warning->text, "`mesos volume remove`") != NULL)
+            remove_unused_volumes(r, app);
         const char *start = strstr(warning->text, "DELETE /v2/apps/");
         const char *end = start != NULL ? strstr(start, "?wipe=true") : NULL;
         if (end == NULL)

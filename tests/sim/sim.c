@@ -233,6 +233,13 @@ static bool has_work(const struct sim *sim, const struct sim_options *options)
     return options->services || sim->seed % 64 >= 32;
 }
 
+// One world in sixteen.
+static bool has_restores(const struct sim *sim, const struct sim_options *options)
+{
+    return options->restores ||
+           (!sim->config.is_large && !options->services && sim->seed % 16 == 4);
+}
+
 // By the seed, too.
 static void choose_group(struct sim *sim, const struct sim_options *options)
 {
@@ -259,7 +266,7 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     if (options->outages) {
         outages_configure(sim);
         master_group_begin(sim);
-    } else if (options->restores) {
+    } else if (has_restores(sim, options)) {
         restores_configure(sim);
     } else {
         read_acls(sim);

@@ -6,6 +6,7 @@ test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=40'])
 test('sim-services', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--services', '--seeds=3'])
 test('sim-outages', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--outages', '--seeds=6'])
+test('sim-restores', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--restores', sanitized ? '--seeds=4' : '--seeds=20'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 # Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
 foreach seed : [552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790, 4873, 7391,
@@ -15,6 +16,10 @@ endforeach
 foreach seed : [159, 1093, 2827, 3811]
   test('sim-services-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--services', '--seed=@0@'.format(seed)])
+endforeach
+foreach seed : [5, 171, 204, 207]
+  test('sim-restores-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
+    args: ['--restores', '--seed=@0@'.format(seed)])
 endforeach
 test('sim-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=2001', sanitized ? '--seeds=2' : '--seeds=10', '--replay'])
