@@ -206,24 +206,38 @@ static void remove_unused_volumes(struct restores *r, size_t app)
             restore_remove_volume(r, row);
 }
 
-// All agents are back, so the volumes that an instance still waits for do not exist. Hence this is
-// no order to destroy data.
-static void follow_warnings(struct restores *r, size_t app)
+// Returns the request of the first warning that advises a wipe, or NULL.
+static const char *find_wipe(struct restores *r, const struct json_tree *warnings)
 {
-    JSON_TREE_FOREACH (json_tree_get(restore_show_app(r, app).json, "warnings"), warning) {
-        if (strstr(warning->text, "POST /v2/tasks/delete") != NULL)
-            end_unlisted(r, app);
-        if (strstr(warning->text, "`mesos volume remove`") != NULL)
-            remove_unused_volumes(r, app);
+    JSON_TREE_FOREACH (warnings, warning) {
         const char *start = strstr(warning->text, "DELETE /v2/apps/");
         const char *end = start != NULL ? strstr(start, "?wipe=true") : NULL;
         if (end == NULL)
             continue;
         start += strlen("DELETE ");
-        mark(r->sim, MARK_PERSON_FREED_INSTANCE);
-        restore_ask(r, "DELETE",
-                    arena_printf(r->sim->scratch, "%.*s?wipe=true", (int)(end - start), start), "");
+        return arena_printf(r->sim->scratch, "%.*s?wipe=true", (int)(end - start), start);
     }
+    return NULL;
+}
+
+// She wipes only if she reads that advice in two rounds. All agents are back by then, so the
+// instance's volumes do not exist. Hence that is no order to destroy data.
+static void follow_warnings(struct restores *r, size_t app)
+{
+    const struct json_tree *warnings = json_tree_get(restore_show_app(r, app).json, "warnings");
+    JSON_TREE_FOREACH (warnings, warning) {
+        if (strstr(warning->text, "POST /v2/tasks/delete") != NULL)
+            end_unlisted(r, app);
+        if (strstr(warning->text, "`mesos volume remove`") != NULL)
+            remove_unused_volumes(r, app);
+    }
+    const char *wipe = find_wipe(r, warnings);
+    if (wipe != NULL && strcmp(wipe, r->apps[app].advised_wipe) == 0) {
+        mark(r->sim, MARK_PERSON_FREED_INSTANCE);
+        restore_ask(r, "DELETE", wipe, "");
+    }
+    text_format(r->apps[app].advised_wipe, sizeof(r->apps[app].advised_wipe), "%s",
+                wipe != NULL ? wipe : "");
 }
 
 static void replace_unreachable_copy(struct restores *r)

@@ -58,6 +58,7 @@ struct book_app {
     int64_t astray_since; // monotonic: it runs without a current volume; 0: it does not
     unsigned saved_instances, saved_command; // as the person has last written it; 0: never
     int64_t claimed_at;                      // monotonic: defined to get rid of its volumes
+    char advised_wipe[128]; // the request that she has read in her last round; "": none
 };
 
 struct state_copy {
