@@ -267,6 +267,8 @@ static void note_choice(struct restores *r, struct book_volume *chosen)
             volume->lineage = restore_tick(r);
     }
     restore_books_forget_current(r, chosen->app);
+    if (chosen->app < RESTORE_APPS)
+        r->apps[chosen->app].is_shrinking = true;
 }
 
 bool restore_use_volume(struct restores *r, struct book_volume *volume)

@@ -52,7 +52,7 @@ struct book_app {
     bool is_defined; // this and the next two: as the service has shown it last
     bool is_deploying;
     unsigned instances;
-    bool is_shrinking;    // a person has taken instances away, and it has not settled since
+    bool is_shrinking;    // a person has taken instances or volumes away, and it is not settled
     bool was_deploying;   // in the state that was restored
     uint64_t changed_at;  // by a person, in the present state
     int64_t astray_since; // monotonic: it runs without a current volume; 0: it does not
