@@ -63,6 +63,8 @@ void ledger_task_launched(struct ledger *l, const char *framework_id,
                           const Mesos__V1__TaskInfo *info);
 void ledger_task_recorded(struct ledger *l, const char *framework_id, const char *task_id,
                           const struct resources *asked);
+// A restored service has launched that id more than once.
+bool ledger_task_is_reused(struct ledger *l, const char *framework_id, const char *task_id);
 // An executor is given a task: once in its life.
 void ledger_task_given(struct ledger *l, const char *framework_id, const char *task_id);
 // An executor's update that counted when the agent took it.

@@ -295,7 +295,9 @@ static void take_named(struct books *l, struct book_agent *a,
                 known->is_doubtful = false;
             // An end that the master was not told yet is told by the stream of updates. A message
             // of a link that was given up may come late, and know less than the master does.
-            if (counts(task->state) && known == NULL && !map_has(&a->ended, key))
+            // The master kills a task whose id another agent's task has, and does not count it.
+            if (counts(task->state) && known == NULL && !map_has(&a->ended, key) &&
+                !ledger_task_is_reused(l->sim->ledger, framework_id, task->task_id->value))
                 books_put_amount(
                     l, a, &a->tasks, key,
                     books_read_amount(l, framework_id, task->resources, task->n_resources));

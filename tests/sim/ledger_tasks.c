@@ -288,6 +288,12 @@ void ledger_task_launched(struct ledger *l, const char *framework_id,
     task->mem = resources_scalar(asked, "mem");
 }
 
+bool ledger_task_is_reused(struct ledger *l, const char *framework_id, const char *task_id)
+{
+    const struct book_task *task = map_get(&l->tasks, ledger_pair(l->sim, framework_id, task_id));
+    return task != NULL && task->is_reused;
+}
+
 void ledger_task_recorded(struct ledger *l, const char *framework_id, const char *task_id,
                           const struct resources *asked)
 {

@@ -371,6 +371,15 @@ void restore_books_update(struct restores *r, const Mesos__V1__TaskStatus *statu
     }
 }
 
+// If the app has more live tasks than it wants, the data of some must be left.
+static bool has_place(const struct restores *r, size_t app)
+{
+    size_t count = 0;
+    for (struct launch **live = restore_list_live(r); *live != NULL; live++)
+        count += (*live)->app == app;
+    return count <= r->apps[app].instances;
+}
+
 void restore_books_list(struct restores *r, const struct json_tree *tasks, bool is_whole)
 {
     if (tasks == NULL && !r->all->hosts[0].is_subscribed)
@@ -390,7 +399,8 @@ void restore_books_list(struct restores *r, const struct json_tree *tasks, bool 
         if (!is_whole || launch->volume_count == 0 || launch->is_killed || !is_live(r, launch) ||
             strcmp(json_tree_text(task, "state"), "TASK_RUNNING") != 0)
             continue;
-        if (r->apps[launch->app].is_defined && !r->apps[launch->app].is_shrinking) {
+        if (r->apps[launch->app].is_defined && !r->apps[launch->app].is_shrinking &&
+            has_place(r, launch->app)) {
             mark(r->sim, MARK_DATA_OF_NEWER_TASK);
             make_current(launch);
         }
