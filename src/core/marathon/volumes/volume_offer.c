@@ -301,7 +301,8 @@ void volumes_take_status(struct marathon *m, const Mesos__V1__OperationStatus *s
     if (v == NULL)
         return;
     volume_note(m, v, "The %s has refused it: %.500s", is_of_agent ? "agent" : "master", why);
-    if (v->target == copy)
+    // In an older state, the target may exist and have newer data. A cancellation opens the source.
+    if (v->target == copy && !v->transfer.is_loaded)
         volume_cancel_move(m, v);
     else if (v->current == copy)
         v->size = copy->former_size != 0 ? copy->former_size : copy->size;
