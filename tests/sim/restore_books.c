@@ -223,9 +223,14 @@ static bool is_released_since(const struct restores *r, const struct launch *lau
 static void check_element(struct restores *r, const struct launch *launch)
 {
     const struct launch *last = NULL;
-    LIST_FOREACH (&r->launches, struct launch, link, one)
-        if (one->has_begun && text_is_equal(one->element, launch->element))
+    LIST_FOREACH (&r->launches, struct launch, link, one) {
+        if (!text_is_equal(one->element, launch->element))
+            continue;
+        if (one->has_begun)
             last = one;
+        else if (one->is_known)
+            last = NULL; // that launch was allowed, and this one only tries it again
+    }
     if (last == NULL)
         return;
     if (is_released_since(r, last)) {
