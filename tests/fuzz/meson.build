@@ -53,6 +53,7 @@ fuzz_targets = {
   'settings': [settings_dep],
   'seccomp': [container_dep],
   'slurm': [slurm_dep],
+  'stamp': [marathon_dep],
   'task_texts': [container_dep],
   'text_parsers': [base_dep],
   'troubles': [model_dep],

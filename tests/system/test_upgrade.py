@@ -7,6 +7,7 @@ supervisors of that release go on, and talk to the new agent. released.py builds
 
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -14,12 +15,15 @@ import subprocess
 
 import pytest
 
+import command_line
 import harness
 import leftovers
 import pods
 import released
+import runs
 import zookeeper
 from harness import TERMINAL, is_running, make_task, scalar, wait_for
+from marathon_service import Marathon
 from test_operations import FRAMEWORK, acknowledge, amount, create, destroy, reserve, reserved, run, unreserve, volume
 from test_operator import call
 
@@ -395,6 +399,45 @@ def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, fir
 @pytest.mark.parametrize("first", ["master", "agents"])
 def test_a_cluster_of_the_last_release_goes_on(cluster, first):
     upgrade_cluster(cluster, None, first, released.LAST)
+
+
+def test_volumes_and_tasks_of_the_last_service_go_on(cluster):
+    installation = released.Installation(cluster.path("programs"), released.LAST)
+    cluster.programs = installation.directory
+    master = cluster.start_master()
+    agent = cluster.start_agent(master, resources=RESOURCES)
+    service = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon")
+    service.programs = installation.former
+    service.start().change("POST", "/v2/apps", {
+        "id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo started >> data/log; exec sleep 1000", "portDefinitions": [],
+        "labels": {"meseta_stamp": "0123456789abcdef:1:0::"},
+        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}, 201)
+    number = runs.submit(service, "sleep 1000")
+    kept, = service.tasks("db")[0]["localVolumes"]
+    log = pathlib.Path(agent.flags["work_dir"], "volumes", "roles", "eng", kept["persistenceId"], "log")
+
+    def running():
+        return {task["id"] for task in master.get("/tasks").json()["tasks"] if task["state"] == "TASK_RUNNING"}
+    wait_for(lambda: len(running()) == 2 and log.exists() and log.read_text() == "started\n", 30, "the app and the job")
+    before = running()
+
+    service.kill()
+    installation.upgrade()
+    for daemon in (master, agent):
+        daemon.stop()
+        daemon.restart()
+    cluster.wait_registered(agent, master, 30)
+    service.programs = harness.BIN
+    service.start()
+    runs.wait_ended(service, runs.submit(service, "true"))  # So the service has read the master's list.
+    assert running() == before and service.tasks("db")[0]["id"] in before and log.read_text() == "started\n"
+    assert [one["state"] for one in runs.elements(service, number)] == ["RUNNING"]
+    assert "older copy" not in service.read_log()
+    assert "db" in command_line.Cli(cluster, master)("volume list")
+
+    service.change("PUT", "/v2/apps/db", {"mem": 96})
+    wait_for(lambda: log.read_text() == "started\n" * 2, 30, "the larger task")
+    assert service.tasks("db")[0]["localVolumes"] == [kept]
 
 
 def test_a_program_that_was_linked_then(programs, cluster):

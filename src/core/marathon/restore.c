@@ -25,6 +25,7 @@ struct entry {
     struct newer_task task;
     struct stamp stamp; // unless its origin is unknown
     bool is_live;
+    bool is_suspect; // its stamp is ignored
 };
 
 struct reading {
@@ -55,12 +56,13 @@ static void restore(struct marathon *m, int64_t backup_at)
     runs_restore(m, backup_at);
 }
 
+// After an upgrade, only the whole list shows all stamps that users have set.
 void restore_ask_first(struct marathon *m)
 {
     m->listing->awaits_first = m->effects.list_tasks != NULL && m->framework_id[0] != '\0';
     if (m->listing->awaits_first)
         listing_want(m, inherit_is_early(m) || loss_is_open(m) || m->epochs->backup_at != 0 ||
-                            reservations_are_doubted(m));
+                            epochs_are_new(m) || reservations_are_doubted(m));
 }
 
 void restore_resume(struct marathon *m)
@@ -113,6 +115,9 @@ static struct entry read_entry(struct reading *l, const struct json_tree *json)
         if (e.stamp.reservation != NULL &&
             !text_is_equal(id_of_label(l->arena, e.stamp.reservation), app_id))
             continue;
+        e.is_suspect = stamp_is_suspect(l->m, &e.stamp, e.task.id, e.is_live);
+        if (e.is_suspect)
+            continue;
         e.task.origin = stamp_origin(l->m, &e.stamp);
         e.task.hash = e.stamp.hash;
         e.task.reservation = e.stamp.reservation;
@@ -127,7 +132,7 @@ static bool is_proof(struct marathon *m, const struct entry *e)
 {
     uint32_t incarnation;
     if (e->task.origin != ORIGIN_UNKNOWN)
-        return stamp_is_proof(m, &e->stamp, m->epochs->has_restored || m->epochs->has_taken_over);
+        return stamp_is_proof(m, &e->stamp);
     if (m->epochs->restored_at != 0)
         return false;
     const struct instance *i = instance_of_task(m, e->task.id, &incarnation);
@@ -284,6 +289,8 @@ static void take_list(struct reading *l, bool is_whole)
         (void)is_proof(m, e); // now it closes the epoch
     }
     for (struct entry *e = l->entries; e < end; e++) {
+        if (e->is_suspect)
+            stamp_dismiss(m, &e->stamp);
         // The list may come before the reconciliation, and an element must not start or end
         // meanwhile.
         if (e->is_live && runs_is_newer(m, e->task.id)) {

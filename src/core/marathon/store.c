@@ -134,6 +134,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_freed,       // freed/ID: that reservation was given up, and may be destroyed
     &stored_given_up,    // given-up/ID: that task was given up, and may be killed
     &stored_epoch,       // epoch/ID: the number of its last launch
+    &stored_lineage,     // lineage: how epochs begin since the last restore or loss
     &stored_restored,    // restored: when the state was last found to be an older copy
     &stored_backup,      // backup: the state comes from a backup, and has not been used since
 };
@@ -185,6 +186,16 @@ static void drop_orphans(struct marathon *m, const struct map *orphans)
         epochs_disown(m);
 }
 
+// Earlier releases wrote this key.
+static void drop_obsolete(struct marathon *m, const struct marathon_item *items, size_t count)
+{
+    static const struct stored_kind known = {
+        .prefix = "known", .id = STORED_ALONE, .write = stored_write_nothing};
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(items[i].key, known.prefix) == 0)
+            marathon_keep(m, &known, "");
+}
+
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
@@ -207,9 +218,12 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
         }
     }
     map_clear(&m->unwritten); // what was just loaded need not be written
+    drop_obsolete(m, items, count);
     drop_orphans(m, &orphans);
     map_free(&orphans);
-    if (is_new)
+    if (is_new) {
         marathon_keep(m, &stored_format, "");
+        epochs_begin_lineage(m);
+    }
     return 0;
 }

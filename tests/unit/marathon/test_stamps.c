@@ -195,6 +195,73 @@ static void test_a_copy_from_after_a_loss_is_noticed(void **state)
     story_end(&s);
 }
 
+// The second agent has a task of an epoch that the state lacks, and returns to a later process.
+static void test_a_late_agent_causes_no_second_restore(void **state)
+{
+    for (int is_lost = 0; is_lost < 2; is_lost++) {
+        struct story s;
+        struct world *w = begin(&s, state, 2);
+        change(&s, "POST", "/v2/apps", APP("/web"), 201);
+        story_save(&s);
+        story_restart(&s);
+        change(&s, "POST", "/v2/apps", APP("/newer"), 201);
+        w->agents[w->tasks[1].agent].is_away = true;
+        if (is_lost)
+            story_lose_state(&s);
+        else
+            story_restore(&s);
+        const char *lineage = map_get(&w->stored, "lineage");
+        story_restart(&s);
+        story_pass(&s, 3);
+        world_return_agent(w, w->tasks[1].agent);
+        story_pass(&s, 30);
+        assert_false(w->core->epochs->has_restored);
+        assert_string_equal(map_get(&w->stored, "lineage"), lineage);
+        assert_false(w->tasks[1].is_killed);
+        story_end(&s);
+    }
+}
+
+static void test_a_label_from_before_the_upgrade_causes_no_restore(void **state)
+{
+    for (int has_ended = 0; has_ended < 2; has_ended++) {
+        struct story s;
+        struct world *w = begin(&s, state, 1);
+        change(&s, "POST", "/v2/apps", APP("/web"), 201);
+        if (has_ended)
+            change(&s, "DELETE", "/v2/apps/web", NULL, 200);
+        const Mesos__V1__Labels *labels = w->tasks[0].info->labels;
+        labels->labels[labels->n_labels - 1]->value =
+            arena_strdup(w->arena, "0123456789abcdef:1:0::");
+        MAP_FOREACH (&w->stored, entry)
+            if (text_starts_with(entry->key, "epoch/") || text_starts_with(entry->key, "given-up/"))
+                map_remove(&w->stored, entry->key);
+        map_remove(&w->stored, "lineage");
+        story_restart(&s);
+        story_pass(&s, 3);
+        change(&s, "DELETE", "/v2/apps/web", NULL, has_ended ? 404 : 200);
+        change(&s, "POST", "/v2/apps", APP("/other"), 201);
+        story_restart(&s);
+        story_pass(&s, 3);
+        assert_false(map_has(&w->stored, "restored"));
+        story_end(&s);
+    }
+}
+
+static void test_records_of_earlier_releases_leave_no_doubt(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", APP("/web"), 201);
+    map_put(&w->stored, "known", arena_strdup(w->arena, "{}"));
+    map_put(&w->stored, "seen-user/db.1", arena_strdup(w->arena, "ann"));
+    story_restart(&s);
+    story_pass(&s, 3);
+    assert_false(s.is_whole);
+    assert_false(map_has(&w->stored, "known"));
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +269,9 @@ int main(void)
         cmocka_unit_test(test_other_texts_are_no_stamps),
         WITH(backup, test_each_launch_has_one_stamp_that_no_user_sets),
         WITH(backup, test_only_a_stamp_tells_of_a_task_that_was_given_up),
+        WITH(backup, test_a_late_agent_causes_no_second_restore),
+        WITH(backup, test_a_label_from_before_the_upgrade_causes_no_restore),
+        WITH(backup, test_records_of_earlier_releases_leave_no_doubt),
         WITH_BOTH(test_no_clock_decides),
         WITH_BOTH(test_a_copy_from_after_a_loss_is_noticed),
         WITH_BOTH(test_a_newer_task_without_a_stamp_waits_for_a_person),

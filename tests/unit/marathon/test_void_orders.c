@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/inspection.h"
 #include "volume_stories.h"
 
 static void restore_a_deletion(bool is_backup, bool has_ended)
@@ -70,7 +71,7 @@ static void test_an_order_that_waited_for_its_agent_is_void(void **state)
 static void test_a_restart_finishes_a_deletion_after_the_list(void **state)
 {
     (void)state;
-    for (int is_refused = 0; is_refused < 2; is_refused++) {
+    for (int refusals = 0; refusals < 3; refusals++) { // none, for a minute, for good
         struct story s;
         struct world *w = story_begin(&s, true, 1);
         change(&s, "POST", "/v2/apps", DB, 201);
@@ -81,8 +82,11 @@ static void test_a_restart_finishes_a_deletion_after_the_list(void **state)
         world_return_agent(w, 0);
         world_turn(w, 30); // the list does not come
         assert_false(world_is_free(w));
-        s.is_refused = is_refused;
-        story_pass(&s, 3);
+        s.is_refused = refusals > 0;
+        story_pass(&s, 60);
+        assert_int_equal(world_is_free(w), refusals == 0);
+        s.is_refused = refusals == 2;
+        story_pass(&s, s.is_refused ? 260 : 10);
         assert_true(world_is_free(w));
         story_end(&s);
     }
@@ -226,9 +230,34 @@ static void test_orders_are_void_while_their_tasks_end(void **state)
     }
 }
 
+static void test_an_app_that_waits_for_a_choice_says_so(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+    story_lose_state(&s);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    struct inspection *inspection = inspection_new(w->core);
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (int round = 0; round < 12; round++) {
+        story_pass(&s, 5);
+        inspection_begin(inspection);
+        while (!inspection_go_on(inspection, w->now))
+            continue;
+    }
+    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
+    assert_non_null(strstr(text.data, "it waits until you choose its volume"));
+    inspection_free(inspection);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_app_that_waits_for_a_choice_says_so),
         cmocka_unit_test(test_a_deletion_in_an_older_state_is_void),
         cmocka_unit_test(test_an_order_that_waited_for_its_agent_is_void),
         cmocka_unit_test(test_a_restart_finishes_a_deletion_after_the_list),

@@ -257,6 +257,8 @@ static const char *tell_lack(const struct app *app)
         [WHY_PORTS] = "its ports are not free",
         [WHY_SCARCE] = "only agents with GPUs are free",
     };
+    if (reservations_await_choice(app))
+        return "it waits until you choose its volume with `mesos volume use`";
     if (sticky_count_waiting(app) > 0)
         return "it is sticky, and waits for its former agent";
     if (app->current.spec.mount_count > 0 && !app->lacks_part) {

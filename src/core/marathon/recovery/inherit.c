@@ -51,6 +51,7 @@ static void begin(struct marathon *m, bool has_tasks)
 void inherit_begin(struct marathon *m)
 {
     begin(m, true);
+    epochs_begin_lineage(m);
     m->epochs->has_taken_over = true;
     m->epochs->has_listed_loss = false;
     marathon_keep(m, &stored_inheritance, "");
@@ -206,7 +207,7 @@ static const char *find_key(const struct marathon *m, const char *task_id, struc
     return owner != NULL ? owner->task_prefix : id_of_task(arena, task_id, &instance_id);
 }
 
-static bool has_launched(const struct marathon *m, const char *task_id)
+bool inherit_has_launched(const struct marathon *m, const char *task_id)
 {
     const struct owner *owner = find_by_prefix(m, task_id);
     uint32_t incarnation;
@@ -342,7 +343,7 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
 void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    if (find_task(m, task_id) != NULL || has_launched(m, task_id))
+    if (find_task(m, task_id) != NULL || inherit_has_launched(m, task_id))
         return;
     add_task(m, find_key(m, task_id, arena), task_id, agent_id, m->is_subscribed);
     listing_want(m, true);
@@ -363,7 +364,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     const char *task_id = status->task_id->value, *app_id = find_key(m, task_id, arena);
     if (app_id == NULL)
         return false;
-    if (has_launched(m, task_id)) {
+    if (inherit_has_launched(m, task_id)) {
         forget(m, app_id, task_id);
         return false;
     }

@@ -43,3 +43,5 @@ enum task_verdict inherit_get_verdict(struct app *app, const char *task_id,
 void orphans_note_down(struct marathon *m, const char *key, const char *user);
 // The same for a task that was known, if it was an orphan.
 void orphans_note_gone(struct marathon *m, const char *key, const struct inherited_task *task);
+
+bool inherit_has_launched(const struct marathon *m, const char *task_id); // by the task's id

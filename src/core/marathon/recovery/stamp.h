@@ -6,6 +6,10 @@
 //
 // A restore closes all epochs but the current one: it accounts for whatever else they launched. A
 // task beyond an open epoch, or of an unknown one, proves that the state is an older copy.
+//
+// A new state, a restore or a loss begins a lineage: all later epochs start with its digits. While
+// agents are awaited, an unknown epoch of another lineage is from before that event, and proves
+// nothing.
 
 #pragma once
 
@@ -15,7 +19,7 @@
 
 #define STAMP_LABEL "meseta_stamp" // EPOCH:SERIAL:HASH:RESERVATION:USER
 
-enum { EPOCH_TEXT_SIZE = 17 };
+enum { EPOCH_TEXT_SIZE = 17, LINEAGE_TEXT_SIZE = 9 };
 
 struct stamp {
     char epoch[EPOCH_TEXT_SIZE];
@@ -28,8 +32,9 @@ struct stamp {
 struct epochs {
     struct map by_id; // struct epoch
     char current[EPOCH_TEXT_SIZE];
-    int64_t loaded_version;   // the last version of any app in the loaded state
-    uint64_t loaded_number;   // likewise, the last number of a run
+    char lineage[LINEAGE_TEXT_SIZE]; // empty in a state of an earlier release
+    int64_t loaded_version;          // the last version of any app in the loaded state
+    uint64_t loaded_number;          // likewise, the last number of a run
     int64_t backup_at;        // ms, of the backup that is being loaded; 1: unknown; 0: it is none
     int64_t restored_at;      // ms, for people: the last restore; 0: there was none
     int64_t restored_version; // later versions are changes since that restore
@@ -41,7 +46,9 @@ struct epochs {
 
 void epochs_begin(struct marathon *m);
 void epochs_free(struct marathon *m);
-void epochs_resume(struct marathon *m); // draws the current one; call after the load
+void epochs_resume(struct marathon *m);        // draws the current one; call after the load
+void epochs_begin_lineage(struct marathon *m); // also draws a new current epoch
+bool epochs_are_new(const struct marathon *m); // an earlier release's state has none yet
 void epochs_note_restore(struct marathon *m);
 // After a damaged record was deleted, no stamp proves that its task was given up.
 void epochs_disown(struct marathon *m);
@@ -52,8 +59,12 @@ void stamp_task(const struct instance *i, const struct version *version, Mesos__
 // Returns false for a text that is no stamp. The strings are in the arena.
 bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp);
 enum task_origin stamp_origin(const struct marathon *m, const struct stamp *stamp);
-// Returns whether no restore or loss accounts for a task that the state has not launched.
-// `is_after_loss`: one is being handled now, which closes the stamp's epoch if that is unknown.
-bool stamp_is_proof(struct marathon *m, const struct stamp *stamp, bool is_after_loss);
+// Returns whether no restore or loss accounts for a task that the state has not launched. If one
+// does, an unknown epoch is closed.
+bool stamp_is_proof(struct marathon *m, const struct stamp *stamp);
+// Returns whether the label may be a user's, from a release without stamps.
+bool stamp_is_suspect(const struct marathon *m, const struct stamp *stamp, const char *task_id,
+                      bool is_live);
+void stamp_dismiss(struct marathon *m, const struct stamp *stamp); // it never proves anything
 
-extern const struct stored_kind stored_epoch, stored_restored, stored_backup;
+extern const struct stored_kind stored_epoch, stored_lineage, stored_restored, stored_backup;

@@ -3,6 +3,8 @@
 #include "marathon/state/listing.h"
 
 #define PAUSE_NS (250 * NS_PER_MS) // between an answer and the next question
+#define RETRY_PAUSE_NS (5 * NS_PER_S)
+#define RETRIES_NS (300 * NS_PER_S) // a master that fails for so long is taken to refuse for good
 
 static void on_timer(struct timer *timer, struct instant now)
 {
@@ -47,8 +49,24 @@ void listing_note_answer(struct marathon *m, bool has_failed)
     if (l->asks_whole)
         l->has_whole = !has_failed;
     l->asked_at = m->now.mono;
-    l->answered_count = l->question_count;
+    if (!has_failed)
+        l->retried_at = 0;
+    if (!has_failed || (l->retried_at != 0 && m->now.mono - l->retried_at >= RETRIES_NS))
+        l->answered_count = l->question_count;
     listing_ask_soon(m);
+}
+
+bool listing_retry(struct marathon *m)
+{
+    struct listing *l = m->listing;
+    if (l->answered_count == l->question_count)
+        return false;
+    if (l->retried_at == 0)
+        l->retried_at = m->now.mono;
+    if (!timer_is_set(&l->timer))
+        timer_set(&m->timers, &l->timer, m->now.mono + RETRY_PAUSE_NS);
+    listing_want(m, true);
+    return true;
 }
 
 void listing_repeat(struct marathon *m)

@@ -59,7 +59,7 @@ bool reservation_hold_order(struct marathon *m, const struct reservation *r, con
 
 void reservations_note_answer(struct marathon *m)
 {
-    if (!m->reservations->holds_orders)
+    if (!m->reservations->holds_orders || listing_retry(m))
         return;
     m->reservations->holds_orders = m->listing->wants_list;
     instances_want_offers(m);
@@ -105,7 +105,11 @@ bool reservations_are_doubted(const struct marathon *m)
     MAP_FOREACH (&m->reservations->by_id, entry)
         if (((const struct reservation *)entry->value)->is_doubted)
             return true;
-    return m->reservations->strays.count > 0;
+    // A stray from `seen-user/` has only a user, until an agent shows its volumes.
+    MAP_FOREACH (&m->reservations->strays, entry)
+        if (((const struct reservation *)entry->value)->volume_count > 0)
+            return true;
+    return false;
 }
 
 static void end_doubt(struct reservation *r, bool is_spare)
