@@ -15,7 +15,6 @@ import subprocess
 
 import pytest
 
-import command_line
 import harness
 import leftovers
 import pods
@@ -23,6 +22,7 @@ import released
 import runs
 import zookeeper
 from harness import TERMINAL, is_running, make_task, scalar, wait_for
+import cli as command_line
 from marathon_service import Marathon
 from test_operations import FRAMEWORK, acknowledge, amount, create, destroy, reserve, reserved, run, unreserve, volume
 from test_operator import call
