@@ -9,6 +9,8 @@
 #define CODE_HEADER "Meseta-Code" // of a refusal
 // Of an answer with warnings: a name for each, in their order, with commas between.
 #define CODE_WARNINGS_HEADER "Meseta-Warning-Codes"
+// Of a refused UPDATE_FRAMEWORK: the roles that are the cause, with spaces between.
+#define CODE_ROLES_HEADER "Meseta-Refused-Roles"
 
 #define CODES(X)                                                                                   \
     X(1, OTHER, "other") /* the sender knows codes, and none of the reader's fits */               \
@@ -25,6 +27,7 @@
     X(19, FEEDBACK_REFUSED, "feedback_refused") /* the agent gives none for operations */          \
     X(20, FETCH_FAILED, "fetch_failed")                                                            \
     X(21, MEMORY_LIMIT, "memory_limit")                                                            \
+    X(22, NAMESPACE_REFUSED, "namespace_refused") /* the parent container has made it */           \
     /* The ERROR event of a scheduler. */                                                          \
     X(30, FRAMEWORK_FAILED_OVER, "framework_failed_over")                                          \
     X(31, FRAMEWORK_REMOVED, "framework_removed")                                                  \
@@ -34,6 +37,9 @@
     X(40, DISK_FULL, "disk_full")                                                                  \
     X(41, NO_CONTAINERS, "no_containers")                                                          \
     X(42, MACHINE_DOWN, "machine_down") /* for maintenance */                                      \
+    /* Why a member of a group has no leader. */                                                   \
+    X(45, VOTERS_REMOVED, "voters_removed") /* too many, so the group needs a recovery */          \
+    X(46, NOT_ADDED, "not_added")           /* the group does not list this member */              \
     /* Refusals of requests. */                                                                    \
     X(50, NO_SUCH_PATH, "no_such_path")                                                            \
     X(51, INVALID_ID, "invalid_id")                                                                \
@@ -48,6 +54,7 @@
     X(60, NEEDS_RESTART, "needs_restart")                                                          \
     X(61, UNKNOWN_FIELD, "unknown_field")                                                          \
     X(63, FORBIDDEN, "forbidden")                                                                  \
+    X(64, NOTHING_CHANGED, "nothing_changed") /* despite a status of 5xx */                        \
     /* Warnings. */                                                                                \
     X(80, TAKES_APPS, "takes_apps") /* from members */                                             \
     X(81, HEALTH_CHECKS_FAIL, "health_checks_fail")                                                \

@@ -16,6 +16,7 @@
 _Noreturn void contain_fail(const char *what, const char *object);
 // The same with the text "<before> '<object>'<after>".
 _Noreturn void contain_refuse(const char *before, const char *object, const char *after);
+_Noreturn void contain_refuse_namespace(const char *file); // for ORDER_GUARD
 // Writes ORDER_REPLY_NOT_BEGUN or ORDER_REPLY_FINISHED, and returns.
 void contain_tell_agent(int32_t news);
 // As calloc, for memory that is never freed.

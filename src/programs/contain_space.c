@@ -45,9 +45,8 @@ int contain_open_namespace(const char *file)
     if (owner < 0 || fstat(owner, &its) < 0 || stat("/proc/self/ns/user", &own) < 0)
         contain_fail("Failed to find the owner of", file);
     close(owner);
-    errno = 0;
     if (its.st_dev != own.st_dev || its.st_ino != own.st_ino)
-        contain_refuse("Refusing to join", file, ORDER_GUARD_TEXT);
+        contain_refuse_namespace(file);
     return fd;
 }
 

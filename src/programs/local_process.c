@@ -199,9 +199,9 @@ void local_process_print_lacks(const struct local_process *p, FILE *out)
     char line[LOG_TAIL_SIZE];
     (void)fseeko(log, p->log_start, SEEK_SET);
     while (fgets(line, sizeof(line), log) != NULL) {
-        const char *lack = strstr(line, DEFAULT_LIMITS_LACK);
+        const char *lack = strstr(line, DEFAULT_LIMITS_MARK);
         if (lack != NULL)
-            fprintf(out, "The agent cannot limit %s", lack + strlen(DEFAULT_LIMITS_LACK));
+            fputs(lack + strlen(DEFAULT_LIMITS_MARK), out);
     }
     fclose(log);
 }

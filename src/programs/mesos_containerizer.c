@@ -54,6 +54,18 @@ void contain_refuse(const char *before, const char *object, const char *after)
     end_with(&reply);
 }
 
+void contain_refuse_namespace(const char *file)
+{
+    struct order_reply reply = {.code = 0};
+    snprintf(reply.text, sizeof(reply.text),
+             "Refusing to join '%.300s': the parent container's first process has entered a user "
+             "namespace of its own. Let a child of that process enter it",
+             file);
+    size_t size = strlen(reply.text) + 1;
+    reply.text[size++] = ORDER_GUARD;
+    _exit(write(ORDER_REPLY_FD, &reply, offsetof(struct order_reply, text) + size) < 0 ? 2 : 1);
+}
+
 void contain_tell_agent(int32_t news)
 {
     signal(SIGPIPE, SIG_IGN); // the agent may have ended

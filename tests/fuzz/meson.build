@@ -52,6 +52,7 @@ fuzz_targets = {
   'service_query': [marathon_dep],
   'settings': [settings_dep],
   'seccomp': [container_dep],
+  'sentences': [model_dep],
   'slurm': [slurm_dep],
   'stamp': [marathon_dep],
   'task_texts': [container_dep],

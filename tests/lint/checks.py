@@ -145,7 +145,7 @@ def check_sentences():
     """No decision depends on the words of a message, outside the files that read old sentences."""
     paths = [*find_sources(("src",)), *find_sources(("web/assets",), (".js",))]
     texts = {path: read(path) for path in paths if "/vendor/" not in path}
-    return sentences.find_faults(texts, sentences.FORMATS.keys() | sentences.DEBTS)
+    return sentences.find_faults(texts, sentences.FORMATS)
 
 
 def check_format():

@@ -24,18 +24,6 @@ FORMATS = {
     ("gpu_nvidia.c", "lost %u"): "the protocol of mesos-gpus",
     ("flags.c", "EMPTY_FOLDER"): "a mark in a row of flags",
 }
-# Matches that still wait for a code. This list must only shrink.
-DEBTS = {
-    ("v1_containers.c", "ORDER_GUARD_TEXT"),
-    ("local_process.c", "DEFAULT_LIMITS_LACK"),
-    ("cli_spread.c", "ROSTER_GROUP_RECOVERY"),
-    ("cli_join_ask.c", "TLS_UNKNOWN_AUTHORITY"),
-    ("cli_join_services.c", "Add this member"),
-    ("cli_app_file.c", "mark"),
-    ("cli_app_file.c", "did you mean"),
-    ("may_stop.c", "LET_IT_EMPTY"),
-    ("cli_app_failure.c", "mark"),
-}
 
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 ATOM = STRING + r"""|'(?:[^'\\]|\\.)'|[^()"]"""

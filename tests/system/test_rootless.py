@@ -181,7 +181,7 @@ def test_local_has_images_and_says_why_it_has_no_limits(cluster):
         lines.append(local.stdout.readline())
         assert lines[-1], lines
     lacks = [line for line in lines if "cannot limit" in line]
-    assert len(lacks) == 1 and lacks[0].startswith("The agent cannot limit tasks: ") and "Start it " in lacks[0]
+    assert len(lacks) == 1 and lacks[0].startswith("This agent cannot limit tasks: ") and "Start it " in lacks[0]
     if "asan" not in os.path.basename(os.path.dirname(BIN)):  # see imaged.find_programs
         subprocess.run([*AS_NOBODY, os.path.join(BIN, "mesos-execute"), "--master=" + lines[0].split("//")[1].split()[0], "--name=a",
                         "--docker_image=odd", "--command=test -e /of-the-image"], stdout=subprocess.DEVNULL, timeout=120, check=True)

@@ -25,14 +25,21 @@ export class ApiError extends Error {
     super(said(text));
     this.text = text;
     this.status = status;
+    this.code = ''; // of the refusal; empty if the server has given none
     this.isUnsure = false; // the change that it answers may have been made
+  }
+
+  /** Takes the code from the refusal's headers. */
+  withCodeOf(answer) {
+    this.code = answer.headers.get('Meseta-Code') ?? '';
+    return this;
   }
 }
 
 /** The error of a request that changes something. Without an answer, or after a failure on its way, the change may have been made. */
 export function errorOfChange(error) {
   if (error.status === 0) return Object.assign(new ApiError(0, t('No response came. Look before you try again.')), { isUnsure: true });
-  error.isUnsure = error.status >= 500 && !saysNothingChanged(error.text);
+  error.isUnsure = error.status >= 500 && !saysNothingChanged(error);
   return error;
 }
 
@@ -65,7 +72,7 @@ export async function request(url, options = {}) {
   }
   if (!answer.ok) {
     const text = sentence(await answer.text().catch(() => '')).trim().slice(0, 500);
-    throw new ApiError(answer.status, text || t('The server responded with status {0}.', answer.status));
+    throw new ApiError(answer.status, text || t('The server responded with status {0}.', answer.status)).withCodeOf(answer);
   }
   return answer;
 }

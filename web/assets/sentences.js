@@ -4,10 +4,11 @@
 // match English (tests/lint/sentences.py).
 
 /** The code of an element's message. */
-export function codeOfElement({ message = '' }) {
+export function codeOfElement({ message = '', messageCode = '' }) {
+  if (messageCode) return messageCode;
   if (message.startsWith('The service lost its framework')) return 'framework_lost';
   return message.startsWith('Not started') ? 'not_started' : 'other';
 }
 
 /** Whether a refusal promises that the request had no effect. */
-export const saysNothingChanged = (text) => /Nothing was changed/.test(text);
+export const saysNothingChanged = ({ code, text }) => (code ? code === 'nothing_changed' : /Nothing was changed/.test(text));

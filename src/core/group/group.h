@@ -210,6 +210,8 @@ struct group_status {
 void group_status(const struct group *group, struct group_status *ret_status);
 // Appends why this member knows no leader, and what an operator can do about it.
 void group_put_obstacle(const struct group *group, struct buf *out);
+// Whether that obstacle is an existing group that does not list this member.
+bool group_awaits_addition(const struct group *group);
 // What the trouble is, and the way out: "its disk is full …". NULL for GROUP_SOUND.
 const char *group_trouble_text(const struct group *group, enum group_trouble trouble);
 // Whether another leader or another history competes with this member's. If so, appends which.

@@ -328,6 +328,14 @@ static bool put_outdated(const struct group *g, struct buf *out)
     return false;
 }
 
+bool group_awaits_addition(const struct group *g)
+{
+    if (g->group_id != 0 || find_left_fellow(g) != NULL || g->fetch != NULL)
+        return false;
+    const struct peer *member = group_find_existing(g);
+    return member != NULL && !member->lists_us;
+}
+
 void group_put_obstacle(const struct group *g, struct buf *out)
 {
     size_t near, voters = group_count_voters(g, NULL, &near);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "allocator/constraints.h"
+#include "base/buf.h"
+#include "base/codes.h"
 #include "master/internal.h"
 
 static void call_decline(struct framework *f, const Mesos__V1__Scheduler__Call__Decline *call)
@@ -140,7 +142,8 @@ static int call_update_framework(struct framework *f,
     struct master *m = f->master;
     struct error why;
     if (master_framework_check_info(m, call->framework_info, &why) < 0)
-        return REFUSE(400, err, "Supplied FrameworkInfo is not valid: %s", why.text);
+        return error_tag(err, why.cause,
+                         REFUSE(400, err, "Supplied FrameworkInfo is not valid: %s", why.text));
     if (master_framework_check_update(f, call->framework_info, &why) < 0)
         return REFUSE(400, err, "FrameworkInfo update is not valid: %s", why.text);
     int r = master_framework_check_suppressed(call->framework_info, call->n_suppressed_roles,
@@ -164,6 +167,28 @@ static int call_update_framework(struct framework *f,
         master_framework_tell_agents(f);
     master_notice_framework(f, NOTICE_FRAMEWORK_UPDATED);
     return 200;
+}
+
+static bool fits_header(const char *role)
+{
+    while ((unsigned char)*role > ' ')
+        role++;
+    return *role == '\0';
+}
+
+// A header has little room. The framework learns of further roles at its next try.
+static void name_refused_roles(struct master *m, const Mesos__V1__FrameworkInfo *info,
+                               unsigned cause, void *waiter)
+{
+    enum { HEADER_SIZE_MAX = 4000 };
+    AUTO_BUF struct buf names = BUF_INIT;
+    char **roles;
+    size_t count = master_find_refused_roles(m, info, cause, &roles);
+    for (size_t i = 0; i < count; i++)
+        if (fits_header(roles[i]) && names.size + strlen(roles[i]) < HEADER_SIZE_MAX)
+            buf_printf(&names, "%s%s", names.size > 0 ? " " : "", roles[i]);
+    master_name_refusal(m, waiter, cause != CODE_NONE ? cause : CODE_OTHER,
+                        names.size > 0 ? names.data : NULL);
 }
 
 static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, void *waiter,
@@ -216,8 +241,13 @@ static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, void 
         // Mesos' allocator ignores requests, too.
         master_count(f->master, COUNT_MESSAGES_RESOURCE_REQUEST);
         return 202;
-    case CALL(UPDATE_FRAMEWORK):
-        return call_update_framework(f, call->update_framework, err);
+    case CALL(UPDATE_FRAMEWORK): {
+        int status = call_update_framework(f, call->update_framework, err);
+        if (status >= 400 && err != NULL)
+            name_refused_roles(f->master, call->update_framework->framework_info, err->cause,
+                               waiter);
+        return status;
+    }
     default:
         return REFUSE(501, err, "Not implemented");
     }

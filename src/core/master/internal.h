@@ -451,6 +451,7 @@ void master_deactivation_drop(struct master *m, const char *agent_id); // in mem
 void master_deactivations_free(struct master *m);
 // Answers a call that waited for the registry. `waiter` may be NULL.
 void master_answer(struct master *m, void *waiter, int status, const char *text);
+void master_name_refusal(struct master *m, void *waiter, unsigned code, const char *roles);
 // Sends the drain request again to a returning agent.
 void master_agent_resume_drain(struct agent *a);
 // Finishes a drain if nothing is left on the agent. Call it when a task or operation ends.

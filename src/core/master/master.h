@@ -112,6 +112,9 @@ struct master_ops {
     // and a text or NULL. `waiter` is the pointer that came with the call. May be NULL if no call
     // has a waiter.
     void (*answer)(void *ctx, void *waiter, int status, const char *text);
+    // Gives the refusal that `waiter` gets next a code of base/codes.h. `roles` is the value of
+    // CODE_ROLES_HEADER, or NULL. The function may be NULL.
+    void (*name_refusal)(void *ctx, void *waiter, unsigned code, const char *roles);
     // Reports a change for the operator event stream. May be NULL. See master_notify_tasks().
     void (*notice)(void *ctx, const struct master_notice *notice);
     // A task has ended, and no later master may hear of it: its end was acknowledged, its agent may

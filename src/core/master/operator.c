@@ -138,6 +138,12 @@ void master_answer(struct master *m, void *waiter, int status, const char *text)
         m->ops->answer(m->ctx, waiter, status, text);
 }
 
+void master_name_refusal(struct master *m, void *waiter, unsigned code, const char *roles)
+{
+    if (waiter != NULL && m->ops->name_refusal != NULL)
+        m->ops->name_refusal(m->ctx, waiter, code, roles);
+}
+
 static bool is_known(const struct master *m, const char *agent_id)
 {
     return map_has(&m->agents, agent_id) || map_has(&m->recovered, agent_id) ||
@@ -231,6 +237,7 @@ static void on_state_durable(struct write *write)
         if (!d->now.is_deactivated && master_agent(m, change->agent_id) == NULL) {
             status = 409;
             text = "Agent removed while processing the call";
+            master_name_refusal(m, change->write.waiter, CODE_AGENT_AWAY, NULL);
         }
         state_changed(m, d, begins_drain);
         if (d->writes == 0 && !d->now.is_deactivated)

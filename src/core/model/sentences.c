@@ -48,6 +48,9 @@ static const struct {
     {SENTENCE_OF_AGENT, CODE_NO_CONTAINERS, "No container can be started: *"},
     {SENTENCE_OF_AGENT, CODE_MACHINE_DOWN, "its machine is DOWN for maintenance"},
 
+    {SENTENCE_OF_MEMBER, CODE_VOTERS_REMOVED, "*mesos group recover --marathon*"},
+    {SENTENCE_OF_MEMBER, CODE_NOT_ADDED, "*Add this member to that group*"},
+
     {SENTENCE_OF_REFUSAL, CODE_INVALID_ID, "There is nothing at '*': each part *"},
     {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_PATH, "There is nothing at '*"},
     {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_STATE, "There is no state '*"},

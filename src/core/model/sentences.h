@@ -16,6 +16,7 @@ enum sentence_place {
     SENTENCE_OF_OPERATION, // its status
     SENTENCE_OF_SCHEDULER, // its ERROR event
     SENTENCE_OF_AGENT,     // its obstacle, or the master's refusal of it
+    SENTENCE_OF_MEMBER,    // its obstacle: why its group has no leader
     SENTENCE_OF_REFUSAL,   // the body of an HTTP answer, or its member "message"
     SENTENCE_OF_WARNING,
     SENTENCE_OF_ELEMENT, // the message of a job array's element, or of a job's run

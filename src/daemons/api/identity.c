@@ -211,7 +211,7 @@ const struct principal *identities_by_certificate(struct identities *all,
     if (identity_check_standing(all->roster, peer, err) < 0)
         return NULL;
     if (peer->problem != NULL) {
-        error_set(err, -EACCES, "Your certificate %s", peer->problem);
+        error_tag(err, peer->cause, error_set(err, -EACCES, "Your certificate %s", peer->problem));
         return NULL;
     }
     if (strcmp(peer->kind, TLS_KIND_PERSON) == 0)

@@ -18,6 +18,7 @@
 #include "api/identity.h"
 #include "auth/credentials.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -569,6 +570,8 @@ static bool check_member(struct login *login, struct http_request *r, enum api_r
         error_set(&err, -EACCES,
                   "You have shown neither a certificate nor a login: use `mesos` on a machine of "
                   "the cluster, or ask an admin for a token or a named login");
+    if (*ret_principal == NULL && err.cause != CODE_NONE)
+        http_add_answer_header(r, CODE_HEADER, code_name(err.cause));
     return *ret_principal != NULL || refuse_member(login, r, realm, err.text);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/understood.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -175,6 +176,7 @@ static void respond_status(struct api_members *m, struct http_request *r)
         json_null(&w);
         member_put_obstacle(m->member, &why);
         json_key_string(&w, "obstacle", why.data);
+        json_key_string(&w, "obstacle_code", code_name(member_obstacle_code(m->member)));
     }
     if (member_put_conflict(m->member, &conflict))
         json_key_string(&w, "conflict", conflict.data);

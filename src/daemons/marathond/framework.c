@@ -240,14 +240,27 @@ static void repeat_later(struct marathon_server *server)
     env_timer_set(server->env, &r->timer, r->pause_ns);
 }
 
+static bool note_refused_update(struct marathon_server *server, const char *text)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__Scheduler__Event__Error error = MESOS__V1__SCHEDULER__EVENT__ERROR__INIT;
+    char *roles = arena_strdup(arena, scheduler_refused_roles(server->scheduler));
+    error.message = arena_strdup(arena, text);
+    if (roles != NULL) {
+        error.has_meseta_cause = true;
+        error.meseta_roles = arena_calloc(arena, strlen(roles) + 1, sizeof(*error.meseta_roles));
+    }
+    while (roles != NULL)
+        error.meseta_roles[error.n_meseta_roles++] = strsep(&roles, " ");
+    return note_refused_roles(server, &error);
+}
+
 static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, int status,
                             const char *text)
 {
     struct marathon_server *server = ctx;
-    Mesos__V1__Scheduler__Event__Error error = MESOS__V1__SCHEDULER__EVENT__ERROR__INIT;
-    error.message = (char *)(uintptr_t)text; // the refusal of a call has nothing but its text
     if (type == MESOS__V1__SCHEDULER__CALL__TYPE__UPDATE_FRAMEWORK &&
-        note_refused_roles(server, &error)) {
+        note_refused_update(server, text)) {
         subscribe_with_roles(server, true);
         server_touch(server);
         return;

@@ -4,6 +4,7 @@
 // wait for that list. A worker thread parses the response.
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/agents/node_list.h"
@@ -94,9 +95,11 @@ static void holds_free(struct node_holds *holds)
     release(holds);
     env_timer_cancel(holds->server->env, &holds->timer);
     env_hook_cancel(&holds->serving);
-    while (!list_is_empty(&holds->released))
-        http_respond_text(end_hold(LIST_ENTRY(holds->released.next, struct node_hold, link)), 503,
-                          "This service is ending. Nothing was changed\n");
+    while (!list_is_empty(&holds->released)) {
+        struct http_request *r = end_hold(LIST_ENTRY(holds->released.next, struct node_hold, link));
+        http_add_answer_header(r, CODE_HEADER, code_name(CODE_NOTHING_CHANGED));
+        http_respond_text(r, 503, "This service is ending. Nothing was changed\n");
+    }
     mem_free(holds);
 }
 

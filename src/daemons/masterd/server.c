@@ -10,6 +10,7 @@
 #include "api/understood.h"
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -499,6 +500,14 @@ static void on_decided(void *ctx, const struct acls_decision *decision)
     api_audit_decision(server->router, decision);
 }
 
+static void name_refusal(void *ctx, void *waiter, unsigned code, const char *roles)
+{
+    (void)ctx;
+    http_add_answer_header(waiter, CODE_HEADER, code_name(code));
+    if (roles != NULL)
+        http_add_answer_header(waiter, CODE_ROLES_HEADER, arena_strdup(http_arena(waiter), roles));
+}
+
 static const struct master_ops ops = {
     .send_event = send_event,
     .count_waiting = count_waiting,
@@ -508,6 +517,7 @@ static const struct master_ops ops = {
     .apply = master_server_apply,
     .give_up = core_gives_up,
     .answer = master_v1_answer,
+    .name_refusal = name_refusal,
     .notice = notice,
     .task_ended = master_ended_add,
     .before_change = master_answers_before_change,

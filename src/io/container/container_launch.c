@@ -258,6 +258,9 @@ static void helper_failed(struct container *container)
     size_t head_size = offsetof(struct order_reply, text);
     int text_size =
         container->reply_size > head_size ? (int)(container->reply_size - head_size) : 0;
+    if (text_size >= 2 && reply.text[text_size - 2] == '\0' &&
+        reply.text[text_size - 1] == ORDER_GUARD && !container->end.has_reason)
+        container->end.cause = CODE_NAMESPACE_REFUSED;
     container_fail(container, "%.*s%s%s", text_size, reply.text, reply.code != 0 ? ": " : "",
                    reply.code != 0 ? strerror(reply.code) : "");
 }

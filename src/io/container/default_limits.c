@@ -121,7 +121,7 @@ void default_limits_choose(struct containerizer *c)
     struct error err;
     if (memchr(is_wished, true, sizeof(is_wished)) != NULL &&
         containerizer_find_cgroup(c, &err) < 0) {
-        log_warning(DEFAULT_LIMITS_LACK "tasks: %s", err.text);
+        log_warning(DEFAULT_LIMITS_MARK "This agent cannot limit tasks: %s", err.text);
         return;
     }
     for (int i = 0; i < LIMIT_COUNT; i++) {
@@ -129,7 +129,8 @@ void default_limits_choose(struct containerizer *c)
         if (!is_wished[i])
             continue;
         if (try_limit(c, i, wanted, &err) < 0) {
-            log_warning(DEFAULT_LIMITS_LACK "the %s of tasks: %s", kinds[i].what, err.text);
+            log_warning(DEFAULT_LIMITS_MARK "This agent cannot limit the %s of tasks: %s",
+                        kinds[i].what, err.text);
             continue;
         }
         isolation_add(&c->isolation, kinds[i].isolator, kinds[i].replaced);

@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 
-// How the warning begins that a limit is missing. mesos-local repeats such lines.
-#define DEFAULT_LIMITS_LACK "This agent cannot limit "
+// Marks the warning in the log that a limit is missing. mesos-local repeats the text behind it.
+#define DEFAULT_LIMITS_MARK "[no_limit] "
 
 struct containerizer;
 struct containerizer_options;

@@ -101,9 +101,6 @@ _Static_assert(ORDER_TASK_STDERR == 55, "new tags go at the end");
 // The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
 // namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.
 #define ORDER_GUARD 'g'
-#define ORDER_GUARD_TEXT                                                                           \
-    ": the parent container's first process has entered a user namespace of its own. Let a child " \
-    "of that process enter it"
 
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
 // written before that process execs.
@@ -145,7 +142,7 @@ enum order_backend {
 };
 
 // mesos-containerizer writes this to ORDER_REPLY_FD in one piece when it fails. `text` is cut to
-// its length, without a NUL.
+// its length, without a NUL. If the guard has refused a namespace, a NUL and ORDER_GUARD follow.
 struct order_reply {
     int32_t code; // errno, or 0
     char text[508];

@@ -15,12 +15,17 @@
 
 #include "auth/roster.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/pki.h"
 #include "net/tls_context.h"
 
 _Static_assert((int)TLS_FINGERPRINT_SIZE == (int)PKI_FINGERPRINT_SIZE, "they are the same text");
+
+// After a change of authority this problem passes, once both ends have the new roster.
+static const char unknown_authority[] =
+    "is of another cluster, or of an authority that was replaced";
 
 struct trust {
     struct tls_trust base;
@@ -73,7 +78,12 @@ static const char *find_problem(const struct trust *trust, X509 *certificate,
         return "is not valid yet, so a clock is wrong";
     if (code == X509_V_ERR_INVALID_PURPOSE)
         return "was not made for this use";
-    return TLS_UNKNOWN_AUTHORITY;
+    return unknown_authority;
+}
+
+static enum code code_of_problem(const char *problem)
+{
+    return problem == unknown_authority ? CODE_UNKNOWN_AUTHORITY : CODE_NONE;
 }
 
 // ---- judging ----
@@ -111,7 +121,8 @@ static int check_server(const struct tls_trust *base, X509 *certificate, STACK_O
                    : error_set(err, -EKEYREJECTED, "it has the key of no master of this cluster");
     const char *problem = find_problem(trust, certificate, chain, X509_PURPOSE_SSL_SERVER);
     if (problem != NULL)
-        return error_set(err, -EPROTO, "its certificate %s", problem);
+        return error_tag(err, code_of_problem(problem),
+                         error_set(err, -EPROTO, "its certificate %s", problem));
     enum member_kind kind = goal->is_agent ? MEMBER_KIND_AGENT : MEMBER_KIND_MASTER;
     struct pki_facts facts;
     if (pki_read_x509(certificate, &facts, NULL) < 0 || facts.kind != kind)
@@ -135,6 +146,7 @@ static struct tls_peer *identify_client(const struct tls_trust *base, X509 *cert
     peer->problem = find_problem(trust_of(base), certificate, chain, X509_PURPOSE_SSL_CLIENT);
     if (peer->problem == NULL && !is_members)
         peer->problem = "names no master, agent or person as this cluster does";
+    peer->cause = code_of_problem(peer->problem);
     peer->era = trust_of(base)->era;
     return peer;
 }
@@ -274,6 +286,7 @@ struct errand {
 
 static int errand_index;
 static _Thread_local char *refusal; // on the heap, since libmesos has little memory for threads
+static _Thread_local unsigned refusal_cause;
 
 static void free_errand(void *context, void *ctx, CRYPTO_EX_DATA *data, int index, long number,
                         void *pointer)
@@ -301,6 +314,7 @@ static int verify_errand(X509_STORE_CTX *check, void *ctx)
         return 1;
     mem_free(refusal);
     refusal = mem_strdup(err.text);
+    refusal_cause = err.cause;
     X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REJECTED);
     return 0;
 }
@@ -318,7 +332,7 @@ void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *con
     if (goal->trust->client_groups != NULL &&
         SSL_CTX_set1_groups_list(context, goal->trust->client_groups) != 1)
         ERR_clear_error();
-    mem_free(tls_trust_take_refusal());
+    mem_free(TAKE_PTR(refusal));
     SSL_CTX *own = goal->trust->context;
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(own, &chain);
@@ -327,8 +341,9 @@ void tls_trust_apply(const struct tls_goal *goal, const char *host, SSL_CTX *con
                                  SSL_CTX_get0_privatekey(own), chain, 1);
 }
 
-char *tls_trust_take_refusal(void)
+char *tls_trust_take_refusal(unsigned *ret_cause)
 {
+    *ret_cause = refusal != NULL ? refusal_cause : CODE_NONE;
     char *taken = refusal;
     refusal = NULL;
     return taken;

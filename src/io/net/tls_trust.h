@@ -48,14 +48,12 @@ struct tls_goal {
 // the goal's trust, which must be set.
 void tls_trust_apply(const struct tls_goal *goal, const char *host, struct ssl_ctx_st *context);
 // Why such a connection of this thread has refused its server, or NULL. The caller frees it.
-char *tls_trust_take_refusal(void);
+// *ret_cause is of base/codes.h.
+char *tls_trust_take_refusal(unsigned *ret_cause);
 
 // ---- the clients of a server ----
 
 enum { TLS_FINGERPRINT_SIZE = 65 };
-
-// A peer's `problem`. After a change of authority it passes, once both ends have the new roster.
-#define TLS_UNKNOWN_AUTHORITY "is of another cluster, or of an authority that was replaced"
 
 // What a client's certificate says. The handshake has proved only that the client has its key.
 struct tls_peer {
@@ -63,6 +61,7 @@ struct tls_peer {
     char voucher[TLS_FINGERPRINT_SIZE]; // the key that vouched for a person; else the same as `key`
     const char *kind;                   // TLS_KIND_...; "" for any other
     const char *problem;                // why it did not count at the handshake; NULL: it did
+    unsigned cause;                     // of that problem, from base/codes.h; or 0
     int64_t era;                        // of the roster by which it was checked
     char name[];
 };

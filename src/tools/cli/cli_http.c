@@ -208,11 +208,13 @@ int cli_curl_status(CURL *curl)
 int cli_curl_error(CURLcode code, const char *text, const struct address *address,
                    struct error *err)
 {
-    AUTO_FREE char *refusal = tls_trust_take_refusal();
+    unsigned cause;
+    AUTO_FREE char *refusal = tls_trust_take_refusal(&cause);
     if (refusal != NULL)
         text = refusal;
-    return error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s", address->host, address->port,
-                     text[0] != '\0' ? text : curl_easy_strerror(code));
+    int r = error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s", address->host, address->port,
+                      text[0] != '\0' ? text : curl_easy_strerror(code));
+    return error_tag(err, cause, r);
 }
 
 // ---- one request ----

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "net/http_client.h"
@@ -23,6 +24,7 @@ enum {
 };
 
 struct poster {
+    const char *roles; // of the post whose on_answer runs
     struct http_client *http;
     char *target;
     char *authorization;
@@ -34,6 +36,8 @@ struct poster {
 struct post {
     uint32_t magic;
     struct list link;
+    struct poster *poster;
+    char *roles; // see poster_refused_roles()
     poster_answer_fn *on_answer;
     void *ctx;
     int tag;
@@ -46,14 +50,18 @@ static void post_free(struct post *post)
     list_remove(&post->link);
     buf_free(&post->text);
     post->magic = 0;
+    mem_free(post->roles);
     mem_free(post);
 }
 
 static void post_on_head(void *ctx, struct http_call *call, int status)
 {
-    (void)call;
     struct post *post = CHECK_CAST(post, POST_MAGIC, ctx);
     post->status = status;
+    if (status >= 400 && http_call_header(call, CODE_HEADER) != NULL) {
+        const char *roles = http_call_header(call, CODE_ROLES_HEADER);
+        post->roles = mem_strdup(roles != NULL ? roles : "");
+    }
 }
 
 static void post_on_data(void *ctx, struct http_call *call, const void *data, size_t size)
@@ -75,9 +83,16 @@ static void post_on_end(void *ctx, struct http_call *call, const struct error *e
             snprintf(text, sizeof(text), "%.*s", (int)strcspn(post->text.data, "\r\n"),
                      post->text.data);
         }
+        post->poster->roles = post->roles;
         post->on_answer(post->ctx, post->tag, err != NULL ? 0 : post->status, text);
+        post->poster->roles = NULL;
     }
     post_free(post);
+}
+
+const char *poster_refused_roles(const struct poster *p)
+{
+    return p->roles;
 }
 
 struct poster *poster_new(struct env *env, const struct poster_order *order)
@@ -117,6 +132,7 @@ void poster_send_body(struct poster *p, const struct buf *body, int tag,
     };
     struct post *post = mem_zalloc(sizeof(*post));
     post->magic = POST_MAGIC;
+    post->poster = p;
     post->on_answer = on_answer;
     post->ctx = ctx;
     post->tag = tag;

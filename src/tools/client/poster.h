@@ -26,6 +26,8 @@ typedef void poster_answer_fn(void *ctx, int tag, int status, const char *text);
 struct poster *poster_new(struct env *env, const struct poster_order *order);
 // Drops unanswered calls without a callback. Don't call it from one. NULL is fine; returns NULL.
 struct poster *poster_free(struct poster *poster);
+// During `on_answer`: the roles that a refusal names, with spaces between. NULL: it has no code.
+const char *poster_refused_roles(const struct poster *poster);
 // `on_answer` may be NULL.
 void poster_send(struct poster *poster, const ProtobufCMessage *call, int tag,
                  poster_answer_fn *on_answer, void *ctx);

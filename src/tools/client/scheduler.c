@@ -478,6 +478,11 @@ static void scheduler_on_answer(void *ctx, int type, int status, const char *tex
         s->callbacks.on_calls_answered(s->ctx);
 }
 
+const char *scheduler_refused_roles(const struct scheduler *s)
+{
+    return s->poster != NULL ? poster_refused_roles(s->poster) : NULL;
+}
+
 static int scheduler_check(const struct scheduler *s, struct error *err)
 {
     bool may_send = s->state == SCHEDULER_SUBSCRIBED && s->broken.code == 0 &&

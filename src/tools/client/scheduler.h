@@ -117,3 +117,7 @@ bool scheduler_master(const struct scheduler *scheduler, struct address *ret_add
 void scheduler_put_masters(const struct scheduler *scheduler, struct buf *out);
 // Calls that were sent and not answered yet.
 unsigned scheduler_pending(const struct scheduler *scheduler);
+
+// During on_call_refused: the roles that the master has refused in an UPDATE_FRAMEWORK, with spaces
+// between. NULL: the refusal has no code, so only its text can tell.
+const char *scheduler_refused_roles(const struct scheduler *scheduler);

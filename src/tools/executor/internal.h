@@ -77,6 +77,8 @@ struct pod_report {
     bool has_reason;
     Mesos__V1__TaskStatus__Reason reason;
     const Mesos__V1__TaskResourceLimitation *limitation; // or NULL
+    bool has_wait_status;
+    int wait_status; // of its command, as waitpid gives it
 };
 void pod_report(struct pod_task *task, const struct pod_report *report);
 // The task's nested container, in `arena`.

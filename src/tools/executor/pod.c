@@ -40,6 +40,8 @@ void pod_report(struct pod_task *task, const struct pod_report *report)
     status->message = arena_strdup(arena, report->message);
     status->has_reason = report->has_reason;
     status->reason = report->reason;
+    status->has_meseta_wait_status = report->has_wait_status;
+    status->meseta_wait_status = (uint32_t)report->wait_status;
     status->limitation = (Mesos__V1__TaskResourceLimitation *)(uintptr_t)report->limitation;
     status->container_status =
         WIRE_NEW(arena, Mesos__V1__ContainerStatus, mesos__v1__container_status);

@@ -50,6 +50,8 @@ static void judge_known(const struct pod_end *end, struct buf *text, struct pod_
         ret->state = state_by_status(end, container->exit_status);
         ret->has_reason = end->is_out_of_time;
         ret->reason = MESOS__V1__TASK_STATUS__REASON__REASON_MAX_COMPLETION_TIME_REACHED;
+        ret->has_wait_status = true;
+        ret->wait_status = container->exit_status;
         put_status(text, container->exit_status);
     } else {
         ret->state = end->is_killing ? STATE(KILLED) : STATE(FAILED);

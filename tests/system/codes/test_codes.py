@@ -18,3 +18,5 @@ def test_refusals_and_warnings_have_codes(cluster, master):
     # A refusal that quotes the words of another refusal does not get its code.
     answer = marathon.ask("GET", "/v1/runs?state=ask%20without%20restart%3Dfalse")
     assert "ask without restart=false" in answer.text and answer.headers["Meseta-Code"] == "no_such_state"
+    components = marathon.ask("GET", "/v1/schemas/openapi.json").json()["components"]
+    assert all("Meseta-Code" in one["headers"] for one in components["responses"].values())

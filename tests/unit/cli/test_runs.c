@@ -63,6 +63,9 @@ static void a_wait_is_told_in_words(void **state)
          "node lost: Its agent was away for too long"},
         {"{`state`:`NODE_FAIL`,`message`:`The service lost its framework, as by a teardown`}",
          "The service lost its framework, as by a teardown"},
+        {"{`state`:`NODE_FAIL`,`message`:`New words`,`messageCode`:`framework_lost`}", "New words"},
+        {"{`reason`:`Held`,`message`:`New words`,`messageCode`:`may_have_run`}",
+         "is held, and may have run after the backup"},
         {"{`reason`:`OfALaterRelease`}", "OfALaterRelease"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)

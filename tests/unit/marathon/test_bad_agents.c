@@ -630,7 +630,8 @@ static void the_limit_of_messages_splits_no_cause(void **state)
     play(&w, 100, FAULTS(NO_OWN_FOLDER), 0);
     expect_at(&w, "/v1/runs/1?embed=summary", "{'summary':{'causes':[{'count':110}]}}");
     expect_at(&w, "/v1/runs/1_110?embed=elements",
-              "{'elements':[{'notStarted':true,'message':'Not started: cannot enter /#'}]}");
+              "{'elements':[{'notStarted':true,'message':'Not started: cannot enter /#',"
+              "'messageCode':'not_started'}]}");
     world_close(&w);
 }
 

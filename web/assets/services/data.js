@@ -67,7 +67,7 @@ export async function call(method, path, body) {
   } catch {
     // an answer without a body
   }
-  if (!answer.ok) throw judged(new Refusal(answer.status, json, said));
+  if (!answer.ok) throw judged(new Refusal(answer.status, json, said).withCodeOf(answer));
   return json;
 }
 

@@ -3,6 +3,7 @@
 #include "marathon/api/openapi.h"
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/words.h"
 #include "marathon/api/dispatch.h"
@@ -212,6 +213,10 @@ static void put_answer(struct description *d, const struct operation *operation,
     if (strcmp(operation->method, "GET") != 0) {
         DOC_OPEN_OBJECT(w, "headers");
         put_header("Warning", "What was ignored, or may not be meant.", w);
+        put_header(CODE_WARNINGS_HEADER,
+                   "A code for each warning, with commas between: unknown_field, takes_apps, "
+                   "health_checks_fail or other.",
+                   w);
         if (operation->obeys != NULL && words_have(operation->obeys, "force"))
             put_header("Marathon-Deployment-Id", "The deployment, if one has started.", w);
         json_object_close(w);
@@ -352,6 +357,12 @@ static void put_errors(struct description *d)
         json_key(&d->w, kind->name);
         json_object_open(&d->w);
         JSON_KEY_STRING(&d->w, "description", kind->note);
+        DOC_OPEN_OBJECT(&d->w, "headers");
+        put_header(CODE_HEADER,
+                   "What the refusal is about, such as no_such_path, invalid_id or needs_restart. "
+                   "Take a missing or unknown code for other.",
+                   &d->w);
+        json_object_close(&d->w);
         put_content(d, strcmp(kind->status, "401") != 0 ? &shape_error : NULL,
                     may_be_text ? "text/plain" : NULL, NULL);
         json_object_close(&d->w);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/codes.h"
 #include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
 #include "marathon/volumes/reservation.h"
@@ -59,7 +60,8 @@ void guard_note_unknown(struct group_wish *wish, const char *id, const struct js
             note_type(wish, id, one, field);
             continue;
         }
-        rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
+        rest_warn_of(wish->call, CODE_UNKNOWN_FIELD, "%.300s: an unknown field is ignored: %.100s",
+                     id, one->key);
         wish->unknown = one->key;
     }
 }

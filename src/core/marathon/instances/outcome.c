@@ -82,6 +82,13 @@ static bool was_refused(const struct instance *i, const Mesos__V1__TaskStatus *s
            status_has_reason(status, REASON(GC_ERROR));
 }
 
+static bool has_failed_launch(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
+        return false;
+    return status_has_reason(status, REASON(CONTAINER_LAUNCH_FAILED)) || was_refused(i, status);
+}
+
 static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(FINISHED))
@@ -181,6 +188,7 @@ static void read_mark(const struct instance *i, struct outcome *outcome)
     outcome->kind = OUTCOME_NOT_STARTED;
     outcome->is_unstartable = true;
     outcome->message = strchr(cause, ' ') + 1;
+    outcome->message_code = CODE_NOT_STARTED;
 }
 
 struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -190,6 +198,7 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
         .is_lost = is_lost(status),
         .may_linger = may_linger(i, status),
         .is_unstartable = was_not_started(i, status) || was_refused(i, status),
+        .message_code = has_failed_launch(i, status) ? CODE_LAUNCH_FAILED : CODE_OTHER,
         .has_memory_report = status_has_memory_report(status),
         .message = status->message != NULL ? status->message : "",
     };

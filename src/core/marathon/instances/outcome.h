@@ -36,6 +36,7 @@ struct outcome {
     enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;
     uint8_t number;         // that code or signal
     const char *message;    // the status's; "": none
+    unsigned message_code;  // CODE_NOT_STARTED, CODE_LAUNCH_FAILED or CODE_OTHER
     bool is_only_exit;      // the message says no more than how it exited
     bool has_memory_report; // see status_has_memory_report()
 };

@@ -6,6 +6,7 @@
 
 #include <math.h>
 
+#include "base/codes.h"
 #include "marathon/agents/blame.h"
 #include "marathon/scheduler/yield.h"
 
@@ -163,6 +164,12 @@ void run_set_note(struct run *run, struct note **slot, const char *text)
         note->users++;
     drop_note(all, *slot);
     *slot = note;
+}
+
+void element_set_code(struct element *e, unsigned code)
+{
+    if (e->message != NULL && code > CODE_OTHER)
+        e->message->code = (uint8_t)code;
 }
 
 static void free_page(struct run *run, struct page *page)

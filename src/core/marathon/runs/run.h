@@ -65,6 +65,7 @@ struct note {
     uint64_t shape;       // a hash, equal for texts that differ only in words with digits; not 0
     uint64_t searched_in; // the last search that has looked at it (run_search.c)
     uint8_t found;        // a bit for each of its words that the text has
+    uint8_t code;         // of a message, from base/codes.h; 0 counts as CODE_OTHER
     char text[];
 };
 
@@ -283,6 +284,8 @@ void run_mark_begun(struct run *run, struct element *e);
 // Sets the state and draws the consequences. The caller has had the page written, if need be.
 void run_set_state(struct run *run, uint32_t position, enum element_state state);
 void run_set_note(struct run *run, struct note **slot, const char *text); // NULL clears it
+// Gives the element's message, if any, a code. Equal texts share it, so CODE_OTHER replaces none.
+void element_set_code(struct element *e, unsigned code);
 // Appends the text with "#" for each word that has a digit. That keeps its shape.
 void run_put_general_text(const char *text, struct buf *out);
 
@@ -363,7 +366,8 @@ void run_drop_reports(struct run *run);
 
 // ---- run_restore.c ----
 bool element_is_held_by_restore(const struct element *e);
-const char *element_tell_doubt(const struct element *e); // the message of a doubted one that waits
+// Returns the message of a doubted element that waits, and its code.
+const char *element_tell_doubt(const struct element *e, unsigned *ret_code);
 // If the master has refused the launch since it has a task of that id, takes the launch back and
 // returns true. The instance is then freed.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -14,7 +14,6 @@
 #include "marathon/runs/run_fate.h"
 #include "marathon/scheduler/status.h"
 #include "model/causes.h"
-#include "model/sentences.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
 
@@ -170,19 +169,21 @@ static void set_message(struct run *run, struct element *e, const char *text)
 }
 
 // Beyond the limit, the general form keeps the element with those that have failed alike.
-static void set_cause(struct run *run, struct element *e, const char *text)
+static void set_cause(struct run *run, struct element *e, const struct outcome *outcome)
 {
-    AUTO_FREE char *cut = cut_message(text);
+    AUTO_FREE char *cut = cut_message(outcome->message);
     AUTO_BUF struct buf general = BUF_INIT;
-    if (keep_message(run, e, cut, MESSAGES_MAX))
-        return;
-    run_put_general_text(cut, &general);
-    if (general.size > 0 && keep_message(run, e, general.data, 2 * MESSAGES_MAX))
-        return;
-    // Only its message tells that an element has not started.
-    if (sentence_code(SENTENCE_OF_ELEMENT, text) == CODE_NOT_STARTED)
-        run_set_note(run, &e->message,
-                     TASK_UNSTARTED_TEXT "the run has too many different messages");
+    if (!keep_message(run, e, cut, MESSAGES_MAX)) {
+        run_put_general_text(cut, &general);
+        if (general.size == 0 || !keep_message(run, e, general.data, 2 * MESSAGES_MAX)) {
+            // Only its message's code tells that an element has not started.
+            if (outcome->message_code != CODE_NOT_STARTED)
+                return;
+            run_set_note(run, &e->message,
+                         TASK_UNSTARTED_TEXT "the run has too many different messages");
+        }
+    }
+    element_set_code(e, outcome->message_code);
 }
 
 static struct element *decide(struct run *run, uint32_t position, enum element_state fate)
@@ -312,7 +313,7 @@ static void take_message(struct run *run, struct element *e, const struct outcom
     if (text != NULL)
         set_message(run, e, text);
     else if (outcome->message[0] != '\0' && !outcome->is_only_exit)
-        set_cause(run, e, outcome->message);
+        set_cause(run, e, outcome);
 }
 
 static void describe_end(struct run *run, struct element *e, const struct instance *i,
@@ -347,6 +348,7 @@ static void take_failure(struct run *run, struct instance *i, const struct outco
         // This message goes with the next launch, so it does not count towards MESSAGES_MAX.
         AUTO_FREE char *why = outcome->is_unstartable ? cut_message(outcome->message) : NULL;
         run_set_note(run, &e->message, why);
+        element_set_code(e, outcome->message_code);
         if (outcome->kind != OUTCOME_LATE)
             run_pause(run);
         return;
@@ -522,10 +524,12 @@ static void take_absence(struct run *run, const struct element *now, const struc
     struct cause cause = fate_cause_of_absence(away);
     if (now->state == ELEMENT_RUNNING) {
         struct element *e = take_first_cause(run, away->position, ELEMENT_NODE_FAIL, &cause);
-        // model/sentences.c knows a teardown by these first words.
-        set_message(run, e,
-                    away->is_torn_down ? "The service lost its framework, as by a teardown"
-                                       : "Its agent was away for too long");
+        if (away->is_torn_down) { // one text, so it need not count towards MESSAGES_MAX
+            run_set_note(run, &e->message, "The service lost its framework, as by a teardown");
+            element_set_code(e, CODE_FRAMEWORK_LOST);
+        } else {
+            set_message(run, e, "Its agent was away for too long");
+        }
         take_end_time(e, away, find_loss(away, marathon_now_ms(run->marathon)), true);
     } else if (fate_is_open(now) && take_later_cause(run, away->position, &cause)) {
         AUTO_FREE char *why =

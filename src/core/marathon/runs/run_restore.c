@@ -141,8 +141,9 @@ static bool has_newer_end(const struct element *e)
     return e->has_newer_end && e->message != NULL && (e->flags & ELEMENT_IS_DOUBTED);
 }
 
-const char *element_tell_doubt(const struct element *e)
+const char *element_tell_doubt(const struct element *e, unsigned *ret_code)
 {
+    *ret_code = has_newer_end(e) ? CODE_HAS_RUN : CODE_MAY_HAVE_RUN;
     return has_newer_end(e) ? e->message->text
                             : "The state was restored, and it may have run after the backup";
 }
@@ -342,6 +343,8 @@ static void note_newer_end(const struct named_task *task, const struct newer_end
         run_set_note(task->run, &e->message, message);
     else if (!is_only_task) // another rank or an earlier launch is no longer looked at
         run_set_note(task->run, &e->message, "A task of it has been launched after the backup");
+    if (!end->has_never_run || !is_only_task)
+        element_set_code(e, CODE_HAS_RUN);
 }
 
 // A launch that is counted gives the next task another id. Its own tasks count as given up.

@@ -18,6 +18,7 @@
 
 #include "base/text.h"
 #include "marathon/runs/run_fate.h"
+#include "model/sentences.h"
 
 enum column {
     COLUMN_REPEAT,
@@ -42,6 +43,7 @@ enum column {
 // In COLUMN_FLAGS, above the element's flags.
 enum { STORED_ADMINS_HOLD = 256, STORED_LOST_NODE = 512, STORED_MAY_LINGER = 1024 };
 enum { STORED_WAS_DOUBTED = 2048, STORED_NEWER_END = 4096 };
+enum { STORED_CODE_SHIFT = 16 }; // eight bits for the message's code; earlier releases store 0
 
 // A difference is shorter than a time. 0 stays 0, which means none.
 static int64_t pack_time(int64_t ms, int64_t base)
@@ -147,6 +149,9 @@ static char *store_page(const struct run *run, uint32_t page)
         row[COLUMN_FLAGS] |= e->may_linger ? STORED_MAY_LINGER : 0;
         row[COLUMN_FLAGS] |= e->was_doubted ? STORED_WAS_DOUBTED : 0;
         row[COLUMN_FLAGS] |= e->has_newer_end ? STORED_NEWER_END : 0;
+        if (e->message != NULL)
+            row[COLUMN_FLAGS] |= (e->message->code != CODE_NONE ? e->message->code : CODE_OTHER)
+                                 << STORED_CODE_SHIFT;
         row[COLUMN_STARTED] = pack_time(e->started_at, run->submitted_at);
         row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(run, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
@@ -234,6 +239,10 @@ static void read_element(struct run *run, struct element *e, const int64_t row[C
     run->has_doubts |= (row[COLUMN_FLAGS] & ELEMENT_IS_DOUBTED) != 0;
     run_set_note(run, &e->place, text_at(texts, row[COLUMN_PLACE]));
     run_set_note(run, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
+    if (e->message != NULL)
+        element_set_code(
+            e, sentence_code_unless((uint8_t)((uint64_t)row[COLUMN_FLAGS] >> STORED_CODE_SHIFT),
+                                    SENTENCE_OF_ELEMENT, e->message->text));
     run->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
     run_count(run, e, (enum element_state)row[COLUMN_STATE]);
 }

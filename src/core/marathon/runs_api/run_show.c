@@ -94,6 +94,19 @@ static void show_absence(const struct run *run, uint32_t position, struct json_w
     }
 }
 
+static void show_message(const char *text, unsigned code, struct json_writer *w)
+{
+    JSON_KEY_STRING(w, "message", text);
+    JSON_KEY_STRING(w, "messageCode", code_name(code != CODE_NONE ? code : CODE_OTHER));
+}
+
+static void show_doubt(const struct element *e, struct json_writer *w)
+{
+    unsigned code;
+    const char *text = element_tell_doubt(e, &code);
+    show_message(text, code, w);
+}
+
 void show_element(const struct run *run, uint32_t position, struct json_writer *w)
 {
     const struct element *e = run_element(run, position);
@@ -111,9 +124,9 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
     if (e->state == ELEMENT_PENDING && run->in_queue.is_in)
         forecast_show(run, position, w);
     if (e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
-        JSON_KEY_STRING(w, "message", element_tell_doubt(e));
+        show_doubt(e, w);
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
-        JSON_KEY_STRING(w, "message", e->message->text);
+        show_message(e->message->text, e->message->code, w);
     else if (e->state == ELEMENT_RUNNING || e->state == ELEMENT_COMPLETING)
         show_absence(run, position, w);
     if (e->place != NULL)
@@ -134,8 +147,10 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
             JSON_KEY_DOUBLE(w, "cpuSeconds", (double)e->cpu_ms / 1000);
         if (e->max_mem_kib > 0 && !has_not_started)
             JSON_KEY_DOUBLE(w, "maxMem", run_show_megabytes((int64_t)e->max_mem_kib));
-        if (e->message != NULL)
-            json_key_string(w, is_by_user ? "cancelledBy" : "message", e->message->text);
+        if (e->message != NULL && is_by_user)
+            JSON_KEY_STRING(w, "cancelledBy", e->message->text);
+        else if (e->message != NULL)
+            show_message(e->message->text, e->message->code, w);
     }
     json_object_close(w);
 }

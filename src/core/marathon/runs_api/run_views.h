@@ -5,9 +5,9 @@
 
 #pragma once
 
+#include "base/codes.h"
 #include "marathon/queue/order.h"
 #include "marathon/runs_api/runs_api.h"
-#include "model/sentences.h"
 #include "model/task_start.h"
 
 // The elements that an id names.
@@ -16,13 +16,12 @@ struct span {
     uint32_t begin, end; // positions; `end` is not included
 };
 
-// Whether it has failed before its program began. Its record has only the message to tell that.
+// Whether it has failed before its program began.
 static inline bool element_has_not_started(const struct element *e)
 {
     if (e->state != ELEMENT_FAILED || e->message == NULL)
         return false;
-    enum code code = sentence_code(SENTENCE_OF_ELEMENT, e->message->text);
-    return code == CODE_NOT_STARTED || code == CODE_LAUNCH_FAILED;
+    return e->message->code == CODE_NOT_STARTED || e->message->code == CODE_LAUNCH_FAILED;
 }
 
 // How an element has ended. Elements with equal causes are shown together.

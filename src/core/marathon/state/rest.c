@@ -307,6 +307,7 @@ void rest_add_warnings(struct rest_call *c)
     buf_printf(body, ",\"warnings\":%s}", list);
 }
 
+// `mesos` finds the line in its file by the form "ID: WORDS: PATH (HINT)".
 void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree *unknown)
 {
     for (const struct json_tree *one = WIRE_GET(unknown, first); one != NULL; one = one->next)

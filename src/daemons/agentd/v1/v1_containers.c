@@ -11,11 +11,11 @@
 
 #include "agentd/v1/v1.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "container/order.h"
 #include "model/resources.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -164,7 +164,7 @@ void agent_v1_container_terminated(struct agent_daemon *d, const char *container
     const char *why =
         termination->message != NULL ? termination->message : "Container destroyed while launching";
     // This refusal says nothing of a task's health. After 503, an executor counts no failed check.
-    bool is_guarded = text_ends_with(why, ORDER_GUARD_TEXT);
+    bool is_guarded = termination->cause == CODE_NAMESPACE_REFUSED;
     bool is_refused_session = false;
     while (waiters != NULL && (q = take(&waiters->launches, &is_session)) != NULL) {
         is_refused_session = is_session && is_guarded;

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -546,6 +547,16 @@ static bool is_shut_out(const struct member *m, const struct group_status *statu
             count++;
     }
     return status->heard_count <= half && count > half;
+}
+
+unsigned member_obstacle_code(const struct member *m)
+{
+    AUTO_BUF struct buf unused = BUF_INIT;
+    if (m->seat.is_displaced || m->group == NULL)
+        return CODE_OTHER;
+    if (roster_group_put_loss(m, &unused))
+        return CODE_VOTERS_REMOVED;
+    return group_awaits_addition(m->group) ? CODE_NOT_ADDED : CODE_OTHER;
 }
 
 void member_put_obstacle(const struct member *m, struct buf *out)

@@ -34,6 +34,7 @@ void member_leave(struct member *member, bool comes_back);
 int member_exit_status(const struct member *member, int status);
 const char *member_loss(const struct member *member);
 void member_put_obstacle(const struct member *member, struct buf *out);
+unsigned member_obstacle_code(const struct member *member); // of base/codes.h
 void member_walk_metrics(const struct member *member, replica_metric_fn *visit, void *ctx);
 
 // ---- for the HTTP calls ----

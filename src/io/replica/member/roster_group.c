@@ -137,7 +137,7 @@ bool roster_group_put_loss(const struct member *member, struct buf *out)
     buf_printf(out,
                "the roster lists only %zu of the services' %zu voters. Leave removed machines off, "
                "and start the services of all masters. If that does not help, go on from this one "
-               "with `" ROSTER_GROUP_RECOVERY " %s`: see docs/admin/high-availability.md",
+               "with `mesos group recover --marathon %s`: see docs/admin/high-availability.md",
                staying, status.voter_count, member_own_address(member)->text);
     return true;
 }

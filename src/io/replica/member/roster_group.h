@@ -14,7 +14,6 @@ struct roster_group *roster_group_new(struct env *env, struct member *member, bo
 // Call it after member_stop. NULL is fine; returns NULL.
 struct roster_group *roster_group_free(struct roster_group *group);
 
-#define ROSTER_GROUP_RECOVERY "mesos group recover --marathon"
 // For a service whose group has lost its majority by removals: appends that, with the way out.
 // False: it is not so.
 bool roster_group_put_loss(const struct member *member, struct buf *out);

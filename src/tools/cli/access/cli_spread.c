@@ -10,7 +10,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_progress.h"
 #include "cli/join/cli_in_place.h"
-#include "replica/member/roster_group.h"
+#include "model/sentences.h"
 
 enum { PATIENCE_S = 5, CONNECT_MS = 1000, ANSWER_MS = 3000, PAUSE_US = 100 * 1000 };
 
@@ -94,7 +94,8 @@ void cli_access_warn_of_services(struct cli *cli)
         await_daemon(cli, master, "service", json_tree_integer(roster, "version"), deadline);
         const struct json_tree *view = ask_view(cli, &service);
         const char *obstacle = view != NULL ? json_tree_text(view, "obstacle") : "";
-        if (strstr(obstacle, ROSTER_GROUP_RECOVERY) != NULL) {
+        enum code code = code_of_name(view != NULL ? json_tree_text(view, "obstacle_code") : NULL);
+        if (sentence_code_unless(code, SENTENCE_OF_MEMBER, obstacle) == CODE_VOTERS_REMOVED) {
             fprintf(stderr, "mesos: The service at %s has no leader, since %s\n",
                     cli_clean(cli->arena, json_tree_text(master, "service")),
                     cli_clean(cli->arena, obstacle));

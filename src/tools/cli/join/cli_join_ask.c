@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_progress.h"
@@ -120,7 +121,7 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
         return r;
     *ret_master = (struct tls_trust_options){.authority = authority};
     if (exchange(cli, master, ret_master, NULL, &reply, err) < 0) {
-        bool may_renew = strstr(err->text, TLS_UNKNOWN_AUTHORITY) != NULL;
+        bool may_renew = err->cause == CODE_UNKNOWN_AUTHORITY;
         cli_wrap(err, CLI_ERROR_DENIED,
                  "%s cannot prove that it is a master of the token's cluster. If it is one, see "
                  "whether its mesos-door runs",

@@ -22,6 +22,7 @@
 #include "cli/cli_story.h"
 #include "cli/join/cli_join.h"
 #include "env/machine.h"
+#include "model/sentences.h"
 
 #define SCRIPT "cluster-services"
 
@@ -165,14 +166,15 @@ static size_t count_voters(struct cli *cli, const struct address *member, struct
     }
     const char *obstacle = json_tree_text(view, "obstacle");
     error_set(why, CLI_ERROR_FAILED, "%s", obstacle[0] != '\0' ? obstacle : "it has not caught up");
+    why->cause = sentence_code_unless(code_of_name(json_tree_text(view, "obstacle_code")),
+                                      SENTENCE_OF_MEMBER, obstacle);
     return votes && json_tree_is_true(view, "has_quorum") ? count : 0;
 }
 
 // Services that had --peers before a lock in place do not follow the roster.
 static bool must_be_added(const char *program, const struct error *why)
 {
-    return text_is_equal(program, "mesos-marathon") &&
-           strstr(why->text, "Add this member to that group") != NULL;
+    return text_is_equal(program, "mesos-marathon") && why->cause == CODE_NOT_ADDED;
 }
 
 int join_await_vote(struct cli *cli, const char *program, const char *host, uint16_t port,

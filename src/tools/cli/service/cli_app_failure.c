@@ -133,11 +133,16 @@ void cli_app_warn_of_replacements(struct cli *cli, const struct app_view *view)
 
 const char *cli_app_gist(struct arena *arena, const char *message)
 {
-    static const char mark[] = " for container '";
+    enum { UUID_TEXT_LENGTH = 36 };
     char *line = arena_strndup(arena, message, strcspn(message, "\n"));
-    for (char *at, *end;
-         (at = strstr(line, mark)) != NULL && (end = strchr(at + strlen(mark), '\'')) != NULL;)
-        memmove(at, end + 1, strlen(end));
+    // A quoted id of a container differs at each try.
+    for (char *at = line; (at = strstr(at, " '")) != NULL;) {
+        char *end = at + 2 + strspn(at + 2, "0123456789abcdef-.");
+        if (*end == '\'' && end - (at + 2) >= UUID_TEXT_LENGTH)
+            memmove(at, end + 1, strlen(end));
+        else
+            at++;
+    }
     return line;
 }
 

@@ -100,17 +100,18 @@ void cli_app_put_details(const struct json_tree *details, bool was_sent, struct 
 
 // ---- warnings ----
 
-// Reads "/shop/web: an unknown field is ignored: /instanses (did you mean 'instances'?)".
+// A warning about a field has the form "ID: WORDS: PATH (HINT)", in which the hint is optional.
+// Returns the field's line, or 0 if the warning names no field of the file.
 static unsigned find_unknown_field(struct arena *arena, const char *warning)
 {
-    static const char mark[] = ": an unknown field is ignored: ";
-    const char *at = file.root != NULL ? strstr(warning, mark) : NULL;
-    if (at == NULL)
+    const char *words = file.root != NULL ? strstr(warning, ": ") : NULL;
+    const char *rest = words != NULL ? strstr(words + 2, ": ") : NULL;
+    if (rest == NULL)
         return 0;
-    const char *id = arena_strndup(arena, warning, (size_t)(at - warning));
-    char *path = arena_strdup(arena, at + strlen(mark)), *guess = strstr(path, " (did you mean ");
-    if (guess != NULL)
-        *guess = '\0';
+    const char *id = arena_strndup(arena, warning, (size_t)(words - warning));
+    char *path = arena_strdup(arena, rest + 2), *hint = strrchr(path, '(');
+    if (hint != NULL && hint > path && hint[-1] == ' ' && text_ends_with(hint, ")"))
+        hint[-1] = '\0';
     return document_find_field(&file, id[0] == '/' ? id : NULL, path);
 }
 

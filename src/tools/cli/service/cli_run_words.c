@@ -130,7 +130,8 @@ const char *cli_run_reason(struct cli *cli, const struct json_tree *element)
 
 static enum code code_of_message(const struct json_tree *element)
 {
-    return sentence_code(SENTENCE_OF_ELEMENT, json_tree_text(element, "message"));
+    return sentence_code_unless(code_of_name(json_tree_text(element, "messageCode")),
+                                SENTENCE_OF_ELEMENT, json_tree_text(element, "message"));
 }
 
 bool cli_run_is_doubted(const struct json_tree *element)

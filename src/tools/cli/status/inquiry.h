@@ -11,8 +11,6 @@
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_record;
 
-#define LET_IT_EMPTY "Let the agent take no more, and wait. It stays out until `mesos node resume`."
-
 enum weight { WEIGHT_NOTE, WEIGHT_UNKNOWN, WEIGHT_NO };
 
 struct inquiry {
@@ -47,6 +45,10 @@ static inline bool trouble_has(const struct json_tree *trouble, const char *key,
 __attribute__((format(printf, 5, 6))) void inquiry_find(struct inquiry *q, enum weight weight,
                                                         const char *kind, const char *command,
                                                         const char *format, ...);
+// Adds a finding of work that would be lost, with the advice to let the agent become empty.
+// `more` follows that advice.
+void inquiry_find_loss(struct inquiry *q, const char *kind, const char *agent_id, const char *loss,
+                       const char *more);
 // Returns `mesos node VERB ID`, ready to paste.
 const char *inquiry_command(const struct inquiry *q, const char *verb, const char *agent_id);
 

@@ -103,9 +103,10 @@ void inquiry_check_jobs(struct inquiry *q)
         if (count <= 0)
             continue;
         q->has_other_work = true;
-        inquiry_find(q, WEIGHT_NO, "jobs", inquiry_command(q, "drain --keep-tasks", entry->key),
-                     "%lld running job%s would be lost. " LET_IT_EMPTY, count,
-                     count == 1 ? "" : "s");
+        inquiry_find_loss(q, "jobs", entry->key,
+                          arena_printf(q->cli->arena, "%lld running job%s would be lost.", count,
+                                       count == 1 ? "" : "s"),
+                          "");
     }
 }
 

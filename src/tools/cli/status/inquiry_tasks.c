@@ -123,11 +123,11 @@ static void check_framework(struct inquiry *q, const char *id, const struct tall
             "apps or jobs. Ask again when it answers you.",
             tally->count, plural, found->name);
     else
-        inquiry_find(q, WEIGHT_NO, "tasks",
-                     inquiry_command(q, "drain --keep-tasks", tally->agent_id),
-                     "%zu task%s of the framework %s would be lost. " LET_IT_EMPTY
-                     " `mesos node drain` would end all tasks there in good order.",
-                     tally->count, plural, found != NULL ? found->name : id);
+        inquiry_find_loss(q, "tasks", tally->agent_id,
+                          arena_printf(q->cli->arena,
+                                       "%zu task%s of the framework %s would be lost.",
+                                       tally->count, plural, found != NULL ? found->name : id),
+                          " `mesos node drain` would end all tasks there in good order.");
 }
 
 static void check_volumes(struct inquiry *q, const agent_record *agent)

@@ -47,33 +47,29 @@ const char *inquiry_command(const struct inquiry *q, const char *verb, const cha
     return status_fill(q->cli, pattern, agent_id);
 }
 
-// ---- the answer ----
-
-// Returns the agent that `command` would deactivate, if it takes no tasks already; or NULL.
-static const agent_record *find_out_already(const struct inquiry *q, const char *command)
+void inquiry_find_loss(struct inquiry *q, const char *kind, const char *agent_id, const char *loss,
+                       const char *more)
 {
-    MAP_FOREACH (&q->stopping, entry)
-        if (agent_is_out(entry->value) &&
-            text_is_equal(command, inquiry_command(q, "drain --keep-tasks", entry->key)))
-            return entry->value;
-    return NULL;
+    const agent_record *agent = map_get(&q->stopping, agent_id);
+    // People are not told to do what is done.
+    if (agent != NULL && agent_is_out(agent) && q->cli->output != CLI_JSON)
+        inquiry_find(q, WEIGHT_NO, kind, NULL, "%s The agent on %s takes no more, so wait.%s", loss,
+                     node_name_of_agent(agent->agent_info), more);
+    else
+        inquiry_find(
+            q, WEIGHT_NO, kind, inquiry_command(q, "drain --keep-tasks", agent_id),
+            "%s Let the agent take no more, and wait. It stays out until `mesos node resume`.%s",
+            loss, more);
 }
 
-// People are not told to do what is done.
+// ---- the answer ----
+
 static void put_finding(const struct inquiry *q, const struct json_tree *finding, int weight)
 {
     static const char *const colours[] = {NULL, "33", "31"};
-    const char *text = json_tree_text(finding, "text"), *advice = strstr(text, LET_IT_EMPTY);
-    const char *command = json_tree_text(finding, "command");
-    const agent_record *out = advice != NULL ? find_out_already(q, command) : NULL;
-    if (out != NULL)
-        text = arena_printf(q->cli->arena, "%.*sThe agent on %s takes no more, so wait.%s",
-                            (int)(advice - text), text, node_name_of_agent(out->agent_info),
-                            advice + strlen(LET_IT_EMPTY));
     cli_print("\n");
-    status_put_line(q->cli, weight_names[weight], colours[weight], text);
-    if (out == NULL)
-        status_put_command(q->cli, command);
+    status_put_line(q->cli, weight_names[weight], colours[weight], json_tree_text(finding, "text"));
+    status_put_command(q->cli, json_tree_text(finding, "command"));
 }
 
 static void put_text(const struct inquiry *q)
