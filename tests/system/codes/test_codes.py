@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Refusals and warnings have codes in headers, so that clients need not read their words."""
 
+from harness import Scheduler
 from marathon_service import Marathon
 
 IDLE = {"cmd": "true", "instances": 0}
@@ -20,3 +21,14 @@ def test_refusals_and_warnings_have_codes(cluster, master):
     assert "ask without restart=false" in answer.text and answer.headers["Meseta-Code"] == "no_such_state"
     components = marathon.ask("GET", "/v1/schemas/openapi.json").json()["components"]
     assert all("Meseta-Code" in one["headers"] for one in components["responses"].values())
+
+
+def test_a_refused_update_names_its_roles(cluster):
+    master = cluster.start_master(roles="good")
+    scheduler = Scheduler(master.address, roles=["good"], capabilities=[{"type": "MULTI_ROLE"}])
+    scheduler.subscribe()
+    own = {"value": scheduler.framework_id}
+    info = {**scheduler.framework, "id": own, "roles": ["a,b", "good", "c/d"]}
+    answer = scheduler.post({"type": "UPDATE_FRAMEWORK", "framework_id": own, "update_framework": {"framework_info": info}})
+    scheduler.close()
+    assert (answer.status, answer.headers["Meseta-Code"], answer.headers["Meseta-Refused-Roles"]) == (400, "roles_refused", "a,b c/d")
