@@ -370,7 +370,7 @@ static void test_equal_elements_share_a_row(void **state)
     act(&w, "1", "cancel", "{'by':'ann'}");
     world_store(&w);
     expect_json(&w, doc_parse(w.arena, map_get(&w.stored, "batch-page/1/0")),
-                "{'rows':[[64,5,0,4,0,0,0,0,0,0,1,0,1]],'texts':['ann']}");
+                "{'rows':[[64,5,0,65540,0,0,0,0,0,0,1,0,1]],'texts':['ann']}");
     world_close(&w);
 }
 
