@@ -392,6 +392,7 @@ def test_a_shared_volume_that_is_made_again(cluster, master):
         world.agent.restart()
         cluster.wait_registered(world.agent, master)
         assert group_of_new("w") == 47000
+    operations.offer_with(scheduler, "disk", 10, persistence="v", timeout=30)  # the disk's return rescinds the earlier offers
     assert group_of_new("x") == 47002
     scheduler.teardown()
 
