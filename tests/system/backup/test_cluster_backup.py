@@ -12,6 +12,7 @@ import pathlib
 import shutil
 import sqlite3
 import tarfile
+import uuid
 
 import harness
 from harness import wait_for
@@ -166,6 +167,21 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     m1.master.start()
     wait_for(lambda: os.path.exists(m1.path("removed")), 30, "the lost master's removal")
     wait_for(lambda: not os.path.exists(r1.path("former")), 30, "the end of the saved key")
+
+
+def test_the_services_of_another_cluster_are_refused(secure):
+    secure.start(services=True, people=[])
+    deploy("web", secure.machines[0])
+    path, service = pathlib.Path(secure.cluster.path("cluster.tar")), pathlib.Path(secure.cluster.path("service.db"))
+    secure.mesos("admin", "cluster", "backup", str(path))
+    parts = unpack(path)
+    service.write_bytes(parts["marathon.db"])
+    with contextlib.closing(sqlite3.connect(service, isolation_level=None)) as db:
+        db.execute("DROP TABLE backup")  # its checksum covers the id
+        assert db.execute("UPDATE entries SET value = ?, sum = NULL WHERE key = 'cluster'", [str(uuid.uuid4()).encode()]).rowcount == 1
+    path.write_bytes(pack({**parts, "marathon.db": service.read_bytes()}.items()))
+    done = secure.run("admin", "mesos", "cluster", "restore", "--check", str(path))
+    assert done.returncode != 0 and "its marathon.db is of another cluster" in done.stderr, done.stdout + done.stderr
 
 
 def test_a_lost_quorum_the_usage_of_all_masters_and_the_files_of_earlier_releases(secure):

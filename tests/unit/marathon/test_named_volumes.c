@@ -29,7 +29,8 @@ struct cluster {
     size_t judged;          // tasks
     const char *asked[8][3];
     size_t asked_count;
-    int copy_status; // that each copy gets; 0: it goes well
+    int copy_status;         // that each copy gets; 0: it goes well
+    const char *slow_prefix; // of the ids whose copies do not end; may be NULL
 };
 
 static struct directory *directory(struct cluster *c, const char *id)
@@ -85,7 +86,9 @@ static int answer(struct cluster *c, const char *path, const struct json_tree *b
     d->is_empty |= d->polls == 0;
     if (c->copy_status != 0)
         return c->copy_status;
-    if (++d->polls < 3)
+    bool is_slow =
+        c->slow_prefix != NULL && text_starts_with(json_tree_text(body, "id"), c->slow_prefix);
+    if (++d->polls < 3 || is_slow)
         return 202;
     d->writes = d->is_empty ? from->writes : d->writes;
     d->is_empty = false;
@@ -607,6 +610,78 @@ static void test_an_apps_sealed_volume_is_opened_by_a_choice(void **state)
     finish(&c);
 }
 
+// The agent's refusal does not cover a task that it has not got yet.
+static void test_a_move_seals_only_after_the_tasks_have_ended(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    w->ends_slowly = true;
+    move_to(&c, "a2");
+    world_turn(w, 30);
+    assert_true(w->tasks[0].is_killed && !w->tasks[0].is_over);
+    assert_int_equal(c.asked_count, 0);
+    w->ends_slowly = false;
+    pass(&c, 50);
+    expect_db(&c, 2, 2);
+    finish(&c);
+}
+
+static void test_an_instance_moves_only_when_all_its_volumes_are_copied(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    send(&c, "POST", "/v2/apps", APP("/db", "'constraints':[['hostname','IS','a1']],", OWN_VOLUMES),
+         201, "");
+    pass(&c, 20);
+    c.slow_prefix = "db#a#";
+    send(&c, "POST", path_of(&c, "a1", "/move"), "{'node':'a2'}", 202, "moving");
+    pass(&c, 100);
+    assert_int_equal(world_count(w, "/db"), 0);
+    c.slow_prefix = NULL;
+    pass(&c, 100);
+    expect_db(&c, 2, 2);
+    finish(&c);
+}
+
+static void test_a_volume_stays_while_its_app_is_between_two_tasks(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    world_store(w);
+    send(&c, "DELETE", "/v2/volumes/data", "", 409, "'/db' mounts");
+    pass(&c, 50);
+    expect_db(&c, 1, 2);
+    finish(&c);
+}
+
+// Another user has taken the name while the state lacked the volume, and its nodes were away.
+static void test_copies_that_get_their_name_back_wait_for_a_choice(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    move_to(&c, "a2");
+    pass(&c, 50);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 20);
+    world_lose_agent(w, 1);
+    world_lose_agent(w, 2);
+    forget_volumes(&c);
+    send(&c, "POST", "/v2/volumes", "{'name':'data','size':10,'user':'ann'}", 201, "");
+    world_return_agent(w, 1);
+    world_return_agent(w, 2);
+    pass(&c, 100);
+    send(&c, "POST", "/v2/volumes", "{'name':'other','size':10}", 201, "");
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    pass(&c, 100);
+    send(&c, "GET", "/v2/volumes/data", "", 200, "undecided");
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -627,6 +702,10 @@ int main(void)
         cmocka_unit_test(test_an_apps_own_volumes_move_together),
         cmocka_unit_test(test_a_volume_without_a_filled_copy_can_be_removed),
         cmocka_unit_test(test_an_apps_sealed_volume_is_opened_by_a_choice),
+        cmocka_unit_test(test_a_move_seals_only_after_the_tasks_have_ended),
+        cmocka_unit_test(test_an_instance_moves_only_when_all_its_volumes_are_copied),
+        cmocka_unit_test(test_a_volume_stays_while_its_app_is_between_two_tasks),
+        cmocka_unit_test(test_copies_that_get_their_name_back_wait_for_a_choice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
