@@ -25,7 +25,7 @@ static void write_again(const struct archive *given, struct arena *arena)
         CHECK(part->name[0] != '/' && strstr(part->name, "/../") == NULL);
         CHECK(archive_load(given, part, UINT32_MAX, arena, &data, NULL) == 0);
         if (strcmp(part->name, PART_SUMS) != 0)
-            archive_add(&w, part->name, part->mode, data, (size_t)part->size);
+            archive_add_file(&w, part->name, part->access, data, (size_t)part->size);
     }
     CHECK(archive_finish(&w) == 0);
     archive_writer_free(&w);

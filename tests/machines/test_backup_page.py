@@ -7,6 +7,12 @@ import pages
 
 SLURM = "/srv/meseta/meseta-slurm_*.deb"
 RULE = "/etc/mesos-master/max_frameworks"
+SECRETS = """cd /etc/mesos; install -d -m 750 -g mesos private; echo a >private/open; echo b >for-daemon; chgrp mesos for-daemon
+    chmod 640 for-daemon; install -d -m 700 /srv/hidden; echo c >/srv/hidden/open; ln -s /srv/hidden/open linked"""
+LIST_ETC = "find /etc/mesos* -printf '%p %m %u %g\\n' | sort"
+# The same backup, whose settings name a work_dir without room.
+REPACK = """mkdir parts /srv/small; mount -t tmpfs -o size=1m none /srv/small; cd parts; tar xf /home/ann/cluster.tar; rm SHA256SUMS
+    echo /srv/small >etc/mesos-master/work_dir; sums=$(find * -type f | xargs sha256sum); echo "$sums" >SHA256SUMS; tar cf ../small.tar *"""
 NO_WARNING = "mesos status -o json | { ! grep backup_; }"
 
 
@@ -37,6 +43,7 @@ def test_all_masters_are_lost(lab):
         if kind == "master":
             machine.wait("ls /var/backups/meseta/scheduled-*.tar")
     m1.check(NO_WARNING)
+    m1.check(SECRETS)
     deploy(m1, "stays", 7001, "IS", "n4")
     deploy(m1, "moves", 7002, "UNLIKE", "n4")
     m1.wait("sbatch --wait --job-name=earlier --wrap=true", "ann")
@@ -48,7 +55,7 @@ def test_all_masters_are_lost(lab):
     reader = pages.Reader(lab, "docs/admin/backup.md", user="ann")
     reader.follow("Make a backup", "Scheduled backups")
     m1.wait("ls /srv/backups/scheduled-*.tar")
-    r1, r2, r3 = new = boot(lab, "r1", "r2", "r3")
+    r1, = boot(lab, "r1")
     m1.check("scp /home/ann/cluster.tar r1:/home/ann/")
     status, said = r1.run("mesos cluster restore --yes /home/ann/cluster.tar")
     assert status != 0 and "still answers" in said, said
@@ -56,11 +63,14 @@ def test_all_masters_are_lost(lab):
 
     for machine in m1, m2, m3:
         machine.cut_power()
-    for machine in r2, r3:
-        machine.write(RULE, "777\n")
-    assert "has 3 masters, and survives the loss of 1" in reader.follow("Restore the cluster")
-    reader.check_all_ran()
+    r1.check(REPACK)
+    before = r1.check(LIST_ETC)
+    status, said = r1.run("mesos cluster restore --yes small.tar")
+    assert status != 0 and "Make room" in said and r1.check(LIST_ETC) == before, said
+    reader.follow("Restore the cluster")
     assert r1.check("cat " + RULE) == "777\n"
+    assert r1.check("cd /etc/mesos; stat -c '%a %U:%G' private for-daemon linked").splitlines() == [
+        "750 root:mesos", "640 root:mesos", "600 root:root"]
     r1.wait("mesos app list | grep -E '^/moves +running +1 +1 '")
     r1.wait(f"squeue -h -t R -j {job} | grep .", "ann")
     n4.check("touch go", "ann")
@@ -69,13 +79,17 @@ def test_all_masters_are_lost(lab):
     r1.check("mesos usage --by=name | grep earlier")
     r1.wait("ls /var/backups/meseta/scheduled-r1-*.tar; " + NO_WARNING)
 
-    # Two lost masters would be a quorum.
-    for machine in m1, m2:
+    # Two lost masters would be a quorum. They leave, and serve as the two new machines.
+    for machine in m2, m3:
         machine.start()
-    for machine in m1, m2:
+    for machine in m2, m3:
         machine.wait("test -e /var/lib/mesos-member/removed")
-    assert sorted(r1.check("mesos machine list -q").split()) == ["n4", "r1", "r2", "r3"]
-    everywhere = [m1, m2, n4, *new]
+    everywhere = [m2, m3, n4, r1]
+    assert [name for name, _ in list_processes(everywhere, 7002)] == ["r1"]
+    for machine in m2, m3:
+        machine.check("mesos cluster leave --force --yes")
+    assert "has 3 masters, and survives the loss of 1" in reader.follow("Add masters")
+    reader.check_all_ran()
+    assert sorted(r1.check("mesos machine list -q").split()) == ["m2", "m3", "n4", "r1"]
     assert list_processes(everywhere, 7001) == staying
-    assert [name[0] for name, _ in list_processes(everywhere, 7002)] == ["r"]
     r1.wait("mesos status")

@@ -608,8 +608,9 @@ static void attach_log(struct agent_daemon *d)
         log_error("Failed to attach the log file: %s", err.text);
 }
 
-static bool has_leader(void *ctx)
+static bool has_leader(void *ctx, int64_t restore_age_s)
 {
+    (void)restore_age_s;
     const struct agent_daemon *d = ctx;
     return d->link != NULL && agent_link_connection(d->link) != 0;
 }
@@ -639,7 +640,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
     agent_images_add_routes(d);
     agent_contents_add_routes(d);
     agent_v1_add_routes(d);
-    d->restored = (struct api_restored){.env = d->env, .has_leader = has_leader, .ctx = d};
+    d->restored = (struct api_restored){.env = d->env, .is_cluster_alive = has_leader, .ctx = d};
     api_restored_add_route(d->router, &d->restored);
     agent_troubles_new(d);
     api_router_add_name(d->router, d->agent->info->hostname);

@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "net/door_pass.h"
 #include "net/http_origin.h"
 #include "net/membership.h"
@@ -65,8 +66,12 @@ static void take_masters(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "The body must be a roster without accounts");
         return;
     }
-    if (restored->has_leader != NULL && restored->has_leader(restored->ctx)) {
-        http_respond_text(r, 409, "This node follows a master that still runs");
+    const char *age = http_get_header(r, RESTORED_AGE_HEADER);
+    int64_t age_s;
+    if (age == NULL || text_parse_i64(age, &age_s, NULL) < 0)
+        age_s = -1;
+    if (restored->is_cluster_alive(restored->ctx, age_s)) {
+        http_respond_text(r, 409, "This node's cluster still runs");
         return;
     }
     struct passing *p = mem_alloc(sizeof(*p));

@@ -5,13 +5,15 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct api_router;
 struct env;
 
 struct api_restored {
     struct env *env;
-    bool (*has_leader)(void *ctx); // the route then refuses; may be NULL
+    // Whether the route must refuse. `age_s` is the time since the restore, or negative if unknown.
+    bool (*is_cluster_alive)(void *ctx, int64_t age_s);
     void *ctx;
 };
 

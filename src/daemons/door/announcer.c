@@ -5,6 +5,9 @@
 //
 // The news holds no secret, and the machines' certificates may be of any former CA. So the door
 // does not check who answers.
+//
+// A machine that refuses the saved key may be in the restored cluster already. The door then asks
+// with its own key: only a machine that has registered here answers that key with 409.
 
 #include <string.h>
 #include <unistd.h>
@@ -20,6 +23,8 @@
 // Lost masters that return must be told before they can elect a leader, and launch tasks.
 #define PAUSE_NS (250 * NS_PER_MS)
 #define CROWD_PAUSE_NS (5 * NS_PER_S) // while more than CALLS_MAX machines have not answered
+#define ALIVE_PAUSE_NS (5 * NS_PER_S) // after 409
+#define REFUSAL_PAUSE_NS (60 * NS_PER_S)
 #define ANSWER_NS (5 * NS_PER_S)
 
 enum { CALLS_MAX = 64, LIST_SIZE_MAX = 32 << 20, ANSWER_SIZE_MAX = 4096 };
@@ -29,7 +34,9 @@ struct node {
     struct address address;
     struct http_client *client; // NULL: it is not being asked
     struct http_answer answer;
-    int64_t due; // monotonic
+    int64_t due;       // monotonic
+    int refusal;       // the last status that was logged
+    bool gets_own_key; // in the next or present call
     bool is_done;
 };
 
@@ -52,40 +59,73 @@ static void put_news(const struct door *door, struct buf *out)
     wire_json_encode(&news.base, out);
 }
 
-// Any refusal but 409 would come again: the machine knows the key no more, or is another one.
+static void warn_of_refusal(struct node *node, int status)
+{
+    char name[ADDRESS_TEXT_SIZE];
+    if (status == node->refusal)
+        return;
+    node->refusal = status;
+    address_text(&node->address, name);
+    if (status == 409)
+        log_warning("%s refuses the restore, since its cluster still runs. If this is a rehearsal, "
+                    "switch this machine off. Otherwise run `mesos cluster leave --force` on each "
+                    "former master",
+                    name);
+    else
+        log_warning("%s refuses the restore (status %d). If it is a node of this cluster, run "
+                    "`mesos cluster join --again TOKEN` there. For an earlier release, see "
+                    "docs/admin/backup.md",
+                    name, status);
+}
+
 static void on_answered(void *ctx, const struct error *err)
 {
     struct node *node = ctx;
     struct announcer *a = node->announcer;
     char name[ADDRESS_TEXT_SIZE];
-    int status = node->answer.status;
-    node->is_done = err == NULL && status != 409 && status < 500;
-    if (node->is_done && status == 200)
+    int status = err == NULL ? node->answer.status : 0;
+    int64_t pause_ns = a->count - a->done > CALLS_MAX ? CROWD_PAUSE_NS : PAUSE_NS;
+    node->is_done = status == 200 || (status == 409 && node->gets_own_key);
+    node->gets_own_key = !node->gets_own_key && (status == 401 || status == 403);
+    if (node->is_done) {
         log_info("%s has learnt of the restore", address_text(&node->address, name));
-    else if (node->is_done)
-        log_info("%s knows of the restore already, or cannot learn of it (status %d)",
-                 address_text(&node->address, name), status);
+    } else if (status != 0 && status < 500 && !node->gets_own_key) {
+        warn_of_refusal(node, status);
+        pause_ns = status == 409 ? ALIVE_PAUSE_NS : REFUSAL_PAUSE_NS;
+    }
     node->client = http_client_free(node->client);
     a->done += node->is_done;
     a->calls--;
-    node->due =
-        env_now(a->door->env).mono + (a->count - a->done > CALLS_MAX ? CROWD_PAUSE_NS : PAUSE_NS);
+    node->due = env_now(a->door->env).mono + pause_ns;
     if (node->is_done)
         env_timer_set(a->door->env, &a->timer, 0);
 }
 
-static void tell(struct announcer *a, struct node *node)
+static void tell(struct announcer *a, struct node *node, struct instant now)
 {
+    const struct door *door = a->door;
+    const struct tls_trust_options own = {.checks_nothing = true,
+                                          .certificate = door->certificates[MEMBER_KIND_MASTER],
+                                          .key = door->keys[MEMBER_KIND_MASTER]};
+    struct tls_trust *own_trust = NULL;
+    if (node->gets_own_key && tls_trust_new(&own, &own_trust, NULL) < 0)
+        node->gets_own_key = false;
     AUTO_BUF struct buf body = BUF_INIT;
-    put_news(a->door, &body);
+    AUTO_FREE char *age =
+        mem_printf("%lld", (long long)(now.wall / NS_PER_S - (a->until - RESTORED_PATIENCE_S)));
+    const struct http_header header = {RESTORED_AGE_HEADER, age};
+    put_news(door, &body);
     const struct http_call_options options = {.method = "POST",
                                               .target = RESTORED_PATH,
+                                              .headers = &header,
+                                              .header_count = node->gets_own_key ? 0 : 1,
                                               .body = body.data,
                                               .body_size = body.size,
                                               .timeout_ns = ANSWER_NS};
     a->calls++;
-    node->client = http_client_new(a->door->env, node->address.host, node->address.port);
-    http_client_use_trust(node->client, a->trust);
+    node->client = http_client_new(door->env, node->address.host, node->address.port);
+    http_client_use_trust(node->client, node->gets_own_key ? own_trust : a->trust);
+    tls_trust_release(own_trust);
     http_client_ask(node->client, &options, &node->answer, on_answered, node);
 }
 
@@ -113,7 +153,7 @@ static void on_timer(struct timer *timer, struct instant now)
     for (size_t i = 0; !is_over && i < a->count && a->calls < CALLS_MAX; i++) {
         struct node *node = &a->nodes[a->next++ % a->count];
         if (!node->is_done && node->client == NULL && node->due <= now.mono)
-            tell(a, node);
+            tell(a, node, now);
     }
     env_timer_set(a->door->env, timer, PAUSE_NS);
 }

@@ -7,11 +7,13 @@
 //
 // The body is a roster without accounts. A machine takes it only from a master of its own roster,
 // which could also hand it any newer roster. It then knows that key no more. A lost master that
-// returns is told too, finds itself missing, and counts as removed.
+// returns is told too, finds itself missing, and counts as removed. A machine whose cluster is
+// alive answers 409: an agent while it is registered, a master by masterd/access/last_quorum.c.
 
 #pragma once
 
 #define RESTORED_PATH "/meseta/restored"
+#define RESTORED_AGE_HEADER "Meseta-Restore-Age" // seconds since the restore; clocks may differ
 
 // In the membership directory of the restored master, until all have answered.
 #define RESTORED_FOLDER "former"

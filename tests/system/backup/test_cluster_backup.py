@@ -115,6 +115,18 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     late.start_agent()
     r1 = Target(secure)
     assert "m1 still answers" in r1.refusal(path)
+
+    # A live master refuses the news of a restore, also just after a restart.
+    wait_for(lambda: os.path.exists(m1.path("last-quorum")), 30, "the note of the quorum")
+    m1.master.stop()
+    m1.master.restart()
+    secure.masters.wait_leader()
+    secure.wait_registered(a1.agent)
+    others = {**m1.roster(), "accounts": [], "revoked": [], "masters": [{"name": "r9", "key": "4" * 64, "address": "127.0.0.1:1"}]}
+    for age in "0", "3600", "soon":
+        assert secure.request("admin", "POST", "/meseta/restored", others, headers={"Meseta-Restore-Age": age}).status == 409
+    wait_for(lambda: "If that was a rehearsal" in m1.master.read_log(), 30, "the master's warning")
+    assert not os.path.exists(m1.path("removed"))
     lose(m1)
     stranger = Machine(secure, "stranger")
     secure.mesos("admin", "cluster", "init", *stranger.flags())
@@ -162,9 +174,14 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
         assert secure.request(who, "POST", "/meseta/restored", news, to=a1.agent, machine=machine).status == status
     secure.mesos("admin", "cluster", "join", "--again", secure.token("agent"), "--membership=" + late.folder)
     secure.wait_registered(late.agent)
+
+    # The lost master leads again before it is told. The door also asks a1 again, which knows the saved key no more.
+    r1.door.stop()
     m1.start_door()
     secure.cluster.masters.remove(m1.master)
-    m1.master.start()
+    m1.master.restart()
+    wait_for(lambda: secure.request("admin", "GET", "/state", to=m1.master, machine=m1).status == 200, 30, "the lost master's lead")
+    r1.start_door()
     wait_for(lambda: os.path.exists(m1.path("removed")), 30, "the lost master's removal")
     wait_for(lambda: not os.path.exists(r1.path("former")), 30, "the end of the saved key")
 
@@ -222,6 +239,11 @@ def test_a_lost_quorum_the_usage_of_all_masters_and_the_files_of_earlier_release
     r2.take_over()
     secure.wait_registered(secure.agent)
     assert sorted(secure.mesos("admin", "machine", "list", "-q").split()) == ["a1", "r2"]
+
+    # a1 has gone to r2, so it refuses both keys of r1, which does not give up.
+    r1.start_door()
+    wait_for(lambda: "refuses the restore (status 401)" in r1.door.read_log(), 30, "the door's warning")
+    assert "has learnt of the restore" not in r1.door.read_log() and os.path.exists(r1.path("former"))
 
 
 def test_the_schedule_keeps_a_bounded_number_and_a_full_disk_is_refused(secure):

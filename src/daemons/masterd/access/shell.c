@@ -455,8 +455,7 @@ int master_access_open(struct master_server *server, struct error *err)
     api_router_add(server->router, access_admin_routes, s);
     api_router_add(server->router, access_settings_routes, s);
     api_router_add(server->router, master_usage_backup_routes, server);
-    s->restored.env = server->env;
-    api_restored_add_route(server->router, &s->restored);
+    s->last_quorum = last_quorum_new(server);
     return read_founding(s, err);
 }
 
@@ -466,6 +465,7 @@ void master_access_free(struct master_server *server)
     if (s == NULL)
         return;
     env_timer_cancel(server->env, &s->chores);
+    last_quorum_free(s->last_quorum);
     access_jobs_free(s);
     access_groups_free(s);
     access_logins_free(s);

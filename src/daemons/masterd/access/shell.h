@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "access/access.h"
-#include "api/restored.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -32,7 +31,7 @@ struct master_access {
     struct timer chores;
     int64_t next_warning;
 
-    struct api_restored restored;
+    struct last_quorum *last_quorum; // NULL outside a secure cluster
 
     // roster.c
     struct membership_follower follower;
@@ -233,3 +232,7 @@ void access_finish_removal(struct master_access *s, struct http_request *r, cons
 
 extern const struct api_route access_roster_routes[], access_issue_routes[], access_admin_routes[];
 extern const struct api_route access_settings_routes[];
+
+// last_quorum.c: answers the news of a restore. Making it reads a file, and adds the route.
+struct last_quorum *last_quorum_new(struct master_server *server);
+void last_quorum_free(struct last_quorum *q); // NULL is fine

@@ -171,16 +171,24 @@ int archive_append(void *ctx, const void *data, size_t size)
     return w->code;
 }
 
-void archive_end_part(struct archive_writer *w, const char *name, unsigned mode)
+static void put_owner(char *field, size_t size, const char *name)
 {
-    struct header h = {.type = '0', .magic = "ustar", .version = {'0', '0'}};
-    char sum[ARCHIVE_SUM_SIZE];
+    name = name != NULL ? name : "root";
+    memcpy(field, name, strnlen(name, size));
+}
+
+static void put_header(struct archive_writer *w, char type, const char *name,
+                       struct archive_access access)
+{
+    struct header h = {.type = type, .magic = "ustar", .version = {'0', '0'}};
     CHECK(archive_takes_name(name));
     size_t split = (size_t)find_split(name);
     const char *rest = split > 0 ? name + split + 1 : name;
     memcpy(h.prefix, name, split);
     memcpy(h.name, rest, strnlen(rest, sizeof(h.name)));
-    put_number(h.mode, sizeof(h.mode), mode & 0777);
+    put_number(h.mode, sizeof(h.mode), access.mode & 0777);
+    put_owner(h.user, sizeof(h.user), access.user);
+    put_owner(h.group, sizeof(h.group), access.group);
     put_number(h.uid, sizeof(h.uid), 0);
     put_number(h.gid, sizeof(h.gid), 0);
     put_number(h.size, sizeof(h.size), w->part_size);
@@ -188,17 +196,40 @@ void archive_end_part(struct archive_writer *w, const char *name, unsigned mode)
     put_number(h.sum, sizeof(h.sum), sum_header(&h));
     if (w->code == 0)
         w->code = write_at(w->fd, &h, BLOCK, w->size);
+    w->size += BLOCK + round_up(w->part_size);
+}
+
+static void end_file(struct archive_writer *w, const char *name, struct archive_access access)
+{
+    char sum[ARCHIVE_SUM_SIZE];
+    put_header(w, '0', name, access);
     end_hash(TAKE_PTR(w->hash), sum);
     buf_printf(&w->sums, "%s  %s\n", sum, name);
-    w->size += BLOCK + round_up(w->part_size);
+}
+
+void archive_end_part(struct archive_writer *w, const char *name, unsigned mode)
+{
+    end_file(w, name, (struct archive_access){.mode = mode});
+}
+
+void archive_add_file(struct archive_writer *w, const char *name, struct archive_access access,
+                      const void *data, size_t size)
+{
+    archive_begin_part(w);
+    (void)archive_append(w, data, size);
+    end_file(w, name, access);
 }
 
 void archive_add(struct archive_writer *w, const char *name, unsigned mode, const void *data,
                  size_t size)
 {
+    archive_add_file(w, name, (struct archive_access){.mode = mode}, data, size);
+}
+
+void archive_add_directory(struct archive_writer *w, const char *name, struct archive_access access)
+{
     archive_begin_part(w);
-    (void)archive_append(w, data, size);
-    archive_end_part(w, name, mode);
+    put_header(w, '5', name, access);
 }
 
 int archive_finish(struct archive_writer *w)
@@ -299,6 +330,15 @@ static int add_part(struct archive *a, const struct header *h, struct archive_pa
     return 0;
 }
 
+// A backup that was unpacked and packed again has further directories, with a slash at the end.
+static void add_directory(struct archive *a, struct archive_part part, struct arena *arena)
+{
+    part.name = arena_strndup(arena, part.name, strlen(part.name) - text_ends_with(part.name, "/"));
+    if (text_starts_with(part.name, PART_SETTINGS) && archive_takes_name(part.name) &&
+        a->directory_count < PARTS_MAX)
+        a->directories[a->directory_count++] = part;
+}
+
 static int read_parts(struct archive *a, struct arena *arena, struct error *err)
 {
     static const struct header end;
@@ -309,15 +349,20 @@ static int read_parts(struct archive *a, struct arena *arena, struct error *err)
             return refuse_read(r, err);
         if (memcmp(&h, &end, BLOCK) == 0)
             return 0;
+        const struct archive_access access = {
+            .mode = read_number(h.mode, sizeof(h.mode)) & 0777,
+            .user = arena_printf(arena, "%.*s", (int)sizeof(h.user), h.user),
+            .group = arena_printf(arena, "%.*s", (int)sizeof(h.group), h.group)};
         const struct archive_part part = {.name = read_name(&h, arena),
-                                          .mode = read_number(h.mode, sizeof(h.mode)) & 0777,
+                                          .access = access,
                                           .offset = offset + BLOCK,
                                           .size = read_number(h.size, sizeof(h.size))};
         if (read_number(h.sum, sizeof(h.sum)) != sum_header(&h) || part.size == UINT64_MAX)
             return error_set(err, -EBADMSG, "it is damaged at byte %llu",
                              (unsigned long long)offset);
-        // A backup that was unpacked and packed again has directories.
-        if (h.type != '5' && (r = add_part(a, &h, part, err)) < 0)
+        if (h.type == '5')
+            add_directory(a, part, arena);
+        else if ((r = add_part(a, &h, part, err)) < 0)
             return r;
         offset = part.offset + round_up(part.size);
     }
@@ -350,7 +395,9 @@ static int check_sums(const struct archive *a, struct arena *arena, struct error
 
 int archive_read(int fd, struct arena *arena, struct archive *ret_archive, struct error *err)
 {
-    struct archive a = {.fd = fd, .parts = arena_calloc(arena, PARTS_MAX, sizeof(*a.parts))};
+    struct archive a = {.fd = fd,
+                        .parts = arena_calloc(arena, PARTS_MAX, sizeof(*a.parts)),
+                        .directories = arena_calloc(arena, PARTS_MAX, sizeof(*a.directories))};
     int r = check_start(fd, err);
     if (r == 0)
         r = read_parts(&a, arena, err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file of `mesos cluster backup`: a tar archive of regular files, whose SHA256SUMS lists all
-// the others. So `tar` and `sha256sum -c` can read it too. Both directions use constant memory.
+// The file of `mesos cluster backup`: a tar archive, whose SHA256SUMS lists all the other
+// regular files. So `tar` and `sha256sum -c` can read it too. Both directions use constant memory.
 // libarchive would slow down the start of every `mesos` command, and takes far more than this.
 
 #pragma once
@@ -27,6 +27,11 @@ enum { ARCHIVE_SUM_SIZE = 65, ARCHIVE_NAME_SIZE = 256 };
 extern const char *const archive_settings_roots[];
 bool archive_takes_name(const char *name);
 
+struct archive_access {
+    unsigned mode;
+    const char *user, *group; // names; NULL or "": root
+};
+
 // ---- writing ----
 
 struct archive_writer {
@@ -45,6 +50,10 @@ int archive_append(void *w, const void *data, size_t size); // also for cli_requ
 void archive_end_part(struct archive_writer *w, const char *name, unsigned mode);
 void archive_add(struct archive_writer *w, const char *name, unsigned mode, const void *data,
                  size_t size);
+void archive_add_file(struct archive_writer *w, const char *name, struct archive_access access,
+                      const void *data, size_t size);
+void archive_add_directory(struct archive_writer *w, const char *name,
+                           struct archive_access access);
 int archive_finish(struct archive_writer *w); // syncs the file, and returns 0 or -errno
 void archive_writer_free(struct archive_writer *w);
 
@@ -52,7 +61,7 @@ void archive_writer_free(struct archive_writer *w);
 
 struct archive_part {
     const char *name;
-    unsigned mode;
+    struct archive_access access;
     uint64_t offset, size;
     char sum[ARCHIVE_SUM_SIZE];
 };
@@ -61,6 +70,8 @@ struct archive {
     int fd; // the caller closes it
     struct archive_part *parts;
     size_t count;
+    struct archive_part *directories; // of local settings
+    size_t directory_count;
 };
 
 // Checks all names and checksums. -EBADMSG has a text that begins with "it".

@@ -49,9 +49,11 @@ void successor_list_nodes(struct arena *arena, const struct contents *c, int64_t
 // ---- local_settings.c ----
 
 // Puts the backup's files into /etc, except for those that describe the lost machine. If the
-// daemons could not start with them, it takes them out again.
+// daemons could not start with them, or `check` then fails, it takes them out again.
 int local_settings_restore(struct cli *cli, const struct archive *archive,
-                           const struct member_machine *machine, struct error *err);
+                           const struct member_machine *machine,
+                           int (*check)(void *ctx, struct error *err), void *ctx,
+                           struct error *err);
 
 // clang-format off
 #define CLI_OWN_MEMBERSHIP \

@@ -138,38 +138,25 @@ static int find_work_dirs(struct restore *a, struct error *err)
     return 0;
 }
 
-static int check_is_off(struct cli *cli, struct map *tried, const char *name, const char *address,
-                        struct error *err)
-{
-    if (address[0] == '\0' || map_has(tried, address))
-        return 0;
-    map_put(tried, address, tried);
-    cli_progress(cli, "Looking for %s at %s", name, address);
-    if (!join_takes_connections(cli, address))
-        return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "%s still answers at %s, so the cluster may still run. Nothing was changed. "
-                     "To replace lost masters, use `mesos cluster join`, after `mesos cluster "
-                     "recover` on a remaining master if there is no quorum. To go back to the "
-                     "backup, switch all masters off first",
-                     name, address);
-}
-
 static int check_masters_are_off(const struct restore *a, struct error *err)
 {
+    static const char advice[] =
+        ", so the cluster may still run. To replace lost masters, use `mesos cluster join`, after "
+        "`mesos cluster recover` on a remaining master if there is no quorum. To go back to the "
+        "backup, switch all masters off first";
     const Meseta__Roster__Roster *roster = roster_message(a->contents.roster);
     struct map tried = {0};
     int r = 0;
     for (size_t i = 0; r == 0 && i < roster->n_masters; i++)
-        r = check_is_off(a->cli, &tried, roster->masters[i]->name,
-                         roster_master_address(roster->masters[i]).text, err);
+        r = join_check_is_off(a->cli, &tried, roster->masters[i]->name,
+                              roster_master_address(roster->masters[i]).text, advice, err);
     MAP_FOREACH (access_table(a->contents.access, ACCESS_MACHINES), entry) {
         const Meseta__Access__Machine *m = entry->value;
         if (r == 0)
-            r = check_is_off(a->cli, &tried, m->name,
-                             roster_address_at(m->address, m->hosts, m->n_hosts).text, err);
+            r = join_check_is_off(a->cli, &tried, m->name,
+                                  roster_address_at(m->address, m->hosts, m->n_hosts).text, advice,
+                                  err);
     }
-    cli_progress_end();
     map_free(&tried);
     return r;
 }
@@ -214,15 +201,21 @@ static int check_room(const struct restore *a, struct error *err)
     return r != 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Nothing was changed") : 0;
 }
 
+// The backup's local settings may name other directories, so this runs before and after them.
+static int check_places(void *ctx, struct error *err)
+{
+    struct restore *a = ctx;
+    int r = find_work_dirs(a, err);
+    if (r == 0)
+        r = check_work_dirs(a, err);
+    return r != 0 ? r : check_room(a, err);
+}
+
 static int check_machine(struct restore *a, struct error *err)
 {
     int r = join_plan_first_master(a->cli, &a->plan, err);
     if (r == 0)
-        r = find_work_dirs(a, err);
-    if (r == 0)
-        r = check_work_dirs(a, err);
-    if (r == 0)
-        r = check_room(a, err);
+        r = check_places(a, err);
     return r != 0 ? r : check_masters_are_off(a, err);
 }
 
@@ -340,9 +333,12 @@ static int become_master(struct restore *a, struct error *err)
                  "nodes come here. All changes since the backup are forgotten.");
     r = cli_confirm(cli, err, "Bring the cluster back, with %s at %s as its only master?", m->name,
                     m->address);
-    if (r == 0 && a->starts && !cli_has_flag(cli, "no-local-settings"))
-        r = local_settings_restore(cli, &a->contents.archive, m, err);
-    if (r != 0 || (r = find_work_dirs(a, err)) != 0 || (r = check_work_dirs(a, err)) != 0)
+    if (r != 0)
+        return r;
+    r = a->starts && !cli_has_flag(cli, "no-local-settings")
+            ? local_settings_restore(cli, &a->contents.archive, m, check_places, a, err)
+            : check_places(a, err);
+    if (r != 0)
         return r;
     if (stage_states(a, &s, err) != 0 || write_folder(a, &s, nodes.data, err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "Fix this, and type the command again");
@@ -435,9 +431,9 @@ static int start(const struct restore *a, struct error *err)
         cli_say(cli, "No node of the backup is awaited any more.");
     else
         cli_say(cli,
-                "These nodes have not returned yet: %s. They are told again and again, "
-                "unless they follow a master that still runs. On a node with a new address, run "
-                "`mesos cluster join --again TOKEN`.",
+                "These nodes have not returned yet: %s. They are told again and again, and "
+                "`journalctl -u mesos-door` names those that refuse. On a node with a new address, "
+                "run `mesos cluster join --again TOKEN`.",
                 awaited);
     return 0;
 }

@@ -6,7 +6,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <libgen.h>
+#include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,6 +100,46 @@ static int add_state(struct saving *s, bool of_service, struct error *err)
     return 0;
 }
 
+// Gives `file` only the access that is left behind `directory`. Where the directory alone has kept
+// others out, the file takes its owner or group, so that a daemon can still read it.
+static void narrow_access(struct stat *file, const struct stat *directory)
+{
+    if ((directory->st_mode & S_IXOTH) != 0)
+        return;
+    mode_t of_others = file->st_mode & S_IRWXO;
+    bool admits_group = (directory->st_mode & S_IXGRP) != 0;
+    const struct passwd *owner = getpwuid(file->st_uid);
+    bool admits_owner = admits_group && owner != NULL && owner->pw_gid == directory->st_gid;
+    if (file->st_uid == 0 || (!admits_owner && file->st_uid != directory->st_uid))
+        file->st_uid = of_others != 0 ? directory->st_uid : 0;
+    file->st_mode &= ~(mode_t)S_IRWXO;
+    if (admits_group && file->st_gid == directory->st_gid)
+        return;
+    file->st_gid = directory->st_gid;
+    file->st_mode = (file->st_mode & ~(mode_t)S_IRWXG) | (admits_group ? of_others << 3 : 0);
+}
+
+// A link comes back as a copy, which the directories above its target no longer protect.
+static struct archive_access find_access(struct arena *arena, const char *path, struct stat file)
+{
+    struct stat link, directory;
+    char target[PATH_MAX];
+    if (lstat(path, &link) < 0 || S_ISLNK(link.st_mode)) {
+        if (realpath(path, target) == NULL)
+            return (struct archive_access){.mode = file.st_mode & S_IRWXU};
+        for (char *slash; (slash = strrchr(target, '/')) != NULL && slash != target;) {
+            *slash = '\0';
+            narrow_access(&file, stat(target, &directory) == 0 ? &directory : &(struct stat){0});
+        }
+    }
+    const struct passwd *user = getpwuid(file.st_uid);
+    const struct group *group = getgrgid(file.st_gid);
+    return (struct archive_access){
+        .mode = group != NULL ? file.st_mode : file.st_mode & ~(mode_t)S_IRWXG,
+        .user = user != NULL ? arena_strdup(arena, user->pw_name) : NULL,
+        .group = group != NULL ? arena_strdup(arena, group->gr_name) : NULL};
+}
+
 // Adds a file, or all files below a directory. What is missing, or has just gone, is no error.
 // NOLINTNEXTLINE(misc-no-recursion)
 static int add_tree(struct saving *s, const char *path, const char *name, int depth,
@@ -114,11 +157,13 @@ static int add_tree(struct saving *s, const char *path, const char *name, int de
             return error_set(err, CLI_ERROR_FAILED, "A backup cannot name %s. Rename it", path);
         int r = file_read(path, FILE_SIZE_MAX, &data, &size, err);
         if (r == 0)
-            archive_add(&s->writer, name, file.st_mode, data, size);
+            archive_add_file(&s->writer, name, find_access(arena, path, file), data, size);
         return r == -ENOENT ? 0 : r;
     }
     if (!S_ISDIR(file.st_mode) || depth == DEPTH_MAX)
         return 0;
+    if (text_starts_with(name, PART_SETTINGS) && archive_takes_name(name))
+        archive_add_directory(&s->writer, name, find_access(arena, path, file));
     DIR *files = opendir(path);
     int r = files != NULL ? 0 : error_errno(err, -errno, "Cannot read %s", path);
     for (const struct dirent *one; files != NULL && r == 0 && (one = readdir(files)) != NULL;)

@@ -6,6 +6,7 @@
 
 #include <sys/types.h>
 
+#include "base/map.h"
 #include "cli/cli.h"
 #include "net/membership.h"
 #include "wire/json_tree.h"
@@ -79,8 +80,10 @@ int join_act_as_machine(struct cli *cli, const char *folder, struct error *err);
 
 // ---- after the loss of all masters (cli_join_alone.c) ----
 
-// Whether anything listens at HOST:PORT. It waits for some seconds at most.
-bool join_takes_connections(struct cli *cli, const char *master);
+// Refuses if anything listens at HOST:PORT, and adds `advice` to the message. It waits for some
+// seconds at most. `tried` collects the addresses, so that each is tried once.
+int join_check_is_off(struct cli *cli, struct map *tried, const char *who, const char *address,
+                      const char *advice, struct error *err);
 // Has this master lead alone, and removes the others. join_services_start does the rest.
 int join_go_on_alone(struct cli *cli, const struct member_machine *machine, struct error *err);
 

@@ -24,7 +24,7 @@ enum { ANSWER_S = 5, ROSTER_S = 60, PAUSE_US = 200 * 1000 };
 // ---- the other masters: beside one of them, the cluster could get two leaders ----
 
 // It makes no handshake, since the folder may be too old to know that master's key.
-bool join_takes_connections(struct cli *cli, const char *master)
+static bool takes_connections(struct cli *cli, const char *master)
 {
     const struct timeval patience = {.tv_sec = ANSWER_S};
     struct addrinfo *all;
@@ -44,32 +44,42 @@ bool join_takes_connections(struct cli *cli, const char *master)
     return is_taken;
 }
 
+int join_check_is_off(struct cli *cli, struct map *tried, const char *who, const char *address,
+                      const char *advice, struct error *err)
+{
+    if (address[0] == '\0' || map_has(tried, address))
+        return 0;
+    map_put(tried, arena_strdup(cli->arena, address), tried);
+    cli_progress(cli, "Looking for a daemon at %s", address);
+    bool is_on = takes_connections(cli, address);
+    cli_progress_end();
+    return is_on ? error_set(err, CLI_ERROR_FAILED, "%s still answers at %s%s. Nothing was changed",
+                             who, address, advice)
+                 : 0;
+}
+
 struct others {
     const char *own_name;
     struct map tried; // addresses, as keys
     struct buf names;
 };
 
-static int check_is_off(struct cli *cli, struct others *others, const char *name,
-                        const char *address, const char *service, struct error *err)
+static int check_other(struct cli *cli, struct others *others, const char *name,
+                       const char *address, const char *service, struct error *err)
 {
     if (text_is_equal(name, others->own_name) || map_has(&others->tried, address))
         return 0;
-    map_put(&others->tried, arena_strdup(cli->arena, address), others);
     buf_printf(&others->names, "%s%s", others->names.size > 0 ? ", " : "", name);
-    if (join_takes_connections(cli, address))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The master %s still answers at %s. --alone would remove all other "
-                         "masters: leave it out, or stop that master. Nothing was changed",
-                         name, address);
-    if (join_takes_connections(cli, service))
-        return error_set(
-            err, CLI_ERROR_FAILED,
-            "The service of %s still answers at %s, and may have newer jobs than this machine. "
-            "Run `mesos group backup --marathon FILE`, stop all services, and restore that file "
-            "here. Nothing was changed",
-            name, service);
-    return 0;
+    int r = join_check_is_off(
+        cli, &others->tried, arena_printf(cli->arena, "The master %s", name), address,
+        ". --alone would remove all other masters: leave it out, or stop that master", err);
+    if (r != 0)
+        return r;
+    return join_check_is_off(
+        cli, &others->tried, arena_printf(cli->arena, "The service of %s", name), service,
+        ", and may have newer jobs than this machine. Run `mesos group backup --marathon FILE`, "
+        "stop all services, and restore that file here",
+        err);
 }
 
 static int check_folder(struct cli *cli, struct others *others, struct error *err)
@@ -80,8 +90,8 @@ static int check_folder(struct cli *cli, struct others *others, struct error *er
         return r;
     for (size_t i = 0; r == 0 && i < roster_message(roster)->n_masters; i++) {
         const Meseta__Roster__Roster__Master *other = roster_message(roster)->masters[i];
-        r = check_is_off(cli, others, other->name, roster_master_address(other).text,
-                         roster_service_address(other).text, err);
+        r = check_other(cli, others, other->name, roster_master_address(other).text,
+                        roster_service_address(other).text, err);
     }
     roster_free(roster);
     return r;
@@ -99,10 +109,10 @@ static int check_backup(struct cli *cli, struct others *others, const char *path
     MAP_FOREACH (access_table(access, ACCESS_MACHINES), entry) {
         const Meseta__Access__Machine *other = entry->value;
         if (r == 0 && other->address != NULL)
-            r = check_is_off(cli, others, other->name,
-                             roster_address_at(other->address, other->hosts, other->n_hosts).text,
-                             roster_address_at(other->service, other->hosts, other->n_hosts).text,
-                             err);
+            r = check_other(cli, others, other->name,
+                            roster_address_at(other->address, other->hosts, other->n_hosts).text,
+                            roster_address_at(other->service, other->hosts, other->n_hosts).text,
+                            err);
     }
     access_free(access);
     return r;
