@@ -97,7 +97,7 @@ static const char *find_in_volume(const Mesos__V1__Volume *volume, bool has_imag
     if (found == NULL)
         found = find_in_image(volume->image);
     if (found == NULL && !has_image && volume->container_path[0] == '/')
-        return "a volume at an absolute path, without an image";
+        return "a volume at an absolute path, without an image (a relative path is fine)";
     return found;
 }
 

@@ -618,6 +618,10 @@
       "member first ends her tasks with `mesos task kill`, so the app is down until she has "      \
       "deployed it.",                                                                              \
       "mesos task list")                                                                           \
+    K(JOBS_UNLISTED, "jobs_unlisted", WARNING, "cluster",                                          \
+      "Jobs of {0} run that the service's state lacks. `squeue` and `mesos job` do not know them.", \
+      "Do not submit them again. They run to their end, and `mesos task kill` ends them earlier.", \
+      "mesos task list")                                                                           \
     K(TASKS_UNLISTED, "tasks_unlisted", WARNING, "cluster",                                        \
       "{0} has tasks that the service's state lacks. They run on, but are none of its instances.", \
       "`mesos app info` names them, and says what to do. A restart replaces those of the app's "   \

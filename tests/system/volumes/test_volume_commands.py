@@ -87,7 +87,7 @@ def test_the_life_of_a_named_volume(site):
 
     second = site.path("data")
     mesos("volume use " + original[:-2])
-    mesos("job submit --wait --sandbox --cpus=0.1 --volume=data:in:ro --volume=results:out -- cp in/log out/")
+    mesos("job submit --wait --cpus=0.1 --volume=data:in:ro --volume=results:out -- cp in/log out/")
     assert (site.path("results") / "log").read_text() == "started\n"
     mesos.fails("job submit --volume=/srv:/srv true", USAGE, "no directory")
     mesos.fails("volume rm --yes " + original, FAILED, "current copy")

@@ -357,6 +357,21 @@ static void test_a_volume_that_no_app_claims_is_listed_and_removed(void **state)
     story_end(&s);
 }
 
+static void test_the_status_names_jobs_that_a_backup_lacks(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201);
+    story_restore(&s);
+    assert_non_null(strstr(show_troubles(w), "jobs_unlisted"));
+    world_end_task(w, &w->tasks[1], TASK(FINISHED));
+    assert_null(strstr(show_troubles(w), "jobs_unlisted"));
+    story_end(&s);
+}
+
 static void test_a_choice_that_cannot_be_followed_is_refused(void **state)
 {
     (void)state;
@@ -726,6 +741,7 @@ int main(void)
         cmocka_unit_test(test_a_pod_keeps_its_volume),
         cmocka_unit_test(test_a_person_chooses_between_volumes),
         cmocka_unit_test(test_a_volume_that_no_app_claims_is_listed_and_removed),
+        cmocka_unit_test(test_the_status_names_jobs_that_a_backup_lacks),
         cmocka_unit_test(test_a_choice_that_cannot_be_followed_is_refused),
         cmocka_unit_test(test_an_agent_that_got_another_id_since_the_backup),
         cmocka_unit_test(test_only_a_live_task_rules_out_a_spare_of_the_backup),

@@ -446,6 +446,7 @@ static void test_a_state_that_lacks_a_volume_finds_it(void **state)
     pass(&c, 100);
     assert_int_equal(world_count(w, "/db"), 0);
     send(&c, "GET", "/v2/apps/db", "", 200, "has several copies");
+    assert_null(strstr(list(&c), "spare"));
     send(&c, "DELETE", "/v2/volumes/data", "", 409, "");
     send(&c, "POST", path_of(&c, "a2", "/use"), "", 200, "");
     pass(&c, 20);
@@ -470,6 +471,25 @@ static void test_an_app_waits_for_the_node_of_its_volume(void **state)
     finish(&c);
 }
 
+static void test_a_volume_is_lost_with_a_node_that_is_marked_gone(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    w->has_old_master = true; // so it lists no lost agent
+    world_lose_agent(w, 1);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 200);
+    assert_string_equal(list(&c), "data a1 100 unreachable");
+    w->agents[1].is_gone = true;
+    pass(&c, 200);
+    assert_string_equal(list(&c), "data a1 100 missing");
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    pass(&c, 200);
+    assert_string_equal(list(&c), "");
+    finish(&c);
+}
+
 static void test_bad_requests_change_nothing(void **state)
 {
     (void)state;
@@ -488,6 +508,8 @@ static void test_bad_requests_change_nothing(void **state)
     send(&c, "POST", "/v2/volumes/data/move", "{'node':'a1'}", 200, "ready");
     send(&c, "DELETE", "/v2/volumes/data/move", "", 409, "not moving");
     send(&c, "GET", "/v2/volumes/none", "", 404, "");
+    send(&c, "POST", "/v2/apps", APP("/x", "", "{'volume':'date','containerPath':'d','mode':'RO'}"),
+         422, "does not exist");
     send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("a/b")), 422, "letters");
     send(&c, "POST", "/v2/apps", APP("/x", "'user':'ann',", MOUNT("data")), 422,
          "belongs to 'root'");
@@ -513,6 +535,8 @@ static void test_members_have_only_their_own(void **state)
     send(&c, "POST", "/v2/apps", DB, 201, "");
     pass(&c, 30);
     send(&c, "GET", "/v2/volumes/data", "", 200, "\"user\":\"ann\"");
+    w->login = "zoe"; // ann could read what root's app writes
+    send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("data")), 422, "belongs to 'ann'");
     w->login = "bob";
     assert_string_equal(list(&c), "");
     send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("data")), 403, "another user's");
@@ -697,6 +721,7 @@ int main(void)
         cmocka_unit_test(test_a_person_goes_back_to_the_original),
         cmocka_unit_test(test_a_state_that_lacks_a_volume_finds_it),
         cmocka_unit_test(test_an_app_waits_for_the_node_of_its_volume),
+        cmocka_unit_test(test_a_volume_is_lost_with_a_node_that_is_marked_gone),
         cmocka_unit_test(test_bad_requests_change_nothing),
         cmocka_unit_test(test_members_have_only_their_own),
         cmocka_unit_test(test_an_apps_own_volumes_move_together),

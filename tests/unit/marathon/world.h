@@ -53,6 +53,7 @@ struct world_agent {
     const char *role;       // that it was offered to last
     bool is_offered;
     bool is_away;
+    bool is_gone;      // by an operator
     bool is_forgotten; // the master does not know its tasks
     bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
     bool is_full, is_disconnected; // why it is inactive, by the master's list

@@ -276,6 +276,13 @@ static void take_reconcile(struct world *w, const Mesos__V1__Scheduler__Call__Re
     for (size_t i = 0; i < reconcile->n_tasks; i++) {
         const char *id = reconcile->tasks[i]->task_id->value;
         const struct world_task *task = master_find_task(w, id);
+        const Mesos__V1__AgentID *named = reconcile->tasks[i]->agent_id;
+        const char *agent_id = named != NULL ? named->value : NULL;
+        unsigned agent = agent_id != NULL && agent_id[0] == 'a' ? (unsigned)(agent_id[1] - '0') : 0;
+        if (agent < w->agent_count && w->agents[agent].is_gone) {
+            send_status(w, &(struct world_task){.agent = agent}, id, TASK(GONE_BY_OPERATOR), NULL);
+            continue;
+        }
         Mesos__V1__TaskState state = task == NULL || (task->is_over && !w->is_exact) ? TASK(GONE)
                                      : w->agents[task->agent].is_forgotten           ? TASK(UNKNOWN)
                                      : w->agents[task->agent].is_away ? TASK(UNREACHABLE)

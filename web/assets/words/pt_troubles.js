@@ -239,6 +239,8 @@ export default {
     'Inicie essa máquina e o agente dela. Depois de uma restauração do registro de um cluster seguro, execute `mesos cluster join --again` nela como root, com um novo token para agentes; as tarefas dela continuam. Se você removeu a máquina de propósito, isto termina junto com as tarefas dela.'],
   tasks_undefined: ['{0} tem tarefas de um estado perdido, mas não tem definição. Se elas terminarem, nada as inicia de novo.',
     'Um administrador pode restaurar a definição ou implantar o app de novo, com o dono em `user`. Um membro primeiro encerra as suas tarefas com `mesos task kill`, e o app fica fora do ar até ser implantado.'],
+  jobs_unlisted: ['Há jobs de {0} em execução que faltam no estado do serviço. `squeue` e `mesos job` não os conhecem.',
+    'Não os envie de novo. Eles rodam até o fim, e `mesos task kill` os encerra antes.'],
   tasks_unlisted: ['{0} tem tarefas que faltam no estado do serviço. Elas continuam rodando, mas não são instâncias dele.',
     '`mesos app info` as nomeia e diz o que fazer. Um reinício substitui as do próprio usuário do app. As de outro usuário são encerradas com `mesos task kill`, por ele ou por um administrador.'],
   volume_in_doubt: ['{0} tem mais volumes do que precisa, e nada indica quais têm os dados atuais. Um candidato está em {2}: `mesos volume use {1}`.',

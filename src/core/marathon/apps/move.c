@@ -383,7 +383,10 @@ enum move_state move_state_of(const struct app *app, const char **ret_why)
     if (app->current.spec.is_daemon)
         return say(MOVE_STUCK, "it runs on every agent", ret_why);
     if (!app_can_move(app))
-        return say(MOVE_STUCK, "it has volumes, so it cannot start elsewhere first", ret_why);
+        return say(
+            MOVE_STUCK,
+            "it has volumes, so it cannot start elsewhere first. `mesos volume move` moves those",
+            ret_why);
     if (deployed(app)->change != NULL || deployed(app)->scaling != NULL)
         return say(MOVE_STUCK, "a deployment is changing it", ret_why);
     return say(MOVE_STARTS, "its replacements are starting", ret_why);

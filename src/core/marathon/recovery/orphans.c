@@ -172,14 +172,30 @@ static const struct inherited_task *find_left(struct findings *f, const char *ap
     return NULL;
 }
 
+static void raise_jobs(struct findings *f, const struct map *tasks)
+{
+    MAP_FOREACH (tasks, entry) {
+        const struct inherited_task *task = entry->value;
+        const char *user = findings_user(f, task->user);
+        f->looks--;
+        if (task->has_entry && is_orphan(task, NULL))
+            findings_raise(f, &(struct trouble){.kind = TROUBLE_JOBS_UNLISTED,
+                                                .subject = user,
+                                                .user = user,
+                                                .wait_ns = ORPHAN_NS});
+    }
+}
+
 bool inherit_find_troubles(struct findings *f)
 {
     while (f->looks > 0) {
         const struct map_entry *app = findings_next(f, &f->marathon->unlisted->apps);
         if (app == NULL)
             return true;
-        if (!inherit_is_app_key(app->key))
+        if (!inherit_is_app_key(app->key)) {
+            raise_jobs(f, app->value);
             continue;
+        }
         bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
         const struct inherited_task *task = find_left(f, app->key);
         if (task != NULL)

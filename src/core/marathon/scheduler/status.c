@@ -17,6 +17,7 @@
 #include "marathon/state/findings.h"
 #include "marathon/state/listing.h"
 #include "marathon/volumes/reservation.h"
+#include "marathon/volumes/volume.h"
 #include "model/task_state.h"
 
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
@@ -86,7 +87,7 @@ static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
 // its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
-    if (reservations_take_probe(m, status))
+    if (reservations_take_probe(m, status) || volumes_take_probe(m, status))
         return;
     if (inherit_take_status(m, status))
         return;

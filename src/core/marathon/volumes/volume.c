@@ -51,11 +51,11 @@ void volume_note(struct marathon *m, struct volume *v, const char *format, ...)
     volume_keep(m, v);
 }
 
-// Only admins can run a task as root, and that task could mount the directory anyway.
+// Not even root may: a member could take a name first, and read what root's app writes there.
 bool volume_allows_user(const struct marathon *m, const struct volume *v, const char *user)
 {
     user = doc_filled(user) != NULL ? user : m->options.user;
-    return strcmp(user, v->user) == 0 || strcmp(user, "root") == 0;
+    return strcmp(user, v->user) == 0;
 }
 
 bool volume_is_mounted_by(const struct volume *v, const struct instance *i)

@@ -32,6 +32,8 @@ bool volumes_wait(const struct marathon *m); // for offers
 size_t volumes_operate(struct marathon *m, const Mesos__V1__Offer *offer, struct resources *left,
                        struct arena *arena, Mesos__V1__Offer__Operation ***ret_operations);
 void volumes_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);
+// Returns whether the status answers a question about the agent of a copy, and acts on it.
+bool volumes_take_probe(struct marathon *m, const Mesos__V1__TaskStatus *status);
 // Whether a move or a resize has charge of that reservation of an app, or has left it behind.
 bool volumes_hold_reservation(const struct marathon *m, const char *id);
 

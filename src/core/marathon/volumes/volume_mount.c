@@ -22,10 +22,11 @@ static bool check_owner(struct rest_call *c, const char *id, const char *user,
     if (asker_is_member(c))
         return asker_refuse(
             c, "mount the volume '%s', which is another user's. Choose another name", v->name);
-    marathon_answer_error(c->answer, 422,
-                          "'%s' cannot mount the volume '%s', which belongs to '%s'. Run it as "
-                          "that user, or choose another name",
-                          id, v->name, v->user);
+    marathon_answer_error(
+        c->answer, 422,
+        "'%s' cannot mount the volume '%s', which belongs to '%s'. Give it that `user`, or choose "
+        "another name. `mesos volume create --user=%s` makes a volume for its present user",
+        id, v->name, v->user, doc_filled(user) != NULL ? user : c->marathon->options.user);
     return false;
 }
 
@@ -49,6 +50,13 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
         if (entry->volume == NULL)
             continue;
         const struct volume *v = find(c->marathon, entry->volume);
+        if (v == NULL && text_is_equal(entry->mode, "RO")) {
+            marathon_answer_error(c->answer, 422,
+                                  "'%s' mounts the volume '%s' read-only, which does not exist. "
+                                  "`mesos volume list` shows the volumes",
+                                  id, entry->volume);
+            return false;
+        }
         if (v == NULL) {
             if (!volumes_check_role(c) || !volumes_check_count(c, user))
                 return false;
@@ -122,10 +130,10 @@ static const char *tell_obstacle(const struct marathon *m, const struct volume *
         return "has several copies. `mesos volume list` shows them, and `mesos volume use` chooses";
     if (v->target != NULL)
         return arena_printf(arena, "is moving to %s", v->target->node);
-    if (!copy_is_reachable(m, copy))
-        return arena_printf(arena, "is on %s, which is not connected", copy->node);
     if (copy->is_missing)
         return arena_printf(arena, "is gone from %s", copy->node);
+    if (!copy_is_reachable(m, copy))
+        return arena_printf(arena, "is on %s, which is not connected", copy->node);
     if (copy->state == COPY_NEW)
         return arena_printf(arena, "is being created on %s", copy->node);
     if (copy->is_unsettled && !copy->has_tried)

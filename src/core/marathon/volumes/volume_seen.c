@@ -6,8 +6,11 @@
 #include "base/log.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/definition/volume.h"
+#include "marathon/instances/fleet.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume_parts.h"
+
+#define PROBE_PREFIX "volume:" // no app's id has a colon
 
 // A copy of a name that nobody has becomes that volume.
 static void found_volume(struct marathon *m, struct volume_copy *copy)
@@ -105,6 +108,30 @@ static void take_absence(struct marathon *m, struct volume_copy *copy)
     copy->is_missing = true;
 }
 
+// Only the status of a task tells that an operator has marked an agent as gone.
+static void ask_about_agent(struct marathon *m, const struct volume_copy *copy)
+{
+    AUTO_FREE char *task_id = mem_printf(PROBE_PREFIX "%s", copy->id);
+    status_ask_about_stray(m, task_id, copy->agent_id);
+}
+
+bool volumes_take_probe(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    const char *task_id = status->task_id->value;
+    if (!text_starts_with(task_id, PROBE_PREFIX))
+        return false;
+    struct volume_copy *copy = map_get(&m->volumes->copies, task_id + strlen(PROBE_PREFIX));
+    if (copy == NULL || status->state != TASK(GONE_BY_OPERATOR) ||
+        !text_is_equal(WIRE_GET(status->agent_id, value), copy->agent_id))
+        return true;
+    m->volumes->is_touched = true;
+    if (copy->state == COPY_REMOVING)
+        copy_free(m, copy);
+    else
+        copy->is_missing = true;
+    return true;
+}
+
 bool volumes_have_left(const struct marathon *m, const char *reservation)
 {
     return volumes_hold_reservation(m, reservation) && !map_has(reservations_all(m), reservation);
@@ -138,6 +165,8 @@ void volumes_take_list(struct marathon *m)
     MAP_FOREACH (&all->copies, entry) {
         struct volume_copy *copy = entry->value;
         const struct node *node = nodes_find(m, copy->agent_id);
+        if (node == NULL && m->is_subscribed && (!copy->is_missing || copy->state == COPY_REMOVING))
+            ask_about_agent(m, copy);
         if (node != NULL && node->lists_volumes && !map_has(&listed, copy->id))
             take_absence(m, copy);
         else if (copy->state == COPY_MADE && copy->reservation == NULL &&

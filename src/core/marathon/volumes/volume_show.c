@@ -146,16 +146,17 @@ const char *volume_row_state(const struct marathon *m, const struct volume_row *
     const struct volume_copy *copy = row->copy;
     if (copy != NULL && copy->state == COPY_REMOVING)
         return "removing";
-    if (v != NULL && v->is_undecided)
+    const struct volume *whole = copy != NULL ? copy_find_volume(m, copy) : NULL;
+    if (whole != NULL && whole->is_undecided && (v != NULL || !copy->is_missing))
         return "undecided";
     if (v != NULL && v->target != NULL)
         return "moving";
+    if (copy != NULL && copy->is_missing)
+        return "missing";
     if (!copy_is_reachable(m, &(struct volume_copy){.agent_id = TEXT(agent_of(row))}))
         return "unreachable";
     if (copy == NULL)
         return find_state_of(row->reservation);
-    if (copy->is_missing)
-        return "missing";
     if (v == NULL)
         return "spare";
     return copy->state == COPY_NEW ? "creating" : v->size != copy->size ? "resizing" : "ready";

@@ -239,7 +239,7 @@ static int add_volume(const struct order *o, const char *text, struct error *err
     if (name[0] == '\0' || strchr(name, '/') != NULL || path == NULL || path[0] == '\0' ||
         (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
         return error_set(err, CLI_ERROR_USAGE,
-                         "--volume: '%s' is nothing like results:/data or results:/data:ro. The "
+                         "--volume: '%s' is nothing like results:data or results:/data:ro. The "
                          "first part is a volume's name, and no directory",
                          text);
     struct json_tree *list = json_tree_find(o->run, "volumes");
@@ -249,6 +249,17 @@ static int add_volume(const struct order *o, const char *text, struct error *err
     json_tree_set(entry, "containerPath", text_of(o, path));
     json_tree_set(entry, "mode", text_of(o, text_is_equal(mode, "ro") ? "RO" : "RW"));
     return 0;
+}
+
+// A volume's relative path is in the sandbox, where a job in the current directory would miss it.
+static bool mounts_in_sandbox(const struct cli *cli)
+{
+    for (size_t i = 0; i < cli->many_count; i++) {
+        const char *colon = strchr(cli->many[i], ':');
+        if (strcmp(cli->many_flags[i], "volume") == 0 && colon != NULL && colon[1] != '/')
+            return true;
+    }
+    return false;
 }
 
 static int add_repeated(struct order *o, struct error *err)
@@ -464,7 +475,8 @@ int cli_run_submit(struct cli *cli, struct error *err)
     o.files = add_member(&o, o.body, "files", JSON_TREE_ARRAY);
     o.after = add_member(&o, o.body, "after", JSON_TREE_ARRAY);
     o.is_in_sandbox = cli_has_flag(cli, "sandbox") || cli_has_flag(cli, "copy") ||
-                      cli_has_flag(cli, "fetch") || cli_has_flag(cli, "image");
+                      cli_has_flag(cli, "fetch") || cli_has_flag(cli, "image") ||
+                      mounts_in_sandbox(cli);
     int r = set_amounts(&o, err);
     if (r == 0 && !o.is_in_sandbox)
         r = take_surroundings(&o, err);
