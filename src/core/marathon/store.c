@@ -134,7 +134,6 @@ static const struct stored_kind *const kinds[] = {
     &stored_freed,       // freed/ID: that reservation was given up, and may be destroyed
     &stored_given_up,    // given-up/ID: that task was given up, and may be killed
     &stored_epoch,       // epoch/ID: the number of its last launch
-    &stored_lineage,     // lineage: how epochs begin since the last restore or loss
     &stored_restored,    // restored: when the state was last found to be an older copy
     &stored_backup,      // backup: the state comes from a backup, and has not been used since
 };
@@ -221,9 +220,7 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
     drop_obsolete(m, items, count);
     drop_orphans(m, &orphans);
     map_free(&orphans);
-    if (is_new) {
+    if (is_new)
         marathon_keep(m, &stored_format, "");
-        epochs_begin_lineage(m);
-    }
     return 0;
 }

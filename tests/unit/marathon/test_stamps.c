@@ -196,7 +196,7 @@ static void test_a_copy_from_after_a_loss_is_noticed(void **state)
 }
 
 // The second agent has a task of an epoch that the state lacks, and returns to a later process.
-static void test_a_late_agent_causes_no_second_restore(void **state)
+static void test_a_late_agent_keeps_its_newer_task(void **state)
 {
     for (int is_lost = 0; is_lost < 2; is_lost++) {
         struct story s;
@@ -210,13 +210,10 @@ static void test_a_late_agent_causes_no_second_restore(void **state)
             story_lose_state(&s);
         else
             story_restore(&s);
-        const char *lineage = map_get(&w->stored, "lineage");
         story_restart(&s);
         story_pass(&s, 3);
         world_return_agent(w, w->tasks[1].agent);
         story_pass(&s, 30);
-        assert_false(w->core->epochs->has_restored);
-        assert_string_equal(map_get(&w->stored, "lineage"), lineage);
         assert_false(w->tasks[1].is_killed);
         story_end(&s);
     }
@@ -236,7 +233,6 @@ static void test_a_label_from_before_the_upgrade_causes_no_restore(void **state)
         MAP_FOREACH (&w->stored, entry)
             if (text_starts_with(entry->key, "epoch/") || text_starts_with(entry->key, "given-up/"))
                 map_remove(&w->stored, entry->key);
-        map_remove(&w->stored, "lineage");
         story_restart(&s);
         story_pass(&s, 3);
         change(&s, "DELETE", "/v2/apps/web", NULL, has_ended ? 404 : 200);
@@ -269,7 +265,7 @@ int main(void)
         cmocka_unit_test(test_other_texts_are_no_stamps),
         WITH(backup, test_each_launch_has_one_stamp_that_no_user_sets),
         WITH(backup, test_only_a_stamp_tells_of_a_task_that_was_given_up),
-        WITH(backup, test_a_late_agent_causes_no_second_restore),
+        WITH(backup, test_a_late_agent_keeps_its_newer_task),
         WITH(backup, test_a_label_from_before_the_upgrade_causes_no_restore),
         WITH(backup, test_records_of_earlier_releases_leave_no_doubt),
         WITH_BOTH(test_no_clock_decides),

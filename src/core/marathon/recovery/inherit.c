@@ -51,7 +51,7 @@ static void begin(struct marathon *m, bool has_tasks)
 void inherit_begin(struct marathon *m)
 {
     begin(m, true);
-    epochs_begin_lineage(m);
+    epochs_keep_current(m);
     m->epochs->has_taken_over = true;
     m->epochs->has_listed_loss = false;
     marathon_keep(m, &stored_inheritance, "");

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "marathon/instances/fleet.h"
-#include "marathon/recovery/inherit.h"
 #include "marathon/recovery/inherit_parts.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "wire/wire.h"
@@ -47,34 +46,27 @@ void epochs_free(struct marathon *m)
     map_free(&m->epochs->by_id);
 }
 
-static void draw_epoch(struct epochs *all, uint64_t seed)
-{
-    struct prng prng;
-    prng_seed(&prng, seed);
-    do {
-        snprintf(all->current, sizeof(all->current), "%016" PRIx64, prng_u64(&prng));
-        memcpy(all->current, all->lineage, strlen(all->lineage));
-    } while (map_has(&all->by_id, all->current));
-}
-
 void epochs_resume(struct marathon *m)
 {
-    draw_epoch(m->epochs, ~m->options.seed);
-    m->epochs->loaded_version = m->last_version;
+    struct epochs *all = m->epochs;
+    struct prng prng;
+    prng_seed(&prng, ~m->options.seed);
+    do
+        snprintf(all->current, sizeof(all->current), "%016" PRIx64, prng_u64(&prng));
+    while (map_has(&all->by_id, all->current));
+    all->loaded_version = m->last_version;
+    if (m->framework_id[0] == '\0')
+        epochs_keep_current(m); // so that it is not taken for an earlier release's state
 }
 
-void epochs_begin_lineage(struct marathon *m)
+void epochs_keep_current(struct marathon *m)
 {
-    struct epochs *all = m->epochs;
-    all->lineage[0] = '\0';
-    draw_epoch(all, ~m->options.seed ^ (uint64_t)m->now.wall);
-    memcpy(all->lineage, all->current, sizeof(all->lineage) - 1);
-    marathon_keep(m, &stored_lineage, "");
+    change_epoch(m, m->epochs->current);
 }
 
 bool epochs_are_new(const struct marathon *m)
 {
-    return m->epochs->by_id.count == 0 && m->epochs->lineage[0] == '\0';
+    return m->epochs->by_id.count == 0;
 }
 
 void epochs_note_restore(struct marathon *m)
@@ -83,7 +75,7 @@ void epochs_note_restore(struct marathon *m)
     MAP_FOREACH (&all->by_id, entry)
         if (!((struct epoch *)entry->value)->is_closed && strcmp(entry->key, all->current) != 0)
             change_epoch(m, entry->key)->is_closed = true;
-    epochs_begin_lineage(m);
+    epochs_keep_current(m);
     all->restored_at = marathon_now_ms(m);
     all->restored_version = all->loaded_version;
     all->has_restored = all->awaits_agents = true;
@@ -154,8 +146,7 @@ bool stamp_is_proof(struct marathon *m, const struct stamp *stamp)
     const struct epoch *epoch = map_get(&all->by_id, stamp->epoch);
     if (epoch != NULL)
         return stamp->serial > epoch->launched && !epoch->is_closed;
-    bool is_late = inherit_is_early(m) && !text_starts_with(stamp->epoch, all->lineage);
-    if (!all->has_restored && !all->has_taken_over && !is_late)
+    if (!all->has_restored && !all->has_taken_over)
         return true;
     stamp_dismiss(m, stamp);
     return false;
@@ -171,24 +162,6 @@ bool stamp_is_suspect(const struct marathon *m, const struct stamp *stamp, const
 }
 
 // ---- storage ----
-
-static char *write_lineage(const struct marathon *m, const char *id)
-{
-    (void)id;
-    return mem_printf("{\"id\":\"%s\"}", m->epochs->lineage);
-}
-
-static int read_lineage(struct marathon *m, const struct stored_record *record, struct error *err)
-{
-    (void)err;
-    const char *id = json_tree_text(record->json, "id");
-    if (strspn(id, HEX) == LINEAGE_TEXT_SIZE - 1)
-        memcpy(m->epochs->lineage, id, LINEAGE_TEXT_SIZE - 1);
-    return 0;
-}
-
-const struct stored_kind stored_lineage = {
-    .prefix = "lineage", .id = STORED_ALONE, .write = write_lineage, .read = read_lineage};
 
 static char *write_epoch(const struct marathon *m, const char *id)
 {

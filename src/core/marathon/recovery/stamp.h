@@ -7,9 +7,9 @@
 // A restore closes all epochs but the current one: it accounts for whatever else they launched. A
 // task beyond an open epoch, or of an unknown one, proves that the state is an older copy.
 //
-// A new state, a restore or a loss begins a lineage: all later epochs start with its digits. While
-// agents are awaited, an unknown epoch of another lineage is from before that event, and proves
-// nothing.
+// Only the process that has restored takes an unknown epoch for one from before that. So an agent
+// that returns to a later process causes a second restore. That only holds work, whereas an older
+// copy that went unnoticed would kill or repeat work.
 
 #pragma once
 
@@ -19,7 +19,7 @@
 
 #define STAMP_LABEL "meseta_stamp" // EPOCH:SERIAL:HASH:RESERVATION:USER
 
-enum { EPOCH_TEXT_SIZE = 17, LINEAGE_TEXT_SIZE = 9 };
+enum { EPOCH_TEXT_SIZE = 17 };
 
 struct stamp {
     char epoch[EPOCH_TEXT_SIZE];
@@ -32,9 +32,8 @@ struct stamp {
 struct epochs {
     struct map by_id; // struct epoch
     char current[EPOCH_TEXT_SIZE];
-    char lineage[LINEAGE_TEXT_SIZE]; // empty in a state of an earlier release
-    int64_t loaded_version;          // the last version of any app in the loaded state
-    uint64_t loaded_number;          // likewise, the last number of a run
+    int64_t loaded_version;   // the last version of any app in the loaded state
+    uint64_t loaded_number;   // likewise, the last number of a run
     int64_t backup_at;        // ms, of the backup that is being loaded; 1: unknown; 0: it is none
     int64_t restored_at;      // ms, for people: the last restore; 0: there was none
     int64_t restored_version; // later versions are changes since that restore
@@ -47,7 +46,7 @@ struct epochs {
 void epochs_begin(struct marathon *m);
 void epochs_free(struct marathon *m);
 void epochs_resume(struct marathon *m);        // draws the current one; call after the load
-void epochs_begin_lineage(struct marathon *m); // also draws a new current epoch
+void epochs_keep_current(struct marathon *m);  // stores it before its first launch
 bool epochs_are_new(const struct marathon *m); // an earlier release's state has none yet
 void epochs_note_restore(struct marathon *m);
 // After a damaged record was deleted, no stamp proves that its task was given up.
@@ -67,4 +66,4 @@ bool stamp_is_suspect(const struct marathon *m, const struct stamp *stamp, const
                       bool is_live);
 void stamp_dismiss(struct marathon *m, const struct stamp *stamp); // it never proves anything
 
-extern const struct stored_kind stored_epoch, stored_lineage, stored_restored, stored_backup;
+extern const struct stored_kind stored_epoch, stored_restored, stored_backup;

@@ -435,6 +435,8 @@ static int start(const struct restore *a, struct error *err)
                 "`journalctl -u mesos-door` names those that refuse. On a node with a new address, "
                 "run `mesos cluster join --again TOKEN`.",
                 awaited);
+    cli_say(cli, "On each node that has joined since the backup, run `mesos cluster join --again "
+                 "TOKEN` within 15 minutes, or its jobs fail.");
     return 0;
 }
 
