@@ -89,7 +89,8 @@ def check_arrows():
 
 def check_gate():
     """Requests reach their handlers through the gate (src/daemons/api/gate.h) only, and each daemon's server hands all to its router."""
-    doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c"),
+    # The services core gets its requests from a route of the shell, and so from behind the gate.
+    doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c", "src/core/marathon/api/dispatch.c"),
              r"http_guard\(": ("src/io/net/request.c", "src/daemons/api/router.c", "src/daemons/api/gate.c"),
              # The domain socket hands on two paths, and refuses the others. What mesos-mpirun, the door and `mesos dashboard` serve is no API.
              r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c",
