@@ -20,6 +20,7 @@
 #include "wire/wire.h"
 
 #define UNKNOWN_REFERENCE "it belongs to nothing that is known"
+#define CLEANUP_MARK " cleanup" // follows the stored boot id
 
 struct loading {
     struct agent *agent;
@@ -441,6 +442,17 @@ static bool has_stopped_in_order(const struct agent_recovery *recovery,
     return self->follows_limits && text_is_equal(recovery->stopped_boot_id, self->boot_id);
 }
 
+// A cleanup drops the records of tasks that may have run, and tells no master. So it leaves a mark
+// for the next start. Removes that mark from `self`, and returns whether it was there.
+static bool take_cleanup_mark(Meseta__Checkpoint__Agent *self, struct arena *arena)
+{
+    if (!text_ends_with(self->boot_id, CLEANUP_MARK))
+        return false;
+    self->boot_id =
+        arena_strndup(arena, self->boot_id, strlen(self->boot_id) - strlen(CLEANUP_MARK));
+    return true;
+}
+
 static int recover_self(struct agent *agent, const struct agent_recovery *recovery,
                         bool *ret_is_rebooted, struct instant now, struct error *err)
 {
@@ -464,6 +476,7 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
         forget_all(agent, recovery);
         return 0;
     }
+    bool has_cleaned_up = take_cleanup_mark(self, arena);
     const char *boot_id = agent->options.boot_id;
     *ret_is_rebooted =
         *boot_id != '\0' && *self->boot_id != '\0' && strcmp(boot_id, self->boot_id) != 0;
@@ -485,7 +498,10 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
     }
     if (r < 0)
         return error_set(err, r, "%s", why.text);
-    bool may_lack_records = *ret_is_rebooted && !has_stopped_in_order(recovery, self);
+    bool may_lack_records =
+        has_cleaned_up || (*ret_is_rebooted && !has_stopped_in_order(recovery, self));
+    if (agent->is_cleanup)
+        agent->options.boot_id = arena_printf(agent->arena, "%s" CLEANUP_MARK, boot_id);
     agent->rebooted_until = may_lack_records ? INT64_MAX : 0;
     return take_over(&l, self, now, err);
 }

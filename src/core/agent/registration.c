@@ -547,7 +547,8 @@ static void handle_framework_message(struct agent *agent,
     agent->metrics.valid_framework_messages++;
 }
 
-// A power cut loses the newest checkpoints. A task that the agent does not know may then have run.
+// A power cut loses the newest checkpoints, and a cleanup drops them all. A task that the agent
+// does not know may then have run.
 static bool has_rebooted(const struct agent *agent, struct instant now)
 {
     return now.mono < agent->rebooted_until;

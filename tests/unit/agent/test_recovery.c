@@ -433,6 +433,33 @@ static void test_the_master_hears_of_a_reboot(void **state)
     assert_null(strstr(ask_about_unknown_task(f, "later"), "has restarted"));
 }
 
+// So may a task that a cleanup has dropped. Only the next start casts that doubt.
+static void test_the_master_hears_of_a_cleanup(void **state)
+{
+    static const struct {
+        const char *boot_id;
+        bool is_cleanup, is_rebooted, is_told;
+    } starts[] = {
+        {"boot-1", true, false, false}, {"boot-1", true, false, false},
+        {"boot-1", false, false, true}, {"boot-1", false, false, false},
+        {"boot-1", true, false, false}, {"boot-2", false, true, true},
+    };
+    struct fixture *f = *state;
+    f_register(f);
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++) {
+        const struct agent_recovery how = {.is_strict = true, .is_cleanup = starts[i].is_cleanup};
+        f->boot_id = starts[i].boot_id;
+        assert_int_equal(f_restart(f, &how, NULL), 0);
+        assert_int_equal(f->is_rebooted, starts[i].is_rebooted);
+        agent_recovery_start(f->agent, f->now);
+        if (how.is_cleanup)
+            continue;
+        agent_link_opened(f->agent, f->now);
+        f_advance(f, NS_PER_S);
+        assert_int_equal(f_last_sent(f)->reregister->agent->has_rebooted, starts[i].is_told);
+    }
+}
+
 static void test_an_orderly_reboot_casts_no_doubt(void **state)
 {
     static const struct {
@@ -802,6 +829,7 @@ int main(void)
         TEST(test_removed_by_the_master),
         TEST(test_reboot),
         TEST(test_the_master_hears_of_a_reboot),
+        TEST(test_the_master_hears_of_a_cleanup),
         TEST(test_an_orderly_reboot_casts_no_doubt),
         TEST(test_damaged_records),
         TEST(test_port_of_an_ended_task),
