@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "copies.h"
 #include "model/value.h"
-#include "world.h"
 
 #define AGENT "cpus:4;mem:4096;disk:1000;ports:[31000-31099]"
 #define APP                                                                                        \
@@ -641,11 +641,66 @@ static void test_a_warning_names_the_agent_that_an_instance_waits_for(void **sta
     world_close(&w);
 }
 
+static bool advises_wipe(struct world *w)
+{
+    world_get(w, "/v2/apps/db");
+    return strstr(w->answer.body.data, "wipe=true") != NULL;
+}
+
+// Returns that agent.
+static unsigned wait_for_lost_agent(struct story *s)
+{
+    struct world *w = story_begin(s, false, 2);
+    w->lists_agents = true;
+    story_restart(s);
+    story_pass(s, 1);
+    start(w, 1);
+    unsigned agent = world_task(w, "/db", 0)->agent;
+    scale(w, 0);
+    world_lose_agent(w, agent);
+    story_pass(s, 5);
+    scale(w, 1);
+    story_pass(s, 5);
+    assert_true(advises_wipe(w));
+    story_pass(s, 100);
+    return agent;
+}
+
+// The agent is deactivated, so only the master's list has its volumes.
+static void test_no_wipe_is_advised_for_an_agent_with_a_new_id(void **state)
+{
+    (void)state;
+    struct story s;
+    unsigned agent = wait_for_lost_agent(&s);
+    s.w.agents[agent].is_deactivated = true;
+    world_rename_agent(&s.w, agent);
+    (void)advises_wipe(&s.w);
+    story_pass(&s, 5);
+    assert_false(advises_wipe(&s.w));
+    story_end(&s);
+}
+
+static void test_no_wipe_is_advised_for_an_agent_that_is_offered(void **state)
+{
+    (void)state;
+    struct story s;
+    unsigned agent = wait_for_lost_agent(&s);
+    resize(&s.w, "{\"mem\":5000}");
+    story_pass(&s, 100);
+    world_return_agent(&s.w, agent);
+    story_pass(&s, 5);
+    assert_false(advises_wipe(&s.w));
+    assert_non_null(strstr(s.w.answer.body.data, "waits for room on the agent"));
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_instance_is_as_old_as_its_volume),
         cmocka_unit_test(test_a_warning_names_the_agent_that_an_instance_waits_for),
+        cmocka_unit_test(test_no_wipe_is_advised_for_an_agent_with_a_new_id),
+        cmocka_unit_test(test_no_wipe_is_advised_for_an_agent_that_is_offered),
         cmocka_unit_test(test_return),
         cmocka_unit_test(test_volume_that_was_not_made),
         cmocka_unit_test(test_away),

@@ -55,6 +55,14 @@ bool presence_is_fresh(struct app *app)
     return false;
 }
 
+void presence_note_offer(struct marathon *m, const char *agent_id)
+{
+    struct presence *p = m->presence;
+    if (p->has_agents &&
+        m->now.mono >= p->fresh_until) // a fresh answer may be newer than the offer
+        map_put(&p->agents, agent_id, p);
+}
+
 bool presence_has(const struct marathon *m, const char *agent_id)
 {
     return !m->presence->has_agents || map_has(&m->presence->agents, agent_id);

@@ -17,6 +17,7 @@ void presence_free(struct marathon *m);
 void presence_forget(struct marathon *m); // the last answer, and one that is on its way
 // Returns whether the answer is fresh. If not, asks the master, and touches the app afterwards.
 bool presence_is_fresh(struct app *app);
-bool presence_has(const struct marathon *m, const char *agent_id); // by the last answer
+void presence_note_offer(struct marathon *m, const char *agent_id); // corrects a stale answer
+bool presence_has(const struct marathon *m, const char *agent_id);  // by the last answer
 // The same, but a deactivated agent counts, too: GET_AGENTS does not tell whether it is connected.
 bool presence_is_connected(const struct marathon *m, const char *agent_id);

@@ -228,10 +228,10 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
                       "other work there, or go back with `mesos app rollback %s`",
                       app->id, agent_id, app->id);
         (void)presence_is_fresh(i->app); // for the next request
-        if (presence_is_connected(c->marathon, agent_id)) {
-            reservations_look_again(c->marathon); // The agent may never have made them.
+        // The agent may never have made the volumes, or may have returned with another id.
+        reservations_look_again(c->marathon);
+        if (presence_is_connected(c->marathon, agent_id))
             continue;
-        }
         rest_warn(c,
                   "%s: an instance waits for its volumes on the agent %s, which is not connected, "
                   "or cannot start tasks. "

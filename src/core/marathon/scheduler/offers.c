@@ -6,6 +6,7 @@
 
 #include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
 #include "marathon/recovery/inherit.h"
@@ -273,6 +274,7 @@ static void begin_round(struct marathon *m)
     m->offers->launch_room = LAUNCHES_MAX;
     LIST_FOREACH (&m->offers->current, struct offer, link, o) {
         Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
+        presence_note_offer(m, o->offer->agent_id->value);
         size_t count = reservation_sweep(m, o->offer, o->arena, operations);
         offer_convert(o, operations, count);
         Mesos__V1__Offer__Operation **more;
