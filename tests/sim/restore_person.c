@@ -96,9 +96,12 @@ static void choose_copy(struct restores *r)
     }
     if (r->apps[RESTORE_MOUNTER].instances > 0)
         restore_scale(r, RESTORE_MOUNTER, 0);
+    if (best != NULL || !is_patience_over(r))
+        return;
+    // The removal of an undecided volume is refused until its other copies are removed.
     JSON_TREE_FOREACH (restore_list_volumes(r), row)
-        if (best == NULL && is_patience_over(r) &&
-            strcmp(json_tree_text(row, "name"), RESTORE_NAMED) == 0)
+        if (text_starts_with(json_tree_text(row, "name"), RESTORE_NAMED) &&
+            strcmp(json_tree_text(row, "state"), "removing") != 0)
             restore_remove_volume(r, row);
 }
 
@@ -220,7 +223,16 @@ static const char *find_wipe(struct restores *r, const struct json_tree *warning
     return NULL;
 }
 
-// She wipes only if she reads that advice in two rounds. All agents are back by then, so the
+// A reboot may last far beyond the faults.
+static bool are_agents_back(const struct sim *sim)
+{
+    for (size_t i = 0; i < sim->config.agent_count; i++)
+        if (master_leading(sim) == NULL || !master_has_active_agent(sim, sim->agents[i].id))
+            return false;
+    return true;
+}
+
+// She wipes only if she reads that advice in two rounds in which all agents are back. Then the
 // instance's volumes do not exist. Hence that is no order to destroy data.
 static void follow_warnings(struct restores *r, size_t app)
 {
@@ -231,7 +243,7 @@ static void follow_warnings(struct restores *r, size_t app)
         if (strstr(warning->text, "`mesos volume remove`") != NULL)
             remove_unused_volumes(r, app);
     }
-    const char *wipe = find_wipe(r, warnings);
+    const char *wipe = are_agents_back(r->sim) ? find_wipe(r, warnings) : NULL;
     if (wipe != NULL && strcmp(wipe, r->apps[app].advised_wipe) == 0) {
         mark(r->sim, MARK_PERSON_FREED_INSTANCE);
         restore_ask(r, "DELETE", wipe, "");

@@ -403,8 +403,9 @@ static bool remove_named(struct rest_call *c, struct volume *v)
     if (v->target != NULL || has_choice(m, v) || strcmp(c->id, v->name) != 0)
         return REFUSE(c, 409,
                       "'%s' is the current copy of a volume, or is moving, or has not been chosen "
-                      "among its copies. `mesos volume list` shows its state",
-                      c->id);
+                      "among its copies. `mesos volume list` shows its state%s",
+                      c->id,
+                      has_choice(m, v) ? ". If no copy is of use, remove the others first" : "");
     MAP_FOREACH (&m->volumes->copies, entry)
         if (copy_find_volume(m, entry->value) == v)
             copy_remove(m, entry->value);
