@@ -721,11 +721,32 @@ static void test_only_destroyed_volumes_leave_no_choice(void **state)
     story_end(&s);
 }
 
+// The agent is not offered, and the state has no reservation.
+static void test_the_idle_volume_of_a_late_agent_is_listed(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, false, 1);
+    change(&s, "POST", "/v2/apps", DB, 201);
+    const char *volume = live_volume(w);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+    world_lose_agent(w, 0);
+    story_lose_state(&s);
+    story_pass(&s, 100);
+    w->agents[0].is_deactivated = true;
+    world_return_agent(w, 0);
+    story_pass(&s, 100);
+    world_get(w, "/v2/volumes");
+    assert_non_null(strstr(w->answer.body.data, volume));
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_destroyed_volumes_leave_no_choice),
         cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
+        cmocka_unit_test(test_the_idle_volume_of_a_late_agent_is_listed),
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
         cmocka_unit_test(test_several_instances_keep_their_volumes),

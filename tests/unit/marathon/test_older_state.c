@@ -41,6 +41,26 @@ static void test_newer_tasks_become_instances(void **state)
     story_end(&s);
 }
 
+// The lost state had given up a task that still runs.
+static void test_an_instance_keeps_the_later_of_two_tasks(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
+    story_save(&s);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    story_pass(&s, 5);
+    world_send_state(w, &w->tasks[1], TASK(FAILED));
+    story_pass(&s, 5);
+    assert_int_equal(world_count(w, "/web"), 2);
+    story_restore(&s);
+    story_pass(&s, 60);
+    assert_int_equal(w->task_count, 3);
+    assert_true(w->tasks[1].is_killed);
+    assert_true(!w->tasks[2].is_killed && is_listed(&s, &w->tasks[2]));
+    story_end(&s);
+}
+
 static void test_an_older_health_check_spares_newer_tasks(void **state)
 {
     struct story s;
@@ -581,6 +601,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BOTH(test_newer_tasks_become_instances),
+        WITH_BOTH(test_an_instance_keeps_the_later_of_two_tasks),
         WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
         WITH_BOTH(test_an_app_says_why_it_waits),
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),

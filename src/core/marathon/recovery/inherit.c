@@ -295,7 +295,7 @@ bool inherit_reconcile(struct marathon *m)
         m->epochs->awaits_agents = false;
         marathon_keep(m, &stored_restored, "");
     }
-    if (inherit_is_early(m) && m->reservations->by_id.count > 0)
+    if (inherit_is_early(m))
         reservations_look_again(m); // an agent may have returned with idle volumes
     return inherit_is_early(m) || misses_one;
 }
@@ -534,6 +534,8 @@ enum task_verdict inherit_judge(const struct marathon *m, struct app *app,
     const struct instance *i = instance_of_task(m, listed->id, &incarnation);
     if (task == NULL || (i != NULL && i->incarnation == incarnation))
         return verdict_of(&(struct task_facts){.is_known = true});
+    if (i != NULL && i->incarnation > incarnation) // its successor has just been adopted
+        return verdict_of(&(struct task_facts){.is_given_up = true});
     task->may_fit = listed->record != NULL;
     return inherit_get_verdict(app, listed->id, task);
 }
