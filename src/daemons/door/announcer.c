@@ -30,7 +30,7 @@
 enum { CALLS_MAX = 64, LIST_SIZE_MAX = 32 << 20, ANSWER_SIZE_MAX = 4096 };
 
 struct node {
-    struct announcer *announcer;
+    struct restore_announcer *announcer;
     struct address address;
     struct http_client *client; // NULL: it is not being asked
     struct http_answer answer;
@@ -40,7 +40,7 @@ struct node {
     bool is_done;
 };
 
-struct announcer {
+struct restore_announcer {
     struct door *door;
     struct tls_trust *trust; // shows the saved master's key
     int64_t until;           // seconds since 1970
@@ -81,7 +81,7 @@ static void warn_of_refusal(struct node *node, int status)
 static void on_answered(void *ctx, const struct error *err)
 {
     struct node *node = ctx;
-    struct announcer *a = node->announcer;
+    struct restore_announcer *a = node->announcer;
     char name[ADDRESS_TEXT_SIZE];
     int status = err == NULL ? node->answer.status : 0;
     int64_t pause_ns = a->count - a->done > CALLS_MAX ? CROWD_PAUSE_NS : PAUSE_NS;
@@ -101,7 +101,7 @@ static void on_answered(void *ctx, const struct error *err)
         env_timer_set(a->door->env, &a->timer, 0);
 }
 
-static void tell(struct announcer *a, struct node *node, struct instant now)
+static void tell(struct restore_announcer *a, struct node *node, struct instant now)
 {
     const struct door *door = a->door;
     const struct tls_trust_options own = {.checks_nothing = true,
@@ -142,7 +142,7 @@ static void free_work(struct env_work *work)
 
 static void on_timer(struct timer *timer, struct instant now)
 {
-    struct announcer *a = CONTAINER_OF(timer, struct announcer, timer);
+    struct restore_announcer *a = CONTAINER_OF(timer, struct restore_announcer, timer);
     bool is_over = a->done == a->count || now.wall / NS_PER_S > a->until || a->door->is_removed;
     if (is_over && a->calls == 0) {
         struct env_work *work = mem_alloc(sizeof(*work));
@@ -158,7 +158,7 @@ static void on_timer(struct timer *timer, struct instant now)
     env_timer_set(a->door->env, timer, PAUSE_NS);
 }
 
-static int read_files(struct announcer *a, struct error *err)
+static int read_files(struct restore_announcer *a, struct error *err)
 {
     AUTO_FREE char *list = NULL, *key = NULL, *certificate = NULL;
     int r = file_read(RESTORED_NODES, LIST_SIZE_MAX, &list, NULL, err);
@@ -180,12 +180,12 @@ static int read_files(struct announcer *a, struct error *err)
     return r != 0 ? r : tls_trust_new(&options, &a->trust, err);
 }
 
-struct announcer *announcer_new(struct door *door)
+struct restore_announcer *restore_announcer_new(struct door *door)
 {
     struct error err;
     if (door->machine.kind != MEMBER_KIND_MASTER || access(RESTORED_NODES, F_OK) != 0)
         return NULL;
-    struct announcer *a = mem_zalloc(sizeof(*a));
+    struct restore_announcer *a = mem_zalloc(sizeof(*a));
     a->door = door;
     a->timer.run = on_timer;
     if (read_files(a, &err) == 0)
@@ -195,7 +195,7 @@ struct announcer *announcer_new(struct door *door)
     return a;
 }
 
-void announcer_free(struct announcer *a)
+void restore_announcer_free(struct restore_announcer *a)
 {
     if (a == NULL)
         return;

@@ -289,7 +289,7 @@ int door_new(struct env *env, const struct door_options *options, struct door **
     door->renewer = renewer_new(door);
     if (door->machine.kind == MEMBER_KIND_MASTER)
         door->lookout = lookout_new(door);
-    door->announcer = announcer_new(door);
+    door->announcer = restore_announcer_new(door);
     door->ports = relay_ports_new(door);
     watch_masters(door);
     *ret_door = door;
@@ -304,7 +304,7 @@ void door_free(struct door *door)
         locksmith_free(door->locksmith);
         list_watch_free(door->watch);
         relay_ports_free(door->ports);
-        announcer_free(door->announcer);
+        restore_announcer_free(door->announcer);
         lookout_free(door->lookout);
         renewer_free(door->renewer);
         follower_free(door->follower);

@@ -50,8 +50,8 @@ struct door {
     struct saver *saver;
     struct follower *follower;
     struct renewer *renewer;
-    struct lookout *lookout;     // NULL on an agent machine
-    struct announcer *announcer; // NULL unless this master was restored
+    struct lookout *lookout;             // NULL on an agent machine
+    struct restore_announcer *announcer; // NULL unless this master was restored
     struct passes *passes;
     struct http_server *socket;
     struct relay_ports *ports;
@@ -88,8 +88,9 @@ bool agent_feed_is_agent(const struct door *door, const struct http_request *r, 
 
 // ---- announcer.c: after a restore, tells the machines their new masters ----
 
-struct announcer *announcer_new(struct door *door); // NULL: there is nothing to tell
-void announcer_free(struct announcer *announcer);   // NULL is fine
+// Returns NULL if there is nothing to tell.
+struct restore_announcer *restore_announcer_new(struct door *door);
+void restore_announcer_free(struct restore_announcer *announcer);    // NULL is fine
 void announcer_take_news(struct door *door, struct http_request *r); // It responds.
 
 // ---- errand.c: one POST to the leading master, which waits through an election ----
