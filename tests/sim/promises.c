@@ -31,6 +31,9 @@ const char *promises_of_call(struct master_host *host, const Mesos__V1__Schedule
         return NULL;
     const char *id = call->kill->task_id->value;
     const struct task *t = map_get(&f->tasks, id);
+    if (t != NULL && call->kill->agent_id != NULL &&
+        !text_is_equal(call->kill->agent_id->value, t->agent_id))
+        return NULL; // the master refuses it
     bool is_live = t != NULL ? !task_state_is_terminal(t->state) : map_has(&f->unreachable, id);
     return is_live ? key_of(host->sim, f->id, id) : NULL;
 }

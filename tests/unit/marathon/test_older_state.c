@@ -61,6 +61,21 @@ static void test_an_instance_keeps_the_later_of_two_tasks(void **state)
     story_end(&s);
 }
 
+// Two states have given the same id. The master refuses a kill that names another agent.
+static void test_an_instance_follows_the_agent_of_its_task(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1}", 201);
+    story_save(&s);
+    unsigned first = w->tasks[0].agent;
+    w->tasks[0].agent = 1 - first;
+    story_restore(&s);
+    const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
+    assert_string_equal(json_tree_text(task, "slaveId"), w->agents[1 - first].name);
+    story_end(&s);
+}
+
 static void test_an_older_health_check_spares_newer_tasks(void **state)
 {
     struct story s;
@@ -602,6 +617,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BOTH(test_newer_tasks_become_instances),
         WITH_BOTH(test_an_instance_keeps_the_later_of_two_tasks),
+        WITH_BOTH(test_an_instance_follows_the_agent_of_its_task),
         WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
         WITH_BOTH(test_an_app_says_why_it_waits),
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),

@@ -131,6 +131,17 @@ static void take_addresses(struct instance *i, const Mesos__V1__TaskStatus *stat
         instance_keep(i);
 }
 
+// After a restore, a lost state may have given the task's id again, on another agent. The master
+// refuses a kill that names the wrong agent.
+static void take_agent(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->agent_id == NULL || text_is_equal(i->agent_id, status->agent_id->value))
+        return;
+    mem_free(i->agent_id);
+    i->agent_id = mem_strdup(status->agent_id->value);
+    instance_keep(i);
+}
+
 int64_t status_time_ms(const Mesos__V1__TaskStatus *status)
 {
     bool is_sane = status->has_timestamp && status->timestamp > 0 && status->timestamp < 1e12;
@@ -244,6 +255,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         move(m, i, INSTANCE_STARTING);
         break;
     case TASK(RUNNING):
+        take_agent(i, status);
         take_addresses(i, status);
         take_start(i, status);
         move(m, i, INSTANCE_RUNNING);
