@@ -741,12 +741,39 @@ static void test_the_idle_volume_of_a_late_agent_is_listed(void **state)
     story_end(&s);
 }
 
+static void test_the_loss_of_a_task_makes_no_choice(void **state)
+{
+    (void)state;
+    for (int is_away = 0; is_away < 2; is_away++) {
+        struct story s;
+        struct world *w = story_begin(&s, false, 2);
+        change(&s, "POST", "/v2/apps", DB_WITH(3, 100), 201);
+        const char *volume = live_volume(w);
+        change(&s, "PUT", "/v2/apps/db", "{'instances':2}", 200);
+        struct world_task *first = &w->tasks[0], *second = &w->tasks[1];
+        story_lose_state(&s);
+        change(&s, "POST", "/v2/apps", DB_WITH(3, 100), 201);
+        if (is_away)
+            world_lose_agent(w, first->agent);
+        else
+            world_end_task(w, first, TASK(FAILED));
+        story_pass(&s, 100);
+        assert_false(second->is_killed);
+        if (is_away)
+            world_return_agent(w, first->agent);
+        story_pass(&s, 5);
+        choose(&s, volume);
+        story_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_destroyed_volumes_leave_no_choice),
         cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
         cmocka_unit_test(test_the_idle_volume_of_a_late_agent_is_listed),
+        cmocka_unit_test(test_the_loss_of_a_task_makes_no_choice),
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
         cmocka_unit_test(test_several_instances_keep_their_volumes),

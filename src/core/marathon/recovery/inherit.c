@@ -256,9 +256,11 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
         return;
     struct reservation *r = find_reservation(m, task);
     orphans_note_gone(m, app_id, task);
-    free_task(task);
-    if (r != NULL)
+    if (r != NULL) {
         r->is_live = false;
+        r->was_live &= !task->is_killed;
+    }
+    free_task(task);
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;

@@ -35,7 +35,7 @@ void reservations_restore(struct marathon *m)
         }
         r->is_doubted = true;
         r->is_spare = r->holder == NULL;
-        r->is_live = false;
+        r->is_live = r->was_live = false;
         reservation_keep(r);
     }
     freed_forget_all(m);
@@ -71,6 +71,7 @@ struct tally_of_doubts {
     size_t sure;       // neither doubted nor spare
     size_t taken;      // those, and the doubted ones of instances that may still run
     size_t open, live; // the other doubted ones; of those, with a live task
+    size_t lost;       // of the open ones: their task has failed, or is unreachable
     size_t missing;    // of the open ones: the master does not list them, so nobody can choose them
 };
 
@@ -88,6 +89,7 @@ static struct tally_of_doubts count_doubts(const struct app *app)
         t.taken += is_sure || has_task(r);
         t.open += is_open;
         t.live += is_open && r->is_live;
+        t.lost += is_open && r->was_live && !r->is_live && !r->is_missing;
         t.missing += is_open && r->is_missing;
     }
     return t;
@@ -152,8 +154,10 @@ void reservations_settle(struct app *app)
         }
     }
     // Tasks on other volumes than the state expects count only if the app has places for them all.
+    // The loss of such a task says nothing about its data.
     struct tally_of_doubts t = count_doubts(app);
-    if (t.live > 0 && (t.taken + t.live <= app->current.spec.instances || t.taken + t.live == 1)) {
+    size_t used = t.taken + t.live + t.lost;
+    if (t.live > 0 && (used <= app->current.spec.instances || used == 1)) {
         LIST_FOREACH (&app->reservations, struct reservation, in_app, r)
             if (r->is_doubted && r->is_live)
                 end_doubt(r, false);

@@ -42,6 +42,7 @@ struct reservation {
     bool is_doubted;     // it may not hold the app's current data (reservation_doubt.c)
     bool is_spare;       // an instance gets it only after all others
     bool is_live;        // the master's last list has a live task on it
+    bool was_live;       // some list had, and nobody has killed that task
     bool is_missing; // it is doubted, a spare or awaited, and that list shows its agent without it
     // For a stray (reservation_stray.c).
     bool is_stray;

@@ -56,7 +56,7 @@ bool reservation_changes_user(const struct app *app, const Marathon__App *defini
 
 void reservation_note_task(struct reservation *r, const char *user)
 {
-    r->is_live = true;
+    r->is_live = r->was_live = true;
     if (!r->is_stray || r->user != NULL || r->volume_count == 0)
         return;
     if (strchr(r->volumes[0].path, '/') != NULL)
