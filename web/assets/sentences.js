@@ -10,5 +10,6 @@ export function codeOfElement({ message = '', messageCode = '' }) {
   return message.startsWith('Not started') ? 'not_started' : 'other';
 }
 
-/** Whether a refusal promises that the request had no effect. */
+/** Whether a refusal promises that the request had no effect.
+ * @param {{ code?: string | null, text: string }} refusal */
 export const saysNothingChanged = ({ code, text }) => (code ? code === 'nothing_changed' : /Nothing was changed/.test(text));

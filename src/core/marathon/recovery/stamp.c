@@ -111,7 +111,7 @@ void stamp_task(const struct instance *i, const struct version *version, Mesos__
 
 bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp)
 {
-    char *fields[5] = {arena_strdup(arena, text)};
+    char *fields[5] = {arena_strndup(arena, text, strlen(text))};
     for (size_t i = 1; i < ARRAY_COUNT(fields); i++) {
         if ((fields[i] = strchr(fields[i - 1], ':')) == NULL)
             return false;

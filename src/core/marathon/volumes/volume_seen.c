@@ -155,8 +155,8 @@ void volumes_take_list(struct marathon *m)
     all->has_leftover = false;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
-        for (const struct node_volume *seen = node->volumes;
-             seen != NULL && seen < node->volumes + node->volume_count; seen++) {
+        for (size_t i = 0; i < node->volume_count; i++) {
+            const struct node_volume *seen = &node->volumes[i];
             if (seen->id != NULL && volumes_see(m, node, seen) != NULL)
                 map_put(&listed, seen->id, m);
         }

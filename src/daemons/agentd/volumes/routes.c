@@ -587,7 +587,7 @@ static bool read_source(struct job *job, const struct json_tree *body)
     };
     job->needed = used > 0 ? (uint64_t)used : 0;
     return is_token(job->source.host) && is_token(job->source.ticket) &&
-           job->source.id[0] != '\0' && port > 0 && port <= UINT16_MAX;
+           json_tree_text(from, "id")[0] != '\0' && port > 0 && port <= UINT16_MAX;
 }
 
 static void serve_copy(void *ctx, struct http_request *r)

@@ -236,8 +236,8 @@ static int add_volume(const struct order *o, const char *text, struct error *err
 {
     char *mode = arena_strdup(o->cli->arena, text);
     const char *name = strsep(&mode, ":"), *path = strsep(&mode, ":");
-    if (name[0] == '\0' || strchr(name, '/') != NULL || path == NULL || path[0] == '\0' ||
-        (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
+    if (name == NULL || name[0] == '\0' || strchr(name, '/') != NULL || path == NULL ||
+        path[0] == '\0' || (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
         return error_set(err, CLI_ERROR_USAGE,
                          "--volume: '%s' is nothing like results:data or results:/data:ro. The "
                          "first part is a volume's name, and no directory",
