@@ -122,7 +122,8 @@ static inline uint8_t *put_number(uint8_t *at, const struct field_plan *f, const
 static inline uint8_t *put_text(struct back *b, uint8_t *at, const struct field_plan *f,
                                 const char *text)
 {
-    size_t size = text != NULL ? strlen(text) : 0;
+    text = text != NULL ? text : "";
+    size_t size = strlen(text);
     at = need(b, at, size + HEAD_SIZE_MAX) - size;
     copy_short(at, text, size);
     if (__builtin_expect(!utf8_is_valid(text, size), 0))
