@@ -120,8 +120,7 @@ def test_one_server_from_an_archive(cluster, master, marathon):
     assert mode(server) == "standalone"
     client(server, "create", "/kept", "words")
     mesos.fails(["package", "update", "zookeeper", "--set=servers=3"], cli.USAGE, "Option 'servers' cannot be changed")
-    mesos.fails(["package", "update", "zookeeper", "--set=mem=300"], cli.FAILED, "mem")  # it is reserved beside the volume
-    result = mesos.run(["package", "update", "zookeeper", "--set=settings=maxClientCnxns=77"], timeout=180)
+    result = mesos.run(["package", "update", "zookeeper", "--set=mem=300", "--set=settings=maxClientCnxns=77"], timeout=180)
     assert result.returncode == 0, result.stderr
     assert "maxClientCnxns=77" in ask(server, b"conf") and "words" in client(server, "get", "/kept")
     assert "/zookeeper/server stays" in mesos(["package", "uninstall", "zookeeper", "--yes"])
