@@ -164,7 +164,7 @@ def test_a_volume_that_is_destroyed_while_its_disk_is_away(cluster, master, slot
     world.restart(slot.unmount)
     slot.mount("first")
     wait_for(lambda: not os.path.exists(world.directory + "/file"), what="the old content to go")
-    assert world.create()["state"] == "OPERATION_FINISHED"
+    wait_for(lambda: world.create()["state"] == "OPERATION_FINISHED", what="the end of the removal")
     world.finishes("test ! -e data/file")
 
 

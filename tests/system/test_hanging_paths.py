@@ -146,6 +146,7 @@ OTHERS = {
     "read before the loop runs, and later only on a thread": ["membership"],
     "a hang there stops all new tasks, as nodes/test_node_health.py shows": ["health_script", "required_mounts"],
     "a file system of the kernel": ["cgroups_hierarchy"],
+    "opened by the service mesos-backup alone": ["backup_dir"],
     "a path inside containers": ["sandbox_directory"],
     "a file in --seccomp_config_dir": ["seccomp_profile_name"],
 }
