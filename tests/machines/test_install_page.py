@@ -67,8 +67,9 @@ def static():
 
 
 def hand_to_ann(machine, folder, pattern):
-    (name,) = glob.glob(pattern, root_dir=folder)
-    machine.put(os.path.join(folder, name), "/home/ann/")
+    with disks.locked(folder):  # another test may be building the packages again
+        (name,) = glob.glob(pattern, root_dir=folder)
+        machine.put(os.path.join(folder, name), "/home/ann/")
 
 
 def follow_the_variant(lab, variant, first=""):
