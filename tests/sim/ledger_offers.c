@@ -303,7 +303,7 @@ static void book_task(struct books *l, struct book_agent *a, const char *framewo
     ledger_task_launched(l->sim->ledger, framework_id, task);
     const char *id = task->task_id->value;
     if (l->sim->config.has_restores)
-        promises_task_launched(l->host, framework_id, id);
+        promises_task_launched(l->host, framework_id, id, task->agent_id->value);
     struct amount *amount = books_read_amount(l, framework_id, task->resources, task->n_resources);
     spend(l, amount, id);
     const char *key = ledger_pair(l->sim, framework_id, id);

@@ -4,6 +4,7 @@
 
 #include "sim/promises.h"
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "master/records.h"
 #include "model/task_state.h"
@@ -60,9 +61,11 @@ void promises_agent_reports(struct master_host *host,
         map_put(&host->sim->promises.forgotten, id, host);
 }
 
-void promises_task_launched(struct master_host *host, const char *framework_id, const char *id)
+void promises_task_launched(struct master_host *host, const char *framework_id, const char *id,
+                            const char *agent_id)
 {
     const char *key = arena_printf(host->sim->scratch, "%s/%s", framework_id, id);
+    mem_free(map_put(&host->sim->promises.launched, key, mem_strdup(agent_id)));
     map_remove(&host->promised, key);
     map_remove(&host->sim->promises.durable, key);
 }
@@ -85,6 +88,9 @@ void promises_agent_admitted(struct master_host *host,
             const char *kill = key_of(sim, f->info->id->value, f->tasks[k]->task_id->value);
             const char *key = is_promised(host, teardown) ? teardown : kill;
             if (task_state_is_terminal(f->tasks[k]->state) || !is_promised(host, key))
+                continue;
+            const char *launched_on = map_get(&sim->promises.launched, key);
+            if (launched_on != NULL && !text_is_equal(launched_on, report->agent->info->id->value))
                 continue;
             map_put(&host->owed, key, host);
             mark(sim, key == teardown ? MARK_TEARDOWN_OWED : MARK_KILL_OWED);
@@ -129,4 +135,7 @@ void promises_free(struct sim *sim)
 {
     map_free(&sim->promises.durable);
     map_free(&sim->promises.forgotten);
+    MAP_FOREACH (&sim->promises.launched, entry)
+        mem_free(entry->value);
+    map_free(&sim->promises.launched);
 }

@@ -16,6 +16,7 @@ struct master_host;
 struct promises {
     struct map durable;   // every later master must keep them
     struct map forgotten; // ids of agents that a master did not know; their orders were dropped
+    struct map launched;  // key of a kill -> id of the agent of the last launch, with restores only
 };
 
 // Call it before the core gets the call. Returns the key of what a 202 would promise, or NULL.
@@ -23,8 +24,9 @@ const char *promises_of_call(struct master_host *host, const Mesos__V1__Schedule
 void promises_give(struct master_host *host, const char *key);
 // A framework may subscribe again once its teardown is over.
 void promises_framework_subscribed(struct master_host *host, const char *framework_id);
-// A kill of an earlier task with that id does not apply to it.
-void promises_task_launched(struct master_host *host, const char *framework_id, const char *id);
+// A restored framework may use a task's id again. A kill applies only to the last task of that id.
+void promises_task_launched(struct master_host *host, const char *framework_id, const char *id,
+                            const char *agent_id);
 // Call it before the core gets the report.
 void promises_agent_reports(struct master_host *host,
                             const Meseta__Link__ToMaster__Reregister *report);
