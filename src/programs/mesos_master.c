@@ -163,6 +163,7 @@ static void fill_core_options(const struct master_flags *flags, const struct nam
     core->registry_gc_interval_ns = flags->registry_gc_interval;
     core->registry_max_agent_age_ns = flags->registry_max_agent_age;
     core->registry_max_agent_count = flags->registry_max_agent_count;
+    core->oci_ids = flags->oci_ids;
     core->max_frameworks = flags->max_frameworks;
     core->max_completed_frameworks = flags->max_completed_frameworks;
     core->max_completed_tasks_per_framework = flags->max_completed_tasks_per_framework;

@@ -104,6 +104,7 @@ struct agent_options {
     const char *work_dir;     // absolute
     const char *launcher_dir; // absolute; where mesos-executor is
     bool switch_user;
+    bool runs_oci;        // containers with OciInfo
     const char *own_user; // the agent's; NULL: unknown
     // Whether containers can have cpu and memory limits (TaskInfo.limits), and whether the
     // requested cpus are a hard limit.

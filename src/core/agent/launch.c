@@ -26,9 +26,11 @@ struct run {
     bool is_group;
     const Mesos__V1__ExecutorInfo *executor_info;
     bool is_generated;
-    bool books_executor;   // the master has booked a new executor
-    uint64_t instance;     // the master's number for that executor
-    bool expects_executor; // the master expects an executor that already runs
+    bool books_executor;                  // the master has booked a new executor
+    uint64_t instance;                    // the master's number for that executor
+    bool expects_executor;                // the master expects an executor that already runs
+    Meseta__Link__IdRange *const *ranges; // that the master wrote into the launch
+    size_t range_count;
 };
 
 static void drop_tasks(const struct run *run, struct agent_framework *framework,
@@ -307,6 +309,36 @@ static int check_volumes(const struct run *run, const Mesos__V1__FrameworkInfo *
     return r;
 }
 
+// Why the owner cannot have this container, if it has OciInfo; or NULL.
+static const char *check_oci(const struct run *run, const Mesos__V1__ContainerInfo *container,
+                             const char *owner)
+{
+    if (container == NULL || container->oci == NULL)
+        return NULL;
+    if (!run->agent->options.runs_oci)
+        return "This agent cannot run the runtime 'oci', which needs root, images and user "
+               "namespaces";
+    for (size_t i = 0; i < run->range_count; i++)
+        if (run->ranges[i]->first_id == container->oci->first_id &&
+            strcmp(run->ranges[i]->owner, owner) == 0)
+            return NULL;
+    return "The master gave the task no range of ids, which the runtime 'oci' needs. Upgrade the "
+           "masters";
+}
+
+static const char *find_oci_obstacle(const struct run *run,
+                                     const Mesos__V1__FrameworkInfo *framework)
+{
+    const Mesos__V1__ExecutorInfo *executor = run->executor_info;
+    const char *why = run->is_generated
+                          ? NULL
+                          : check_oci(run, executor->container, user_of(executor, framework));
+    for (size_t i = 0; why == NULL && i < run->task_count; i++)
+        why = check_oci(run, run->tasks[i]->container,
+                        agent_task_user(run->tasks[i], executor, framework));
+    return why;
+}
+
 // Why the tasks cannot go to the executor of that id, or NULL.
 static const char *find_obstacle(const struct run *run, const struct agent_framework *framework,
                                  const struct agent_executor *executor,
@@ -318,6 +350,11 @@ static const char *find_obstacle(const struct run *run, const struct agent_frame
     const char *why = find_stranger(run, framework, ret_reason);
     if (why != NULL)
         return why;
+    why = find_oci_obstacle(run, framework->info);
+    if (why != NULL) {
+        *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED;
+        return why;
+    }
     const char *loose = find_loose_limit(run);
     if (loose != NULL) {
         *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_GC_ERROR; // as Mesos has it
@@ -500,6 +537,8 @@ void agent_run_task(struct agent *agent, const Meseta__Link__ToAgent__RunTask *m
         return;
     }
     struct run run = {.agent = agent, .now = now, .arena = arena, .task_count = 1};
+    run.ranges = message->id_ranges;
+    run.range_count = message->n_id_ranges;
     if (message->has_launch_executor) {
         run.books_executor = message->launch_executor;
         run.expects_executor = !message->launch_executor;
@@ -560,6 +599,8 @@ void agent_run_task_group(struct agent *agent, const Meseta__Link__ToAgent__RunT
         .books_executor = message->launch_executor,
         .instance = message->executor_instance,
         .expects_executor = !message->launch_executor,
+        .ranges = message->id_ranges,
+        .range_count = message->n_id_ranges,
     };
     Mesos__V1__ExecutorInfo *executor =
         WIRE_COPY(arena, Mesos__V1__ExecutorInfo, message->executor_info);

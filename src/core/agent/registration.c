@@ -174,6 +174,7 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->pid = agent->pid;
     d->has_gives_receipts = d->gives_receipts = true;
     d->has_reports_troubles = d->reports_troubles = true;
+    d->has_runs_oci = d->runs_oci = agent->options.runs_oci;
     d->has_boot = d->has_volumes_id = true;
     d->boot = hash_boot_id(agent->options.boot_id);
     d->volumes_id = agent->volumes_id;

@@ -9,6 +9,8 @@
 // - Resources and persistent volumes come from offers for the framework's roles.
 // - The agent mounts a named volume only for its owner or root.
 // - Root joins no namespace that a task has made (contain_open_namespace).
+// - With OciInfo, each user of the image is the owner or an id of her range. The master overwrites
+//   `first_id`.
 // - Ids are validated before they become paths.
 // - Images, the host's name and mounts cannot mislead a setuid program. The agent of a secure
 //   cluster sets no_new_privs for them, and takes users from the machine, never from an image.

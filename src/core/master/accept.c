@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "model/causes.h"
 #include "model/check_kind.h"
@@ -215,7 +216,10 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         master_refuse_task(f, info, STATE(ERROR), REASON(TASK_UNAUTHORIZED), why);
         return;
     }
-    why = master_check_link_room(c);
+    struct launch_ranges ranges;
+    why = master_ids_assign(f, a, &info, 1, info->executor, &ranges);
+    if (why == NULL)
+        why = master_check_link_room(c);
     if (why != NULL || validate_launch(c, info, wanted, &executor, &why) < 0) {
         master_refuse_task(f, info, STATE(ERROR), REASON(TASK_INVALID), why);
         return;
@@ -234,7 +238,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     f->operation_counts[OPERATION(LAUNCH)]++;
     c->launch_count++;
     // The task is forwarded as received, unless the master filled in more than its resources.
-    if (info->executor != NULL || info->health_check != NULL)
+    if (info->executor != NULL || info->health_check != NULL || ranges.count > 0)
         wire_unpin(&info->base);
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(RUN_TASK));
     message->run_task =
@@ -248,8 +252,10 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     message->run_task->executor_instance = instance;
     message->run_task->n_members =
         master_list_members(f, &info, 1, info->executor, &message->run_task->members);
+    message->run_task->id_ranges = ranges.all;
+    message->run_task->n_id_ranges = ranges.count;
     log_info("Launching task %s of framework %s on agent %s", t->id, f->id, a->id);
-    master_agent_send(a, message);
+    master_ids_send_launch(a, &ranges, message);
 }
 
 static int check_each(Mesos__V1__Resource *const *resources, size_t count, struct error *err)

@@ -10,6 +10,7 @@
 
 #include "allocator/withheld.h"
 #include "base/text.h"
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/silence.h"
@@ -285,6 +286,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     mem_free(a->labeled);
     a->labeled = master_labels_apply(m, a->info);
     a->version = shared->version;
+    a->runs_oci = description->runs_oci;
     a->gives_receipts = description->gives_receipts;
     if (description->has_rebooted)
         a->rebooted_at = m->now.wall;
@@ -356,6 +358,7 @@ void master_agent_connect(struct agent *a, struct master_channel *channel,
         struct master_channel *old = a->channel;
         old->agent = NULL;
         a->channel = NULL;
+        master_ids_drop_messages(a);
         master_admission_forget_channel(old);
         m->ops->close_agent(m->ctx, old);
         master_troubles_lose_link(a);
@@ -447,6 +450,7 @@ void master_agent_detach(struct agent *a)
     if (a->channel != NULL)
         a->channel->agent = NULL;
     a->channel = NULL;
+    master_ids_drop_messages(a);
     a->disconnected = time_listened(a->master->now);
     // A disconnected agent counts as not answering pings.
     await_answer(a);
@@ -526,6 +530,7 @@ static void leave_channel(struct agent *a, enum agent_removal how, const char *m
     if (channel == NULL)
         return;
     a->channel = NULL;
+    master_ids_drop_messages(a);
     channel->agent = NULL;
     if (how == AGENT_GONE || how == AGENT_DOWN) {
         master_channel_send_shutdown(m, channel, message, how == AGENT_GONE);

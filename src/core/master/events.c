@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "model/causes.h"
 
@@ -218,7 +219,7 @@ void master_subscriber_refuse(struct master *m, struct master_subscriber *subscr
 
 void master_agent_send(struct agent *a, Meseta__Link__ToAgent *message)
 {
-    if (a->channel != NULL)
+    if (a->channel != NULL && !master_ids_hold_message(a, message))
         a->master->ops->send_agent(a->master->ctx, a->channel, message);
 }
 

@@ -3,6 +3,7 @@
 // LAUNCH_GROUP: tasks that one executor runs together. They are validated, recorded and sent as a
 // unit.
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 
 enum { GROUP_SIZE_MAX = 64 * 1024 * 1024 };
@@ -71,7 +72,10 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
         refuse_group(f, group, REASON(TASK_GROUP_UNAUTHORIZED), why);
         return;
     }
-    why = master_check_link_room(c);
+    struct launch_ranges ranges;
+    why = master_ids_assign(f, a, group->tasks, group->n_tasks, executor, &ranges);
+    if (why == NULL)
+        why = master_check_link_room(c);
     if (why != NULL || check_copies(m, group->n_tasks, executor, &why) < 0 ||
         master_validate_group(f, a, group, executor, available, &amounts, &own, &why) < 0) {
         refuse_group(f, group, REASON(TASK_GROUP_INVALID), why);
@@ -107,7 +111,9 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
     message->run_task_group->executor_instance = instance;
     message->run_task_group->n_members = master_list_members(
         f, group->tasks, group->n_tasks, executor, &message->run_task_group->members);
+    message->run_task_group->id_ranges = ranges.all;
+    message->run_task_group->n_id_ranges = ranges.count;
     log_info("Launching a task group of %zu tasks of framework %s on agent %s, executor %s",
              group->n_tasks, f->id, a->id, executor->executor_id->value);
-    master_agent_send(a, message);
+    master_ids_send_launch(a, &ranges, message);
 }

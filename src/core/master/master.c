@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/silence.h"
@@ -105,6 +106,7 @@ static void copy_options(struct master *m, const struct master_options *options)
     o->ip = arena_strdup(arena, options->ip);
     o->hostname = arena_strdup(arena, options->hostname);
     o->pid = arena_strdup(arena, options->pid);
+    o->oci_ids = arena_strdup(arena, options->oci_ids);
     o->min_allocatable_resources = arena_strdup(arena, options->min_allocatable_resources);
     o->fair_sharing_excluded = arena_strdup(arena, options->fair_sharing_excluded);
     if (options->domain != NULL)
@@ -206,6 +208,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     m->removal_turn.run = master_removal_turn;
     master_orders_init(m);
     m->troubles = troubles_new();
+    m->ids = master_ids_new(options->oci_ids);
     copy_options(m, options);
     master_limits_init(m, options->rate_limits);
     m->options.rate_limits = NULL; // owned by the caller
@@ -325,6 +328,7 @@ struct master *master_free(struct master *m)
     map_free(&m->inverse_offers);
     master_map_free_all(&m->task_losses);
     master_limits_free(m);
+    master_ids_free(m->ids);
     troubles_free(m->troubles);
     master_map_free_all(&m->backups);
     allocator_free(m->allocator);

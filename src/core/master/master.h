@@ -166,7 +166,8 @@ struct master_options {
     int64_t registry_gc_interval_ns;
     int64_t registry_max_agent_age_ns;
     size_t registry_max_agent_count;
-    size_t max_orders; // in the registry; calls that need another one get a 503
+    const char *oci_ids; // one that id_area_parse() accepts; NULL: the default
+    size_t max_orders;   // in the registry; calls that need another one get a 503
     size_t max_frameworks;
     size_t max_completed_frameworks;
     size_t max_completed_tasks_per_framework;

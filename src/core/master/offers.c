@@ -8,6 +8,7 @@
 
 #include "master/internal.h"
 #include "model/broken_parts.h"
+#include "model/id_range.h"
 
 // Mesos' maximum for refuse_seconds, and its default for a missing or invalid value.
 #define REFUSE_SECONDS_MAX (365.0 * 24 * 60 * 60)
@@ -161,17 +162,20 @@ static void put_executor_ids(struct arena *arena, const struct offer *o, Mesos__
 }
 
 // The attribute comes first, so that no attribute of the operator's can hide it.
-static void put_broken_parts(struct arena *arena, const struct agent *a, Mesos__V1__Offer *offer)
+static void put_attribute(struct arena *arena, const char *name, const char *text,
+                          Mesos__V1__Offer *offer)
 {
-    Mesos__V1__Attribute *parts = WIRE_NEW(arena, Mesos__V1__Attribute, mesos__v1__attribute);
-    parts->name = arena_strdup(arena, BROKEN_PARTS_ATTRIBUTE);
-    parts->type = MESOS__V1__VALUE__TYPE__TEXT;
-    parts->text = WIRE_NEW(arena, Mesos__V1__Value__Text, mesos__v1__value__text);
-    parts->text->value = broken_parts_text(arena, a->broken_parts);
-    offer->attributes = arena_calloc(arena, ++offer->n_attributes, sizeof(*offer->attributes));
-    offer->attributes[0] = parts;
-    for (size_t i = 0; i < a->info->n_attributes; i++)
-        offer->attributes[i + 1] = a->info->attributes[i];
+    Mesos__V1__Attribute *added = WIRE_NEW(arena, Mesos__V1__Attribute, mesos__v1__attribute);
+    added->name = arena_strdup(arena, name);
+    added->type = MESOS__V1__VALUE__TYPE__TEXT;
+    added->text = WIRE_NEW(arena, Mesos__V1__Value__Text, mesos__v1__value__text);
+    added->text->value = arena_strdup(arena, text);
+    Mesos__V1__Attribute **all = arena_calloc(arena, offer->n_attributes + 1, sizeof(*all));
+    all[0] = added;
+    for (size_t i = 0; i < offer->n_attributes; i++)
+        all[i + 1] = offer->attributes[i];
+    offer->attributes = all;
+    offer->n_attributes++;
 }
 
 Mesos__V1__Offer *master_offer_message(const struct offer *o, struct arena *arena)
@@ -195,8 +199,11 @@ Mesos__V1__Offer *master_offer_message(const struct offer *o, struct arena *aren
                            multi_role, &offer->resources);
     offer->n_attributes = a->info->n_attributes;
     offer->attributes = a->info->attributes;
+    if (a->runs_oci)
+        put_attribute(arena, OCI_ATTRIBUTE, "true", offer);
     if (a->broken_parts != 0)
-        put_broken_parts(arena, a, offer);
+        put_attribute(arena, BROKEN_PARTS_ATTRIBUTE, broken_parts_text(arena, a->broken_parts),
+                      offer);
     put_executor_ids(arena, o, offer);
     if (multi_role) {
         offer->allocation_info = WIRE_NEW(arena, Mesos__V1__Resource__AllocationInfo,

@@ -199,6 +199,7 @@ struct agent {
     bool marking;            // it is being marked unreachable in the registry
     int64_t disconnected;    // when the link broke; on the listening clock
     bool gives_receipts;     // for teardowns
+    bool runs_oci;           // containers with OciInfo
     bool reports_troubles;   // of its machine
     bool is_mesos;           // its latest channel is that of an agent of Apache Mesos
     bool leaving;            // master_agent_remove() is running
@@ -505,6 +506,7 @@ struct master {
     struct map limiters;             // principal -> struct limiter
     struct limiter *default_limiter; // for other principals; NULL: no limit
     struct map principals;           // name -> struct principal
+    struct id_ranges *ids;           // see id_ranges.h
     struct troubles *troubles;       // see troubles.h
     struct map backups;              // their schedules (troubles.c)
 };

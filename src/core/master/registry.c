@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/silence.h"
@@ -165,6 +166,7 @@ static const struct {
     {"machines/", &mesos__v1__machine_info__descriptor, load_machine},
     {"weights/", &mesos__v1__weight_info__descriptor, load_weight},
     {"quotas/", &mesos__v1__quota__quota_config__descriptor, load_quota},
+    {"ids/", &meseta__registry__id_range__descriptor, master_ids_load},
     {"orders/", &meseta__registry__order__descriptor, master_order_load},
 };
 

@@ -22,6 +22,9 @@ enum agent_part {
     AGENT_PART_VOLUME_DRIVERS = 1 << 3,
     AGENT_PART_SECRETS = 1 << 4,
     AGENT_PART_IMAGES = 1 << 5,
+    // The runtime `oci`. No list names it: an agent lacks it unless the master says otherwise, with
+    // OCI_ATTRIBUTE, since earlier agents and masters know nothing of it.
+    AGENT_PART_OCI = 1 << 6,
 };
 
 // Returns the set of the parts in a list, or in an attribute's text. It skips unknown names, and

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "masterd/places.h"
+#include "model/id_range.h"
 #include "net/launch_ports.h"
 
 #define ROW(member, type, text, options, help)                                                     \
@@ -177,6 +178,10 @@ static const struct flag rows[] = {
     ROW(max_frameworks, FLAG_SIZE, "100000", FLAG_CLUSTER,
         "Not in Mesos. How many frameworks there may be at a time, connected or expected back; one "
         "more is refused."),
+    ROW(oci_ids, FLAG_TEXT, ID_AREA_DEFAULT, FLAG_CLUSTER,
+        "Not in Mesos. The user and group ids, as FIRST-LAST, from which each user gets 65,536 for "
+        "her containers with the runtime oci. No account on a node may have them. A user whose ids "
+        "lie outside gets new ids, and the files in her volumes keep the former ids."),
     ROW(usage_max_size, FLAG_BYTES, "1GB", FLAG_CLUSTER,
         "Not in Mesos. The largest size of usage.db in --work_dir, which has a row for each task "
         "that has ended. The oldest rows go first. 0B: no task is recorded."),
@@ -351,6 +356,9 @@ static int check_recovery(const struct master_flags *f, struct error *err)
         return error_set(err, -EINVAL,
                          "Invalid value for --max_operator_event_stream_subscribers: Must be at "
                          "least 1");
+    struct id_area area;
+    if (id_area_parse(f->oci_ids, &area, err) < 0)
+        return error_wrap(err, -EINVAL, "Flag 'oci_ids'");
     if (f->max_frameworks < 1)
         return error_set(err, -EINVAL, "Flag 'max_frameworks' must be at least 1");
     if (f->event_stream_timeout < NS_PER_S)

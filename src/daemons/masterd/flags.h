@@ -60,6 +60,7 @@ struct master_flags {
     int64_t registry_max_agent_age;
     uint64_t registry_max_agent_count;
     char *rate_limits; // JSON; NULL: none
+    const char *oci_ids;
     uint64_t max_frameworks;
     uint64_t max_completed_frameworks;
     uint64_t max_completed_tasks_per_framework;

@@ -302,6 +302,8 @@ bool containerizer_has_oom_kills(const struct containerizer *c, const char *cont
 
 // Whether the requested cpus are a hard limit.
 bool containerizer_caps_cpus(const struct containerizer *c);
+// Whether containers may have OciInfo.
+bool containerizer_runs_oci(const struct containerizer *c);
 // Whether --isolation names that isolator, or --container_limits has added it.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 

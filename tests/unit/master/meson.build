@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 master_world = static_library('test-master-world', 'world.c', dependencies: [master_dep, cmocka_dep])
 master_invariants = static_library('test-master-invariants', 'invariants.c', dependencies: [master_dep, cmocka_dep])
-foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'ranks', 'removal', 'operations',
+foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'id_ranges', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'ranks', 'removal', 'operations',
                 'duplicates', 'obstacle', 'operations_random', 'orders', 'overload', 'owners', 'shares', 'silence', 'troubles']
   test('master-' + name,
     executable('test_master_' + name,

@@ -169,6 +169,8 @@ static void read_resources(struct arena *arena, const struct json_tree *json, st
 static void read_broken_parts(const struct json_tree *json, struct node *node)
 {
     node->broken_parts = broken_parts_read(json_tree_text(json, "broken_parts"));
+    if (json_tree_get(json, "runs_oci") == NULL)
+        node->broken_parts |= AGENT_PART_OCI;
     if ((node->broken_parts & AGENT_PART_GPUS) == 0)
         return;
     node->foreign.of[ROOM_GPUS] = node->total.of[ROOM_GPUS];

@@ -13,6 +13,7 @@
 #include "marathon/volumes/volume.h"
 #include "model/attributes.h"
 #include "model/broken_parts.h"
+#include "model/id_range.h"
 #include "model/value.h"
 
 // ---- constraints ----
@@ -54,6 +55,8 @@ const char *offer_value_of(const struct offer *o, const char *field)
 
 bool offer_lacks_part(const struct offer *o, const struct spec *spec)
 {
+    if ((spec->parts & AGENT_PART_OCI) != 0 && offer_value_of(o, OCI_ATTRIBUTE) == NULL)
+        return true;
     return spec->parts != 0 &&
            (broken_parts_read(offer_value_of(o, BROKEN_PARTS_ATTRIBUTE)) & spec->parts) != 0;
 }

@@ -94,6 +94,15 @@ static int try_images(struct containerizer *c, struct error *what)
     return error_set(what, 0, "Docker and OCI images");
 }
 
+bool containerizer_runs_oci(const struct containerizer *c)
+{
+    AUTO_FREE char *most = NULL;
+    return geteuid() == 0 && c->options.has_images && c->options.switch_user &&
+           !c->options.lacks_mesos && containerizer_isolates(c, "filesystem/linux") &&
+           file_read("/proc/sys/user/max_user_namespaces", 64, &most, NULL, NULL) == 0 &&
+           most[0] != '0';
+}
+
 // ---- GPUs ----
 
 static bool file_starts_with(const char *directory, const char *name, const char *start)

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "master/id_ranges.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "master/internal.h"
+
+// The messages to one agent that wait for the registry.
+struct outbox {
+    uint64_t number; // of the range that they wait for
+    struct packed **messages;
+    size_t count;
+};
+
+struct range_write {
+    struct write write;
+    uint64_t number;
+};
+
+// ---- the records ----
+
+struct id_ranges *master_ids_new(const char *area)
+{
+    struct id_ranges *ids = mem_zalloc(sizeof(*ids));
+    CHECK(id_area_parse(area != NULL ? area : ID_AREA_DEFAULT, &ids->area, NULL) == 0);
+    return ids;
+}
+
+static void outbox_free(struct outbox *outbox)
+{
+    if (outbox == NULL)
+        return;
+    for (size_t i = 0; i < outbox->count; i++)
+        mem_free(outbox->messages[i]);
+    mem_free(outbox->messages);
+    mem_free(outbox);
+}
+
+void master_ids_free(struct id_ranges *ids)
+{
+    MAP_FOREACH (&ids->outboxes, entry)
+        outbox_free(entry->value);
+    map_free(&ids->outboxes);
+    map_free(&ids->by_owner);
+    master_map_free_all(&ids->by_first_id);
+    mem_free(ids);
+}
+
+static char *id_text(char text[16], uint32_t first_id)
+{
+    text_format(text, 16, "%u", (unsigned)first_id);
+    return text;
+}
+
+static struct id_range *add_range(struct id_ranges *ids, const char *owner, uint32_t first_id,
+                                  uint64_t number)
+{
+    char text[16];
+    size_t size = strlen(owner) + 1;
+    struct id_range *range = mem_alloc(sizeof(*range) + size);
+    range->first_id = first_id;
+    range->number = number;
+    memcpy(range->owner, owner, size);
+    map_put(&ids->by_first_id, id_text(text, first_id), range);
+    const struct id_range *former = map_get(&ids->by_owner, owner);
+    bool is_in_area = first_id >= ids->area.first_id &&
+                      (first_id - ids->area.first_id) / ID_RANGE_SIZE < ids->area.range_count;
+    if (is_in_area && (former == NULL || former->number < number))
+        map_put(&ids->by_owner, owner, range);
+    if (number > ids->newest_number)
+        ids->newest_number = number;
+    return range;
+}
+
+int master_ids_load(struct master *m, const char *name, ProtobufCMessage *message,
+                    struct error *err)
+{
+    const Meseta__Registry__IdRange *stored = (const Meseta__Registry__IdRange *)message;
+    char text[16];
+    if (!id_range_is_valid(stored->first_id) || strcmp(id_text(text, stored->first_id), name) != 0)
+        return error_set(err, -EBADMSG, "it has the first id %u", (unsigned)stored->first_id);
+    add_range(m->ids, stored->owner, stored->first_id, stored->number);
+    m->ids->durable_number = m->ids->newest_number;
+    return 0;
+}
+
+// ---- messages that wait ----
+
+bool master_ids_hold_message(struct agent *a, const Meseta__Link__ToAgent *message)
+{
+    struct map *outboxes = &a->master->ids->outboxes;
+    if (outboxes->count == 0 || message->type == TO_AGENT(PING))
+        return false;
+    struct outbox *outbox = map_get(outboxes, a->id);
+    if (outbox == NULL)
+        return false;
+    outbox->messages =
+        mem_realloc_array(outbox->messages, outbox->count + 1, sizeof(*outbox->messages));
+    outbox->messages[outbox->count++] = master_pack(&message->base);
+    return true;
+}
+
+void master_ids_drop_messages(struct agent *a)
+{
+    outbox_free(map_remove(&a->master->ids->outboxes, a->id));
+}
+
+void master_ids_send_launch(struct agent *a, const struct launch_ranges *ranges,
+                            Meseta__Link__ToAgent *message)
+{
+    struct id_ranges *ids = a->master->ids;
+    if (ranges->newest_number > ids->durable_number) {
+        struct outbox *outbox = map_get(&ids->outboxes, a->id);
+        if (outbox == NULL) {
+            outbox = mem_zalloc(sizeof(*outbox));
+            map_put(&ids->outboxes, a->id, outbox);
+        }
+        if (ranges->newest_number > outbox->number)
+            outbox->number = ranges->newest_number;
+    }
+    master_agent_send(a, message);
+}
+
+static void on_durable(struct write *write)
+{
+    struct master *m = write->master;
+    m->ids->durable_number = CONTAINER_OF(write, struct range_write, write)->number;
+    MAP_FOREACH (&m->ids->outboxes, entry) {
+        struct outbox *outbox = entry->value;
+        if (outbox->number > m->ids->durable_number)
+            continue;
+        struct agent *a = master_agent(m, entry->key);
+        CHECK(a != NULL);
+        map_remove(&m->ids->outboxes, a->id);
+        for (size_t i = 0; i < outbox->count; i++)
+            master_agent_send(
+                a, (Meseta__Link__ToAgent *)master_unpack(&meseta__link__to_agent__descriptor,
+                                                          outbox->messages[i], m->scratch));
+        outbox_free(outbox);
+    }
+}
+
+// ---- new ranges ----
+
+static void free_write(struct write *write)
+{
+    mem_free(CONTAINER_OF(write, struct range_write, write));
+}
+
+static struct id_range *store_range(struct master *m, const char *owner, uint32_t first_id)
+{
+    struct id_range *range = add_range(m->ids, owner, first_id, m->ids->newest_number + 1);
+    Meseta__Registry__IdRange stored = MESETA__REGISTRY__ID_RANGE__INIT;
+    stored.owner = range->owner;
+    stored.first_id = first_id;
+    stored.number = range->number;
+    const struct master_item item =
+        master_item_put(m, arena_printf(m->scratch, "ids/%u", (unsigned)first_id), &stored.base);
+    struct range_write *write = mem_zalloc(sizeof(*write));
+    write->write.on_durable = on_durable;
+    write->write.release = free_write;
+    write->number = range->number;
+    master_write(m, &write->write, &item, 1);
+    log_info("User '%s' has the ids %u-%u for containers", owner, (unsigned)first_id,
+             (unsigned)first_id + ID_RANGE_SIZE - 1);
+    return range;
+}
+
+// FNV-1a. It must never change: a master that has lost a range, as by a restore, then finds the
+// same range again, unless another owner's name leads there too.
+static uint32_t hash_owner(const char *owner)
+{
+    uint32_t hash = UINT32_C(0x811c9dc5);
+    for (const char *at = owner; *at != '\0'; at++)
+        hash = (uint32_t)((uint64_t)(hash ^ (unsigned char)*at) * 0x01000193);
+    return hash;
+}
+
+// Returns NULL if the area is full.
+static const struct id_range *find_or_make_range(struct master *m, const char *owner)
+{
+    const struct id_range *range = map_get(&m->ids->by_owner, owner);
+    if (range != NULL)
+        return range;
+    const struct id_area *area = &m->ids->area;
+    uint32_t start = hash_owner(owner) % area->range_count;
+    for (uint32_t i = 0; i < area->range_count; i++) {
+        char text[16];
+        uint32_t first_id = area->first_id + (start + i) % area->range_count * ID_RANGE_SIZE;
+        if (!map_has(&m->ids->by_first_id, id_text(text, first_id)))
+            return store_range(m, owner, first_id);
+    }
+    return NULL;
+}
+
+// ---- launches ----
+
+static const char *find_obstacle(const struct agent *a, const Mesos__V1__ContainerInfo *container,
+                                 const char *owner)
+{
+    if (container->type != MESOS__V1__CONTAINER_INFO__TYPE__MESOS)
+        return "'ContainerInfo.oci' needs a container of the type MESOS";
+    if (owner[0] == '\0' || strlen(owner) > ID_OWNER_SIZE_MAX)
+        return "'ContainerInfo.oci' needs a user whose name has 1 to 255 bytes";
+    if (!a->runs_oci)
+        return arena_printf(a->master->scratch,
+                            "Agent %s cannot run the runtime 'oci', which needs a current agent "
+                            "with root, images and user namespaces. Use an offer with the "
+                            "attribute " OCI_ATTRIBUTE,
+                            a->info->hostname);
+    return NULL;
+}
+
+static const char *assign(const struct agent *a, Mesos__V1__ContainerInfo *container,
+                          const char *owner, size_t capacity, struct launch_ranges *ranges)
+{
+    struct master *m = a->master;
+    if (container == NULL || container->oci == NULL)
+        return NULL;
+    const char *why = find_obstacle(a, container, owner);
+    if (why != NULL)
+        return why;
+    const struct id_range *range = find_or_make_range(m, owner);
+    if (range == NULL)
+        return arena_printf(m->scratch,
+                            "No range of ids is left for user '%s': all %u are taken. Give the "
+                            "masters a larger --oci_ids that contains the present ids",
+                            owner, (unsigned)m->ids->area.range_count);
+    container->oci->has_first_id = true;
+    container->oci->first_id = range->first_id;
+    if (ranges->count > 0 && ranges->all[ranges->count - 1]->first_id == range->first_id)
+        return NULL;
+    if (ranges->all == NULL)
+        ranges->all = arena_calloc(m->scratch, capacity, sizeof(*ranges->all));
+    Meseta__Link__IdRange *told =
+        WIRE_NEW(m->scratch, Meseta__Link__IdRange, meseta__link__id_range);
+    told->owner = arena_strdup(m->scratch, owner);
+    told->first_id = range->first_id;
+    ranges->all[ranges->count++] = told;
+    if (range->number > ranges->newest_number)
+        ranges->newest_number = range->number;
+    return NULL;
+}
+
+static const char *user_of(const Mesos__V1__CommandInfo *command, const char *otherwise)
+{
+    return command != NULL && command->user != NULL ? command->user : otherwise;
+}
+
+const char *master_ids_assign(struct framework *f, const struct agent *a,
+                              Mesos__V1__TaskInfo *const *tasks, size_t task_count,
+                              Mesos__V1__ExecutorInfo *executor, struct launch_ranges *ret_ranges)
+{
+    struct launch_ranges ranges = {0};
+    const char *user = user_of(executor != NULL ? executor->command : NULL, f->info->user);
+    const char *why =
+        executor != NULL ? assign(a, executor->container, user, task_count + 1, &ranges) : NULL;
+    for (size_t i = 0; why == NULL && i < task_count; i++)
+        why = assign(a, tasks[i]->container, user_of(tasks[i]->command, user), task_count + 1,
+                     &ranges);
+    *ret_ranges = ranges;
+    return why;
+}
