@@ -127,7 +127,7 @@ bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter n
 bench-quick:
 	$(MAKE) bench ARGS="--quick $(ARGS)"
 
-# Tries every call, endpoint, flag and metric of Mesos and writes docs/mesos/compatibility.md.
+# Tries every call, endpoint, flag and metric of Mesos and writes docs/reference/compatibility.md.
 compatibility: all
 	/usr/bin/python3 tests/system/compat.py
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes docs/mesos/compatibility.md from a run: every call, event, endpoint, flag and metric of Mesos
+"""Writes docs/reference/compatibility.md from a run: every call, event, endpoint, flag and metric of Mesos
 (mesos_surface.json) is tried on a real master and agent, and what happened is the page.
 
     tests/system/compat.py            writes the page
@@ -31,7 +31,7 @@ import rights  # noqa: E402
 import task_reasons  # noqa: E402
 from harness import make_task, scalar, wait_for  # noqa: E402
 
-PAGE = os.path.join(harness.ROOT, "docs/mesos/compatibility.md")
+PAGE = os.path.join(harness.ROOT, "docs/reference/compatibility.md")
 WORKS, PARTLY, NOT_YET = "works", "partly", "not yet"
 
 with open(os.path.join(HERE, "mesos_surface.json"), encoding="utf-8") as file:
@@ -557,7 +557,7 @@ def main():
     if "--check" in sys.argv[1:]:
         with open(PAGE, encoding="utf-8") as page_file:
             if page_file.read() != page:
-                sys.exit("docs/mesos/compatibility.md is not what a run says: `make compatibility` writes it anew")
+                sys.exit("docs/reference/compatibility.md is not what a run says: `make compatibility` writes it anew")
         return
     with open(PAGE, "w", encoding="utf-8") as page_file:
         page_file.write(page)

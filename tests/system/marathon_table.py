@@ -237,7 +237,7 @@ def turn(found):
 
 
 def write_section(found):
-    """For docs/mesos/compatibility.md."""
+    """For docs/reference/compatibility.md."""
     lines = ["\n## Marathon\n", "\nThis section compares `mesos-marathon` with Marathon 1.11. "
              "Each entry of `tests/system/marathon_surface.json` was tried on a running `mesos-marathon`.\n"]
     titles = {"calls": "Calls", "events": "Events of /v2/events", "fields": "Fields of an app", "forms": "Old forms, which are rewritten"}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For docs/mesos/compatibility.md: which messages of the old wire are exchanged while its tests pass."""
+"""For docs/reference/compatibility.md: which messages of the old wire are exchanged while its tests pass."""
 
 import glob
 import signal

@@ -62,8 +62,9 @@ def check_all(cluster):
 
 
 def write_section(rows):
-    """The table for docs/mesos/compatibility.md."""
-    lines = ["\n## Who may do what\n\nThese tables show who may use each endpoint and call when [logins are required](passwords.md). "
+    """The table for docs/reference/compatibility.md."""
+    lines = ["\n## Who may do what\n\nThese tables show who may use each endpoint and call when "
+             "[logins are required](../mesos/passwords.md). "
              "Names such as `view_tasks` are kinds of rules in `--acls`. Each row was tested without a login, with a wrong "
              "password, and as principals with full, partial and no access.\n"]
     for process in "master", "agent":

@@ -208,7 +208,7 @@ class StandbysOwn(Row):
         assert self.ask(world, OPS, None).status == 403
 
     def say(self):
-        return "the login of `--group_credential`; [without a group](../reference/status.md#json-output-and-api), everybody"
+        return "the login of `--group_credential`; [without a group](status.md#json-output-and-api), everybody"
 
 
 def report(world, login, whose):

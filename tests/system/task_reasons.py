@@ -131,7 +131,7 @@ ROWS = [
 
 
 def write_section():
-    """The section of docs/mesos/compatibility.md."""
+    """The section of docs/reference/compatibility.md."""
     lines = ["\n## Task states and reasons\n\n",
              "This table lists each combination of state, source and reason that Mesos has, and the test under `tests/` "
              "that produces it.\nA custom executor may also send any other reason; `%s` covers those.\n\n" % SAYS,

@@ -32,7 +32,7 @@ struct api_route {
     enum action action;  // required to use it
     const char *methods; // "GET", "GET,POST"; NULL: any
     http_handler_fn *handler;
-    const char *help; // one sentence, for /help and docs/mesos/compatibility.md
+    const char *help; // one sentence, for /help and docs/reference/compatibility.md
 };
 
 struct api_router;
