@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which native methods of Mesos' Java library the tests call, for docs/reference/compatibility.md.
-A JVM looks for a native method when it is
-first called, and says so when asked: what no line tells of was not called, or not found."""
+A JVM looks for a native method when it is first called, and says so when asked: what no line tells of was not called, or not found."""
 
 import collections
 import glob
