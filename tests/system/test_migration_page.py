@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pages on migration: their commands exist. docs/mesos/differences.md: its table of clients."""
+"""The pages on migration: their commands exist. docs/reference/mesos-api.md: its table of clients."""
 
 import json
 import os
@@ -32,7 +32,7 @@ def test_clients_have_the_versions_that_are_tried():
     packages += read("tests", "system", "fetch-official")
     installed = dict(re.findall(r"([\w-]+)==([\w.]+)", packages))
     installed.update(json.loads(read("tests", "system", "node", "package.json"))["dependencies"])
-    page = read("docs/mesos/differences.md")
+    page = read("docs/reference/mesos-api.md")
     table = page[page.index("| client |"):]
     shown = dict(re.findall(r"([\w-]+) (\d+\.\d+\.\d+)", table))
     assert shown.pop("mesos-go")  # Debian's, whichever it has

@@ -83,7 +83,7 @@ def make_certificate(cluster, days):
 def test_the_manual_has_each_kind_of_masters_and_agents():
     with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
         kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_CLUSTER")[0])
-    with open(ROOT + "/docs/troubleshooting/problems.md", encoding="utf-8") as file:
+    with open(ROOT + "/docs/reference/status.md", encoding="utf-8") as file:
         page = file.read()
     assert len(kinds) > 30 and [kind for kind in kinds if "`%s`" % kind not in page] == []
 
