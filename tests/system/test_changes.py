@@ -235,7 +235,7 @@ def certificate(w):
     w.goes_on()
 
 
-@row("another authority signs the certificate")
+@row("another CA signs the certificate")
 def authority(w):
     w.start(environment=tls(w))
     w.agent.environment = tls(w, "other-ca")
