@@ -293,8 +293,8 @@ static int enter_account(const struct daemon_program *program, struct daemon_fla
                          char *argv[], struct error *err)
 {
     const struct master_flags *flags = CONTAINER_OF(daemon, struct master_flags, daemon);
-    static const char *const state_names[] = {"registry.",   "group.db",       "usage.db",
-                                              "usage-rows.", "mesos_registry", NULL};
+    static const char *const state_names[] = {
+        "registry.", "group.db", "usage.db", "usage-rows.", "mesos_registry", "last-quorum", NULL};
     const struct account_needs needs = {
         .program = "mesos-master",
         .tables = program->tables,

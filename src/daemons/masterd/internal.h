@@ -76,6 +76,7 @@ struct master_server {
     struct master_cluster_options identity;
     struct cluster_claim claim; // once `recovered`
     bool has_noted_cluster;     // in the work_dir
+    char *work_dir;             // NULL: none
     char *cluster;
     char *log_dir;
     char *external_log_file;

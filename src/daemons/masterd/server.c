@@ -591,6 +591,8 @@ int master_server_new(const struct master_server_options *options,
     server->replica = options->replica;
     server->store = replica_store(options->replica);
     server->identity = options->identity;
+    if (options->move.work_dir != NULL && options->move.work_dir[0] != '\0')
+        server->work_dir = mem_strdup(options->move.work_dir);
     server->identity.is_in_memory = options->move.is_in_memory;
     server->identity.seed = env_random_u64();
     server->cluster = mem_strdup(options->cluster);
@@ -725,6 +727,7 @@ struct master_server *master_server_free(struct master_server *server)
     timing_free(&server->round_waits);
     timing_free(&server->writes_took);
     map_free(&server->registry_sizes);
+    mem_free(server->work_dir);
     mem_free(server->cluster);
     mem_free(server->log_dir);
     mem_free(server->external_log_file);

@@ -117,7 +117,7 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     assert "m1 still answers" in r1.refusal(path)
 
     # A live master refuses the news of a restore, also just after a restart.
-    wait_for(lambda: os.path.exists(m1.path("last-quorum")), 30, "the note of the quorum")
+    wait_for(lambda: os.path.exists(m1.master.flags["work_dir"] + "/last-quorum"), 30, "the note of the quorum")
     m1.master.stop()
     m1.master.restart()
     secure.masters.wait_leader()

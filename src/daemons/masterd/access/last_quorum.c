@@ -17,7 +17,7 @@
 #include "base/fd.h"
 #include "masterd/access/shell.h"
 
-#define FILE_NAME "last-quorum" // in the membership directory
+#define FILE_NAME "last-quorum" // in the work directory, which a master without root may write too
 #define UNKNOWN INT64_MAX
 
 enum { RETURN_S = 60, SAVE_S = 30, WARNING_S = 3600, FILE_SIZE_MAX = 64 };
@@ -37,7 +37,7 @@ struct last_quorum {
     struct master_server *server;
     struct api_restored route;
     struct timer timer;
-    char *path;
+    char *path;           // NULL: the master has no work directory
     int64_t before_start; // what the file said, or UNKNOWN
     int64_t first, last;  // when this process has known a leader; 0: never
     int64_t saved, warned;
@@ -79,7 +79,7 @@ static bool note_leader(struct last_quorum *q, int64_t now, int64_t lag_s)
         return false;
     q->first = q->first != 0 ? q->first : now;
     q->last = now;
-    if (q->saving == NULL && (now - q->saved > lag_s || now < q->saved)) {
+    if (q->path != NULL && q->saving == NULL && (now - q->saved > lag_s || now < q->saved)) {
         q->saved = now;
         q->saving = mem_alloc(sizeof(*q->saving));
         *q->saving =
@@ -127,8 +127,9 @@ struct last_quorum *last_quorum_new(struct master_server *server)
     struct last_quorum *q = mem_zalloc(sizeof(*q));
     AUTO_FREE char *text = NULL;
     q->server = server;
-    q->path = mem_printf("%s/" FILE_NAME, membership_folder());
-    if (file_read(q->path, FILE_SIZE_MAX, &text, NULL, NULL) < 0 ||
+    if (server->work_dir != NULL)
+        q->path = mem_printf("%s/" FILE_NAME, server->work_dir);
+    if (q->path == NULL || file_read(q->path, FILE_SIZE_MAX, &text, NULL, NULL) < 0 ||
         text_parse_i64(text, &q->before_start, NULL) < 0)
         q->before_start = UNKNOWN;
     q->route =
