@@ -170,6 +170,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         .base = update->base,
         .id = update->id,
         .former = app != NULL && update->is_partial ? app->current.definition : NULL,
+        .stored = app != NULL ? app->current.definition : NULL,
     };
     bool is_scaling = order.former != NULL && is_number_only(update->given);
     const struct json_tree *container = json_tree_get(update->given, "container");

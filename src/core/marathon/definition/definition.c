@@ -11,6 +11,7 @@
 #include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/pod.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 
 bool definition_is_pod(const Marathon__App *definition)
@@ -168,10 +169,7 @@ static void fit_checks(struct arena *arena, Marathon__App *app)
 static void fit(struct problems *p, const struct definition_rules *rules, Marathon__App *app,
                 const struct place *at)
 {
-    Marathon__Container *container = app->container;
-    if (WIRE_GET(container, docker) != NULL &&
-        container->type == marathon__container__type__default_value)
-        container->type = TEXT("DOCKER");
+    runtime_fit(p->arena, app->container);
     definition_fit_networks(p->arena, rules, app);
     if (definition_mode(app) == NETWORK_HOST)
         fit_host_ports(p, app, at);
@@ -211,7 +209,7 @@ char *definition_store(struct arena *arena, const Marathon__App *definition)
     if (definition_is_pod(definition))
         pod_store(&w, definition);
     else
-        shape_put(&w, &shape_app, definition, SHAPE_STORED);
+        shape_put(&w, &shape_app, runtime_guard_app(arena, definition), SHAPE_STORED);
     return arena_strdup(arena, text.data);
 }
 
@@ -221,8 +219,10 @@ Marathon__App *definition_load(struct arena *arena, const struct json_tree *stor
     Marathon__App *app = shape_load(arena, &shape_app, stored);
     if (app != NULL && definition_is_pod(app))
         return pod_complete(arena, app);
-    if (app != NULL)
-        complete(arena, app);
+    if (app == NULL)
+        return NULL;
+    runtime_unguard_app(app);
+    complete(arena, app);
     return app;
 }
 
@@ -279,6 +279,9 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
         return NULL; // further checks would repeat these problems
     // Only a given one is checked, so that a stored app can always be scaled.
     const Marathon__LinuxInfo *info = WIRE_GET(app->container, linux_info);
+    // A definition that a service has shown had its runtime chosen there.
+    runtime_choose(app->container, WIRE_GET(order->stored, container),
+                   rules->prefers_oci && !json_tree_has(given, "version"));
     if (order->former != NULL)
         merge(p->arena, app, order->former);
     definition_normalize(p, rules, app, at);

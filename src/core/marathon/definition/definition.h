@@ -14,6 +14,7 @@
 struct definition_rules {
     const char *role;            // the framework's
     const char *default_network; // for a container network without a name; NULL: none
+    bool prefers_oci;            // the runtime of new definitions (runtime.h)
     bool has_gpus;               // the framework is offered GPUs
     const struct map *enforcing; // top-level groups with `enforceRole`, such as "/dev"
     const char *kept_role;       // that the app or pod has now; NULL: it is new
@@ -24,6 +25,7 @@ struct definition_order {
     const char *base;            // the group that relative ids are resolved against
     const char *id;              // from the request's path; NULL: the definition has it
     const Marathon__App *former; // supplies the omitted fields; NULL: the defaults do
+    const Marathon__App *stored; // what the app is now, also if it is replaced; NULL: it is new
 };
 
 // ---- definition.c ----

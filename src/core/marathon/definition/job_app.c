@@ -25,9 +25,11 @@ static Marathon__Container *make_container(struct arena *arena, const Marathon__
 {
     bool is_plain = run->docker == NULL && run->ucr == NULL;
     bool is_on_host = run->n_networks == 0 || strcmp(run->networks[0]->mode, "host") == 0;
-    if (is_plain && run->n_volumes == 0 && is_on_host)
+    if (is_plain && run->n_volumes == 0 && is_on_host && run->container == NULL)
         return NULL;
-    Marathon__Container *container = WIRE_NEW(arena, Marathon__Container, marathon__container);
+    Marathon__Container *container =
+        run->container != NULL ? run->container
+                               : WIRE_NEW(arena, Marathon__Container, marathon__container);
     container->type = TEXT(run->docker != NULL ? "DOCKER" : "MESOS");
     container->port_mappings = (void *)shape_empty_list;
     WIRE_SHARE(container, volumes, run, volumes);
@@ -81,6 +83,8 @@ Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, cons
 
 void job_check_container(struct problems *p, const Marathon__Run *run)
 {
+    definition_check_linux(p, WIRE_GET(WIRE_GET(run, container), linux_info),
+                           PLACE(NULL, "run/container"));
     // The data of other volumes would have no owner after the run.
     WIRE_FOREACH (run, volumes, one)
         if (one->persistent != NULL || one->external != NULL)

@@ -301,11 +301,15 @@ static void put_container(const Marathon__Run *run, struct json_writer *w)
 {
     const Marathon__JobDocker *docker = run->docker;
     const char *mode = run->n_networks > 0 ? run->networks[0]->mode : "host";
-    if (docker == NULL && run->ucr == NULL)
+    const Marathon__Docker *own = WIRE_GET(run->container, docker);
+    if (docker == NULL && run->ucr == NULL && own == NULL)
         return;
     DOC_OPEN_OBJECT(w, "container");
     JSON_KEY_STRING(w, "type", docker != NULL ? "DOCKER" : "MESOS");
-    JSON_KEY_STRING(w, "image", docker != NULL ? docker->image : run->ucr->image->id);
+    JSON_KEY_STRING(w, "image",
+                    docker != NULL ? docker->image
+                    : own != NULL  ? own->image
+                                   : run->ucr->image->id);
     JSON_KEY_STRING(w, "network",
                     strcmp(mode, "host") == 0        ? "HOST"
                     : strcmp(mode, "container") == 0 ? "USER"
@@ -318,7 +322,9 @@ static void put_container(const Marathon__Run *run, struct json_writer *w)
         shape_put(w, &shape_volume, one, SHAPE_SHOWN);
     json_array_close(w);
     JSON_KEY_BOOL(w, "forcePullImage",
-                  docker != NULL ? docker->force_pull_image : run->ucr->image->force_pull);
+                  docker != NULL ? docker->force_pull_image
+                  : own != NULL  ? own->force_pull_image
+                                 : run->ucr->image->force_pull);
     DOC_OPEN_ARRAY(w, "parameters");
     WIRE_FOREACH (docker, parameters, one)
         shape_put(w, &shape_parameter, one, SHAPE_SHOWN);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "marathon/definition/job_app.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/jobs/job.h"
 
 // ---- the app of a run ----
@@ -103,6 +104,7 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
 
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job)
 {
+    runtime_fit_run(p, job->run);
     shape_complete(p->arena, &shape_job, job);
     if (!is_id(job->id))
         problem_add_member(

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/recovery/loss.h"
@@ -223,6 +224,10 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     warn_of_unknown(c->rest, definition != NULL ? definition->id : "job", p.unknown);
     if (definition != NULL && keeps_schedules)
         WIRE_SHARE(definition, schedules, former->definition, schedules);
+    if (definition != NULL)
+        runtime_choose_for_run(p.arena, definition->run,
+                               former != NULL ? former->definition->run : NULL,
+                               m->rules.prefers_oci && !is_saved(given));
     if (definition == NULL || !job_definition_normalize(m, &p, definition) ||
         !job_check_parents(m, definition, &p)) {
         rest_refuse(c->rest, &p);

@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "marathon/agents/node_list.h"
 #include "marathon/definition/job_app.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/runs/run.h"
 #include "marathon/scheduler/status.h"
 #include "model/gpu_variables.h"
@@ -237,6 +238,8 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
         problem_add_member(p, NULL, "run",
                            "cannot have 'maxLaunchDelay' or 'activeDeadlineSeconds': a submitted "
                            "run waits as long as it takes");
+    runtime_choose_for_run(p->arena, given->run, NULL, m->rules.prefers_oci);
+    runtime_fit_run(p, given->run);
     shape_complete(p->arena, &shape_submission, given);
     given->run->has_max_launch_delay = false;
     if (given->run->restart->retries > RETRIES_MAX)
@@ -271,8 +274,10 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
 {
     Marathon__Submission *given =
         shape_load(arena, &shape_submission, json_tree_get(record, "definition"));
-    if (given != NULL)
-        shape_complete(arena, &shape_submission, given);
+    if (given == NULL)
+        return NULL;
+    runtime_unguard_run(given->run);
+    shape_complete(arena, &shape_submission, given);
     return given;
 }
 

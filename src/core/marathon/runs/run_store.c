@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/runs/run_fate.h"
 #include "model/sentences.h"
 
@@ -96,7 +97,10 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
     if (origin->limit_changed_at != 0)
         JSON_KEY_I64(&w, "limitChanged", origin->limit_changed_at);
     JSON_KEY(&w, "definition");
-    shape_put(&w, &shape_submission, given, SHAPE_STORED);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__Submission guarded = *given;
+    guarded.run = runtime_guard_run(arena, guarded.run);
+    shape_put(&w, &shape_submission, &guarded, SHAPE_STORED);
     json_object_close(&w);
     return buf_take(&text);
 }

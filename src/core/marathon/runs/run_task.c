@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/runs/run.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/state/state.h"
@@ -446,6 +447,8 @@ static void describe_preparation(struct making *t)
     const Marathon__Submission *given = t->run->given;
     if (t->run->nodes > 1 || given->n_files > 0 || given->script != NULL || t->piece_count > 0)
         return;
+    if (runtime_is_oci(given->run->container))
+        return; // its arguments lack the program's name
     if (given->work_dir != NULL && !is_plain_path(given->work_dir))
         return;
     set_preparation(t, TASK_PREPARE_VARIABLE,
@@ -460,7 +463,7 @@ static void describe_preparation(struct making *t)
 static void find_copied_program(struct making *t)
 {
     const Marathon__Submission *given = t->run->given;
-    if ((given->run->ucr == NULL && given->run->docker == NULL) || given->work_dir != NULL ||
+    if (!runtime_run_has_image(given->run) || given->work_dir != NULL ||
         t->command->n_arguments == 0 || !text_starts_with(t->command->arguments[0], "./"))
         return;
     WIRE_FOREACH (given, files, file) {
@@ -476,6 +479,8 @@ static void start_through_shell(struct making *t, Mesos__V1__TaskInfo *task)
 {
     Mesos__V1__CommandInfo *command = t->command;
     bool has_script = t->run->given->script != NULL;
+    const Marathon__Run *work = t->run->given->run;
+    bool is_oci = runtime_is_oci(work->container);
     char **given = command->arguments;
     size_t count = command->n_arguments;
     if (has_script)
@@ -487,7 +492,7 @@ static void start_through_shell(struct making *t, Mesos__V1__TaskInfo *task)
     describe_preparation(t);
     WIRE_CLEAR(command, arguments);
     WIRE_RESERVE(t->arena, command, arguments, count + 7);
-    if (t->run->given->run->docker == NULL) // Docker's arguments begin after the program's name
+    if (work->docker == NULL && !is_oci) // Docker's arguments begin after the program's name
         WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
     WIRE_PUSH(command, arguments, TEXT("-c"));
     // On several nodes, the program of another rank may have begun.
@@ -500,12 +505,14 @@ static void start_through_shell(struct making *t, Mesos__V1__TaskInfo *task)
         WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
         WIRE_PUSH(command, arguments, TEXT("-c"));
         WIRE_PUSH(command, arguments, command->value);
+    } else if (is_oci && !has_script && command->value != NULL) {
+        WIRE_PUSH(command, arguments, command->value); // its own entry point
     }
     for (size_t i = 0; i < count; i++)
         WIRE_PUSH(command, arguments, given[i]);
     command->shell = false;
     command->value = TEXT("/bin/sh");
-    if (t->run->given->run->docker != NULL)
+    if (work->docker != NULL)
         task_set_entrypoint(task, "/bin/sh", t->arena);
 }
 
@@ -531,7 +538,8 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
         WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list
         WIRE_FOREACH (t.command, arguments, one)
             t.command->arguments[one_index] = fill_argument(&t, one);
-        t.command->value = t.command->value != NULL ? t.command->arguments[0] : NULL;
+        if (t.command->value != NULL)
+            t.command->value = fill_argument(&t, t.command->value);
     }
     prepare(&t);
     if (run->nodes > 1)
@@ -540,7 +548,10 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
         give_slurm_mark(&t);
     if (t.shell.size > 0)
         start_through_shell(&t, task);
-    if (run->given->run->ucr != NULL && t.command->value == NULL) {
+    Mesos__V1__OciInfo *oci = WIRE_GET(task->container, oci);
+    if (oci != NULL && oci->user == NULL)
+        WIRE_SET(oci, as_owner, true);
+    if (oci == NULL && WIRE_GET(task->container, mesos) != NULL && t.command->value == NULL) {
         WIRE_RESERVE(arena, t.command->environment, variables, 1);
         set(&t, IMAGE_CMD_VARIABLE, IMAGE_CMD_REPLACE);
     }

@@ -6,6 +6,7 @@
 
 #include "base/codes.h"
 #include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/runs_api/run_views.h"
 #include "marathon/scheduler/member.h"
@@ -78,7 +79,7 @@ static const char *find_forbidden(const struct rest_call *c, const Marathon__Sub
         return "another user";
     if (strcmp(given->role, c->marathon->options.role) != 0)
         return "a role";
-    if (work->docker != NULL || work->ucr != NULL)
+    if (runtime_run_has_image(work) || work->container != NULL)
         return "an image";
     return work->n_volumes + work->n_networks + work->n_secrets + work->n_artifacts > 0
                ? "volumes, networks, secrets or artifacts"
@@ -146,7 +147,8 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
         return NULL;
     }
     const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;
-    if (work->docker == NULL && work->ucr == NULL) // an image may have a user of its own
+    // By Mesos' rules, an image may have a user of its own.
+    if (!runtime_run_has_image(work) || runtime_is_oci(work->container))
         work->user = TEXT(user);
     return user;
 }

@@ -41,6 +41,9 @@ void show_run(const struct run *run, bool with_definition, struct json_writer *w
     if (with_definition) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         struct json_tree *definition = json_tree_find(doc_parse(arena, run->stored), "definition");
+        struct json_tree *work = json_tree_find(definition, "run");
+        if (work != NULL && json_tree_has(work, "container"))
+            json_tree_remove(work, "ucr"); // it is only for earlier releases (runtime.h)
         DOC_KEY_TREE(w, "definition", definition);
     }
 }

@@ -12,6 +12,7 @@
 #include "auth/roster.h"
 #include "marathon/definition/check.h"
 #include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/asker.h"
@@ -145,7 +146,10 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     if (found != NULL)
         return found;
     if (!text_is_equal(definition_user(app), c->request->user))
-        return "another user's account";
+        return runtime_is_oci(app->container)
+                   ? "another user's account (`user` is the owner on the node; the user inside the "
+                     "image is `container.user`)"
+                   : "another user's account";
     if (strcmp(version->spec.role, c->marathon->options.role) != 0)
         return "another role than the service's (deploy its file again without `role`; that does "
                "not change an app with volumes)";

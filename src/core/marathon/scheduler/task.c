@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/definition/id.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
 #include "marathon/instances/fleet.h"
@@ -108,12 +109,34 @@ Mesos__V1__CommandInfo *task_command(const Marathon__Command *from, struct arena
     return command;
 }
 
+// By Docker's rules, `value` replaces the image's entry point, and `arguments` follow it. As in a
+// Dockerfile, a shell command becomes the arguments "/bin/sh -c COMMAND".
+static void use_entrypoint(Mesos__V1__CommandInfo *command, const Marathon__Container *container,
+                           struct arena *arena)
+{
+    char *shell[] = {TEXT("/bin/sh"), TEXT("-c"), command->value};
+    char **rest = command->shell ? shell : command->arguments;
+    size_t rest_count = command->shell ? ARRAY_COUNT(shell) : command->n_arguments;
+    WIRE_CLEAR(command, arguments);
+    WIRE_RESERVE(arena, command, arguments, container->n_entrypoint + rest_count);
+    WIRE_FOREACH (container, entrypoint, word)
+        if (word_index > 0 || word[0] != '\0')
+            WIRE_PUSH(command, arguments, word);
+    for (size_t i = 0; i < rest_count; i++)
+        WIRE_PUSH(command, arguments, rest[i]);
+    command->shell = false;
+    command->value = *command->arguments++;
+    command->n_arguments--;
+}
+
 static Mesos__V1__CommandInfo *make_command(const Marathon__App *app, struct arena *arena)
 {
     Marathon__Command from = {
         .shell = doc_filled(app->cmd), .argv = app->args, .n_argv = app->n_args};
     Mesos__V1__CommandInfo *command = task_command(&from, arena);
-    if (!command->shell && WIRE_GET(app->container, docker) != NULL)
+    if (WIRE_GET(app->container, n_entrypoint) > 0)
+        use_entrypoint(command, app->container, arena);
+    else if (!command->shell && WIRE_GET(app->container, docker) != NULL)
         command->value = NULL; // the image's entrypoint runs
     command->user = doc_filled(app->user);
     task_add_uris(command, app->fetch, app->n_fetch, arena);
@@ -284,6 +307,11 @@ static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const ch
                                     mesos__v1__container_info__mesos_info);
         container->mesos->image =
             task_image(app, docker->image, docker->pull_config, docker->force_pull_image, arena);
+    }
+    if (runtime_is_oci(app->container)) {
+        container->oci = WIRE_NEW(arena, Mesos__V1__OciInfo, mesos__v1__oci_info);
+        container->oci->user = app->container->user;
+        container->oci->working_dir = app->container->working_dir;
     }
     // Docker's own bridge has no name.
     if (l->version->spec.mode != NETWORK_HOST &&

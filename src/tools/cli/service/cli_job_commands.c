@@ -62,6 +62,8 @@ const struct cli_command cli_job_commands[] = {
           {0, "fetch", "URL", "Download a file into each sandbox, and unpack an archive.", NULL,
            CLI_TEXTS},
           {0, "image", "IMAGE", "Run in this container image.", NULL, 0},
+          {0, "runtime", "NAME", "Run the image by Docker's rules (oci), or by Mesos' (mesos).",
+           NULL, 0},
           {0, "volume", "NAME:PATH[:ro]",
            "Mount this named volume, or create it. A relative PATH implies --sandbox.", NULL,
            CLI_TEXTS},

@@ -55,7 +55,7 @@ static bool is_readable(const struct json_tree *job)
     if (json_tree_has(run, "cmd"))
         return true;
     return json_tree_get(run, "args")->count > 0 || json_tree_get(run, "docker")->count > 0 ||
-           json_tree_get(run, "ucr")->count > 0;
+           json_tree_get(run, "ucr")->count > 0 || json_tree_get(run, "container")->count > 0;
 }
 
 // Gets the job that the first word names. If that names a submitted run, *ret_job is NULL, and the

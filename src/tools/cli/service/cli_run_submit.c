@@ -401,11 +401,27 @@ static const char *make_pattern(const struct order *o, const char *path)
     return arena_strdup(o->cli->arena, out.data);
 }
 
+static void set_image(const struct order *o)
+{
+    const char *image = cli_flag_value(o->cli, "image");
+    const char *runtime = cli_flag_value(o->cli, "runtime");
+    if (runtime != NULL) {
+        struct json_tree *container = add_member(o, o->run, "container", JSON_TREE_OBJECT);
+        json_tree_set(container, "runtime", text_of(o, runtime));
+        if (image != NULL)
+            json_tree_set(add_member(o, container, "docker", JSON_TREE_OBJECT), "image",
+                          text_of(o, image));
+    } else if (image != NULL) { // every release knows this form
+        struct json_tree *ucr = add_member(o, o->run, "ucr", JSON_TREE_OBJECT);
+        json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
+    }
+}
+
 static void set_plain_flags(const struct order *o)
 {
     static const char *const switches[] = {"singleton", "hold", "yields"};
     static const char *const texts[] = {"role", "stdout", "stderr"};
-    const char *image = cli_flag_value(o->cli, "image"), *user = cli_flag_value(o->cli, "user");
+    const char *user = cli_flag_value(o->cli, "user");
     for (size_t i = 0; i < ARRAY_COUNT(switches); i++)
         if (cli_has_flag(o->cli, switches[i]))
             set_true(o, o->body, switches[i]);
@@ -420,10 +436,7 @@ static void set_plain_flags(const struct order *o)
         json_tree_set(o->body, "gpuType", text_of(o, cli_flag_value(o->cli, "gpu-type")));
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, user));
-    if (image == NULL)
-        return;
-    struct json_tree *ucr = add_member(o, o->run, "ucr", JSON_TREE_OBJECT);
-    json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
+    set_image(o);
 }
 
 // With -o json and --wait, the one answer is the run as it has ended.

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/definition/runtime.h"
+
+// No image's name has spaces. An agent quotes the name when it refuses the task.
+#define GUARD "(needs a newer mesos-marathon) "
+
+bool runtime_is_oci(const Marathon__Container *container)
+{
+    return text_is_equal(WIRE_GET(container, runtime), RUNTIME_OCI);
+}
+
+static bool has_type(const Marathon__Container *container)
+{
+    return container->type != marathon__container__type__default_value;
+}
+
+static bool asks_for_engine(const Marathon__Container *container)
+{
+    if (has_type(container))
+        return strcmp(container->type, "DOCKER") == 0;
+    return container->docker->privileged || container->docker->n_parameters > 0;
+}
+
+void runtime_choose(Marathon__Container *container, const Marathon__Container *former,
+                    bool prefers_oci)
+{
+    if (WIRE_GET(container, docker) == NULL || container->runtime != NULL ||
+        asks_for_engine(container))
+        return;
+    if (WIRE_GET(former, docker) != NULL)
+        container->runtime = former->runtime;
+    else if (prefers_oci)
+        container->runtime = TEXT(RUNTIME_OCI);
+}
+
+void runtime_fit(struct arena *arena, Marathon__Container *container)
+{
+    if (WIRE_GET(container, docker) != NULL && !has_type(container))
+        container->type = TEXT(container->runtime != NULL ? "MESOS" : "DOCKER");
+    if (WIRE_GET(container, entrypoint) != NULL && container->n_entrypoint == 0) {
+        WIRE_RESERVE(arena, container, entrypoint, 1); // an empty list would not be stored
+        WIRE_PUSH(container, entrypoint, TEXT(""));
+    }
+}
+
+// ---- checking ----
+
+static void refuse_oci_fields(struct problems *p, const Marathon__Container *container,
+                              const struct place *at)
+{
+    const char *field = container->user != NULL          ? "user"
+                        : container->working_dir != NULL ? "workingDir"
+                        : container->n_entrypoint > 0    ? "entrypoint"
+                                                         : NULL;
+    if (field != NULL)
+        problem_add_member(p, at, field, "needs \"runtime\": \"oci\" beside it");
+}
+
+// USER or USER:GROUP, each a name or a number.
+static bool is_image_user(const char *text)
+{
+    const char *colon = strchr(text, ':');
+    if (text[0] == '\0' || strlen(text) > 256 || strpbrk(text, " \t\r\n") != NULL)
+        return false;
+    return colon == NULL || (colon != text && colon[1] != '\0' && strchr(colon + 1, ':') == NULL);
+}
+
+static void check_oci(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    const Marathon__Container *container = app->container;
+    if (container->user != NULL && !is_image_user(container->user))
+        problem_add_member(p, at, "user",
+                           "must be a name or a number, with or without a group: postgres, "
+                           "1000:1000");
+    if (container->working_dir != NULL && container->working_dir[0] != '/')
+        problem_add_member(p, at, "workingDir", "must be an absolute path");
+    if (container->n_entrypoint == 0 || container->entrypoint[0][0] != '\0')
+        return;
+    if (container->n_entrypoint > 1)
+        problem_add_member(p, at, "entrypoint", "must begin with a program");
+    else if (app->n_args == 0 && doc_filled(app->cmd) == NULL)
+        problem_add_member(p, at, "entrypoint", "is empty, so 'args' or 'cmd' must name a program");
+}
+
+void runtime_check(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    const Marathon__Container *container = app->container;
+    const struct place *inner = PLACE(at, "container");
+    if (container == NULL)
+        return;
+    if (container->runtime != NULL && definition_is_docker(app))
+        problem_add_member(p, inner, "runtime",
+                           "is for containers of type MESOS; leave 'type' out, since DOCKER asks "
+                           "for the Docker engine");
+    if (!runtime_is_oci(container))
+        refuse_oci_fields(p, container, inner);
+    else if (doc_filled(WIRE_GET(container->docker, image)) == NULL)
+        problem_add_member(p, inner, "runtime", "'oci' needs an image, in 'docker.image'");
+    else
+        check_oci(p, app, inner);
+}
+
+// ---- jobs ----
+
+bool runtime_run_has_image(const Marathon__Run *run)
+{
+    return run->docker != NULL || run->ucr != NULL || WIRE_GET(run->container, docker) != NULL;
+}
+
+void runtime_choose_for_run(struct arena *arena, Marathon__Run *run, const Marathon__Run *former,
+                            bool prefers_oci)
+{
+    if (run == NULL)
+        return;
+    if (former != NULL && runtime_run_has_image(former))
+        prefers_oci = runtime_is_oci(former->container);
+    const Marathon__JobImage *image = WIRE_GET(run->ucr, image);
+    if (prefers_oci && image != NULL && !run->ucr->privileged && run->container == NULL) {
+        run->container = WIRE_NEW(arena, Marathon__Container, marathon__container);
+        run->container->docker = WIRE_NEW(arena, Marathon__Docker, marathon__docker);
+        run->container->docker->image = image->id;
+        WIRE_SET(run->container->docker, force_pull_image, image->force_pull);
+        run->ucr = NULL;
+    }
+    runtime_choose(run->container, NULL, prefers_oci);
+}
+
+void runtime_fit_run(struct problems *p, Marathon__Run *run)
+{
+    Marathon__Container *container = WIRE_GET(run, container);
+    const struct place *at = PLACE(NULL, "run/container");
+    if (container == NULL)
+        return;
+    if (run->docker != NULL || run->ucr != NULL)
+        problem_add(p, at, "cannot be given together with 'docker' or 'ucr'");
+    if (text_is_equal(container->type, "DOCKER"))
+        problem_add_member(p, at, "type", "must be MESOS; 'run.docker' asks for the Docker engine");
+    if (container->n_port_mappings > 0)
+        problem_add_member(p, at, "portMappings", "are for apps");
+    container->type = TEXT("MESOS");
+    runtime_fit(p->arena, container);
+    if (container->n_volumes > 0)
+        WIRE_RESERVE(p->arena, run, volumes, container->n_volumes);
+    WIRE_FOREACH (container, volumes, one)
+        WIRE_PUSH(run, volumes, one);
+    WIRE_CLEAR(container, volumes);
+}
+
+// ---- the stored form ----
+
+const Marathon__App *runtime_guard_app(struct arena *arena, const Marathon__App *app)
+{
+    if (!runtime_is_oci(app->container) || app->container->docker == NULL)
+        return app;
+    Marathon__App *copy = arena_dup(arena, app, sizeof(*app));
+    copy->container = arena_dup(arena, app->container, sizeof(*app->container));
+    Marathon__Docker *docker = copy->container->docker =
+        arena_dup(arena, app->container->docker, sizeof(*docker));
+    docker->image = arena_printf(arena, GUARD "%s", docker->image);
+    return copy;
+}
+
+// If an earlier release has rewritten the record, the runtime is lost, and the name stays invalid.
+void runtime_unguard_app(Marathon__App *app)
+{
+    Marathon__Docker *docker = runtime_is_oci(app->container) ? app->container->docker : NULL;
+    if (WIRE_GET(docker, image) != NULL && text_starts_with(docker->image, GUARD))
+        docker->image += strlen(GUARD);
+}
+
+Marathon__Run *runtime_guard_run(struct arena *arena, Marathon__Run *run)
+{
+    const Marathon__Docker *docker = WIRE_GET(WIRE_GET(run, container), docker);
+    if (docker == NULL)
+        return run;
+    Marathon__Run *copy = arena_dup(arena, run, sizeof(*run));
+    copy->ucr = WIRE_NEW(arena, Marathon__Ucr, marathon__ucr);
+    copy->ucr->image = WIRE_NEW(arena, Marathon__JobImage, marathon__job_image);
+    copy->ucr->image->id = arena_printf(arena, GUARD "%s", docker->image);
+    return copy;
+}
+
+void runtime_unguard_run(Marathon__Run *run)
+{
+    if (WIRE_GET(run, container) != NULL)
+        run->ucr = NULL;
+}

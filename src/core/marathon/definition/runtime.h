@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// By whose rules the agent runs an image: Docker's with the `runtime` "oci", and otherwise Mesos'.
+// A definition that names no runtime gets the default once, when it is new. From then on it has the
+// field, so a change of the default affects nothing that is stored.
+
+#pragma once
+
+#include "marathon/definition/definition.h"
+
+#define RUNTIME_OCI "oci"
+
+bool runtime_is_oci(const Marathon__Container *container); // which may be NULL
+// Sets the runtime of a `container` that has an image and names none. The runtime of `former`
+// stays, if that has an image. Both containers may be NULL.
+void runtime_choose(Marathon__Container *container, const Marathon__Container *former,
+                    bool prefers_oci);
+// Sets the defaults that depend on the runtime.
+void runtime_fit(struct arena *arena, Marathon__Container *container);
+void runtime_check(struct problems *p, const Marathon__App *app, const struct place *at);
+
+// ---- jobs ----
+bool runtime_run_has_image(const Marathon__Run *run);
+// As runtime_choose. An image in `ucr` moves to `container` if it gets Docker's rules. `former` is
+// NULL for a new job.
+void runtime_choose_for_run(struct arena *arena, Marathon__Run *run, const Marathon__Run *former,
+                            bool prefers_oci);
+// Checks and normalizes `run.container`, before the run is completed.
+void runtime_fit_run(struct problems *p, Marathon__Run *run);
+
+// ---- the stored form ----
+// An earlier release ignores `runtime`, and a job's whole `container`. So the stored form names an
+// invalid image wherever that release looks, and no task of it starts by other rules.
+// The first two return their argument, or a shallow copy. The last two undo the change in place.
+const Marathon__App *runtime_guard_app(struct arena *arena, const Marathon__App *app);
+Marathon__Run *runtime_guard_run(struct arena *arena, Marathon__Run *run);
+void runtime_unguard_app(Marathon__App *app);
+void runtime_unguard_run(Marathon__Run *run);
