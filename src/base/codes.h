@@ -27,7 +27,8 @@
     X(19, FEEDBACK_REFUSED, "feedback_refused") /* the agent gives none for operations */          \
     X(20, FETCH_FAILED, "fetch_failed")                                                            \
     X(21, MEMORY_LIMIT, "memory_limit")                                                            \
-    X(22, NAMESPACE_REFUSED, "namespace_refused") /* the parent container has made it */           \
+    X(22, NAMESPACE_REFUSED, "namespace_refused")         /* the parent container has made it */   \
+    X(23, UNKNOWN_AFTER_CLEANUP, "unknown_after_cleanup") /* as after a reboot */                  \
     /* The ERROR event of a scheduler. */                                                          \
     X(30, FRAMEWORK_FAILED_OVER, "framework_failed_over")                                          \
     X(31, FRAMEWORK_REMOVED, "framework_removed")                                                  \
@@ -64,7 +65,8 @@
     X(92, FRAMEWORK_LOST, "framework_lost")                                                        \
     X(93, MAY_HAVE_RUN, "may_have_run") /* after the backup that was restored */                   \
     X(94, HAS_RUN, "has_run")           /* likewise */                                             \
-    X(95, STOPPED_BY_USER, "stopped_by_user")
+    X(95, STOPPED_BY_USER, "stopped_by_user")                                                      \
+    X(96, EXITED, "exited") /* how its command has ended, then ": " and the cause */
 
 enum code {
     CODE_NONE = 0, // the sender has given no code

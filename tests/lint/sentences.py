@@ -35,7 +35,10 @@ JS_PATTERN = r"/(?![*/])(?:[^/\\\n\[]|\\.|\[[^\]\n]*\])+/\w*"
 JS_MATCH = re.compile(r"\.(?:includes|startsWith|endsWith|indexOf|match|matchAll|search)\((%s|%s)"
                       r"|[!=]== (%s)|(?<=[(!\s])(%s)\.(?:test|exec)\("
                       % (JS_STRING, JS_PATTERN, JS_STRING, JS_PATTERN))
-WORDS = re.compile(r"[A-Za-z]{2}[,:]? [A-Za-z]")
+WORDS = re.compile(r"[A-Za-z]{2}[,:]? [A-Za-z]|\b[45]\d\d [A-Z][a-z]+\.")
+# It reads a sentence whatever code came with it. Only these files have no code to ask first.
+BARE_READER = re.compile(r"\bsentence_wait_status\(")
+BARE_USERS = {"causes.c", "mesos_tasks.c", "sentences.h"}
 MESSAGE = re.compile(r"\b(message|warning|refusal|obstacle|why|problem|undone|fault|failure)\b(?!->)|\b(err|why|error)(->|\.)text")
 
 
@@ -69,7 +72,10 @@ def find_faults(texts, excuses):
     for path, text in texts.items():
         if path in READERS:
             continue
-        for match in find_in_js(text) if path.endswith(".js") else find_in_c(text, macros):
+        matches = list(find_in_js(text) if path.endswith(".js") else find_in_c(text, macros))
+        if os.path.basename(path) not in BARE_USERS:
+            matches += BARE_READER.finditer(text)
+        for match in matches:
             fitting = {(name, part) for name, part in excuses if name == os.path.basename(path) and part in match[0]}
             used |= fitting
             if not fitting:
@@ -84,7 +90,8 @@ def check_sentences_see():
            ("a.c", 'strstr(err->text, "DRAINING")'),
            ("a.c", 'strcmp(s,\n "Not found") == 0'), ("a.c", 'sscanf(s, "exited with %d", &n)'),
            ("a.c", 'char mark[] = "is ignored"; strstr(s, mark)'),
-           ("a.js", "x = !/^Not started/.test(s)"), ("a.js", "s.includes('was changed')"), ("a.js", "s === 'Not found'")]
+           ("a.js", "x = !/^Not started/.test(s)"), ("a.js", "s.includes('was changed')"), ("a.js", "s === 'Not found'"),
+           ("a.js", "s !== '403 Forbidden.'"), ("a.c", "sentence_wait_status(s) >= 0")]
     good = [("a.c", 'strstr(url, "://")'), ("a.c", "strcmp(a->message, b->message)"), ("a.c", 'strncmp(value, "Basic ", 6)'),
             ("a.c", 'log_info("has been removed")'), ("a.js", "x = /^TASK_/.test(s)"), ("src/core/model/sentences.c", bad[0][1])]
     faults = ["%r passes" % text for path, text in bad if not find_faults({"a.h": header, path: text}, [])]

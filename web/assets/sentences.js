@@ -13,3 +13,7 @@ export function codeOfElement({ message = '', messageCode = '' }) {
 /** Whether a refusal promises that the request had no effect.
  * @param {{ code?: string | null, text: string }} refusal */
 export const saysNothingChanged = ({ code, text }) => (code ? code === 'nothing_changed' : /Nothing was changed/.test(text));
+
+/** Whether the ACLs have refused a request. Such a refusal does not say why.
+ * @param {{ code?: string | null, text: string }} refusal */
+export const isRefusedByAcls = ({ code, text }) => (code ? code === 'forbidden' : text === '403 Forbidden.');

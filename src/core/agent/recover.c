@@ -502,6 +502,7 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
         has_cleaned_up || (*ret_is_rebooted && !has_stopped_in_order(recovery, self));
     if (agent->is_cleanup)
         agent->options.boot_id = arena_printf(agent->arena, "%s" CLEANUP_MARK, boot_id);
+    agent->was_cleaned_up = has_cleaned_up && !*ret_is_rebooted;
     agent->rebooted_until = may_lack_records ? INT64_MAX : 0;
     return take_over(&l, self, now, err);
 }

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/causes.h"
 #include "model/end_texts.h"
 #include "model/operation.h"
 #include "model/secrets.h"
@@ -283,6 +284,8 @@ static size_t send_registration(struct agent *agent)
     Meseta__Link__ToMaster__Reregister again = MESETA__LINK__TO_MASTER__REREGISTER__INIT;
     again.agent = describe(agent, arena);
     again.agent->has_has_rebooted = again.agent->has_rebooted = agent->rebooted_until == INT64_MAX;
+    again.agent->has_was_cleaned_up = again.agent->was_cleaned_up =
+        again.agent->has_rebooted && agent->was_cleaned_up;
     again.checkpointed_resources = checkpointed;
     again.n_checkpointed_resources = checkpointed_count;
     again.operations =
@@ -550,9 +553,11 @@ static void handle_framework_message(struct agent *agent,
 
 // A power cut loses the newest checkpoints, and a cleanup drops them all. A task that the agent
 // does not know may then have run.
-static bool has_rebooted(const struct agent *agent, struct instant now)
+static enum code find_cause_of_unknown(const struct agent *agent, struct instant now)
 {
-    return now.mono < agent->rebooted_until;
+    if (now.mono >= agent->rebooted_until)
+        return CODE_OTHER;
+    return agent->was_cleaned_up ? CODE_UNKNOWN_AFTER_CLEANUP : CODE_UNKNOWN_AFTER_REBOOT;
 }
 
 static void handle_reconcile(struct agent *agent, const Meseta__Link__ToAgent__Reconcile *message,
@@ -575,16 +580,17 @@ static void handle_reconcile(struct agent *agent, const Meseta__Link__ToAgent__R
             }
             continue;
         }
+        enum code cause = find_cause_of_unknown(agent, now);
+        AUTO_FREE char *text =
+            mem_printf("Reconciliation: task unknown to the agent%s", cause_tell_forgetting(cause));
         struct own_update update = {
             .framework_id = framework_id,
             .framework = framework,
             .task_id = task_id,
             .state = aware ? MESOS__V1__TASK_STATE__TASK_DROPPED : MESOS__V1__TASK_STATE__TASK_LOST,
             .reason = MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION,
-            .cause = has_rebooted(agent, now) ? CODE_UNKNOWN_AFTER_REBOOT : CODE_OTHER,
-            .message = has_rebooted(agent, now)
-                           ? "Reconciliation: task unknown to the agent" END_AFTER_REBOOT
-                           : "Reconciliation: task unknown to the agent",
+            .cause = cause,
+            .message = text,
         };
         agent_status_make_own(agent, &update, now);
     }

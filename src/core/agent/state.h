@@ -262,6 +262,7 @@ struct agent {
     char *obstacle;                // why no task can be started; NULL: it can
     unsigned obstacle_cause;       // of base/codes.h
     unsigned refusal_cause;        // likewise, while it has a `refusal`
+    bool was_cleaned_up;           // that is no reboot, but counts as one in `rebooted_until`
     int64_t rebooted_until;        // monotonic: so long it tells the master of a reboot; or 0
     bool has_ended;                // on_shut_down was called
     bool keeps_id;                 // keep the id on exit: marked gone, or --recover=cleanup

@@ -288,8 +288,10 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     a->version = shared->version;
     a->runs_oci = description->runs_oci;
     a->gives_receipts = description->gives_receipts;
-    if (description->has_rebooted)
+    if (description->has_rebooted) {
         a->rebooted_at = m->now.wall;
+        a->was_cleaned_up = description->was_cleaned_up;
+    }
     a->reports_troubles = description->reports_troubles;
     a->pid = arena_strdup(arena, description->pid);
     a->capability_count = shared->n_capabilities;

@@ -81,7 +81,12 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
     const struct agent *a = agent_id != NULL ? master_agent(m, agent_id) : NULL;
     if (agent_id != NULL && a == NULL && u == NULL && framework_is_service(f->info))
         note_missed(m, agent_id);
-    if (a != NULL && a->rebooted_at != 0) // a task from before that time may have run
+    // A task from before a reboot or a cleanup may have run.
+    if (a != NULL && a->was_cleaned_up)
+        send_unknown(f, task_id, agent_id, STATE(GONE), CODE_UNKNOWN_AFTER_CLEANUP,
+                     "Reconciliation: Task is unknown to the agent" END_AFTER_CLEANUP,
+                     a->rebooted_at);
+    else if (a != NULL && a->rebooted_at != 0)
         send_unknown(f, task_id, agent_id, STATE(GONE), CODE_UNKNOWN_AFTER_REBOOT,
                      "Reconciliation: Task is unknown to the agent" END_AFTER_REBOOT,
                      a->rebooted_at);

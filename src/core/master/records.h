@@ -173,6 +173,7 @@ struct agent {
     uint8_t broken_parts;           // a set of enum agent_part
     char *obstacle;                 // why it cannot start tasks, as it reports; or NULL
     unsigned obstacle_cause;        // of base/codes.h; 0 without an obstacle
+    bool was_cleaned_up;            // `rebooted_at` is of a cleanup, and not of a reboot
     int64_t rebooted_at;            // wall: when it last came back from a reboot; or 0
     uint32_t seen;                  // see master_snapshot_take()
     const struct resources *total;  // shared

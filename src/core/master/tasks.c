@@ -354,12 +354,11 @@ void master_task_make_unreachable(struct task *t)
 }
 
 // Without this word of its agent, a framework would take the task for one that has never begun.
-static bool is_unknown_after_reboot(const Mesos__V1__TaskStatus *status)
+static bool is_forgotten_by_agent(const Mesos__V1__TaskStatus *status)
 {
     if (status->state != STATE(DROPPED) && status->state != STATE(LOST))
         return false;
-    enum code cause = status_cause(status);
-    return cause == CODE_UNKNOWN_AFTER_REBOOT || cause == CODE_REBOOTED;
+    return cause_tell_forgetting(status_cause(status))[0] != '\0';
 }
 
 void master_task_copy_condition(const struct task *t, struct arena *arena,
@@ -376,9 +375,11 @@ void master_task_copy_condition(const struct task *t, struct arena *arena,
     // An answer may overtake the update of an end, and is then all that a framework reads of it.
     if (last->state == status->state && task_state_is_terminal(last->state) && last->has_timestamp)
         status->timestamp = last->timestamp;
-    if (last->state == status->state && is_unknown_after_reboot(last)) {
-        status->message = arena_printf(arena, "%s" END_AFTER_REBOOT, status->message);
-        STATUS_SET_CAUSE(status, CODE_UNKNOWN_AFTER_REBOOT);
+    if (last->state == status->state && is_forgotten_by_agent(last)) {
+        enum code cause = status_cause(last);
+        status->message =
+            arena_printf(arena, "%s%s", status->message, cause_tell_forgetting(cause));
+        STATUS_SET_CAUSE(status, cause == CODE_REBOOTED ? CODE_UNKNOWN_AFTER_REBOOT : cause);
     }
     status->has_healthy = last->has_healthy;
     status->healthy = last->healthy;

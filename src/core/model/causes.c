@@ -2,6 +2,7 @@
 
 #include "model/causes.h"
 
+#include "model/end_texts.h"
 #include "model/sentences.h"
 
 // Every agent sets the source. Those of Mesos and of earlier releases may pass on a forged cause.
@@ -17,6 +18,13 @@ enum code operation_cause(const Mesos__V1__OperationStatus *status)
 {
     return sentence_code_unless(status->has_meseta_cause ? status->meseta_cause : CODE_NONE,
                                 SENTENCE_OF_OPERATION, status->message);
+}
+
+const char *cause_tell_forgetting(enum code cause)
+{
+    if (cause == CODE_UNKNOWN_AFTER_CLEANUP)
+        return END_AFTER_CLEANUP;
+    return cause == CODE_UNKNOWN_AFTER_REBOOT || cause == CODE_REBOOTED ? END_AFTER_REBOOT : "";
 }
 
 bool status_has_memory_report(const Mesos__V1__TaskStatus *status)

@@ -13,6 +13,9 @@
 // An executor's status has CODE_OTHER whatever it says, since its task may have written that.
 enum code status_cause(const Mesos__V1__TaskStatus *status);
 enum code operation_cause(const Mesos__V1__OperationStatus *status);
+// Returns how the message for a task that an agent lacks ends, if the task may have run all the
+// same. Returns "" for any other cause.
+const char *cause_tell_forgetting(enum code cause);
 // Whether the message is an agent's report of a kill for memory. A pod's executor passes that on.
 bool status_has_memory_report(const Mesos__V1__TaskStatus *status);
 // How the task's command has ended, as a status of waitpid. -1: the status does not tell.

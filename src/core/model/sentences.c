@@ -74,6 +74,10 @@ static const struct {
     {SENTENCE_OF_ELEMENT, CODE_MAY_HAVE_RUN,
      "The state was restored, and it may have run after the backup"},
     {SENTENCE_OF_ELEMENT, CODE_HAS_RUN, "A task of it has * after the backup"},
+    {SENTENCE_OF_ELEMENT, CODE_EXITED, "Command exited with status *"},
+    {SENTENCE_OF_ELEMENT, CODE_EXITED, "Command terminated with signal *"},
+    {SENTENCE_OF_ELEMENT, CODE_EXITED, "Container exited with status *"},
+    {SENTENCE_OF_ELEMENT, CODE_EXITED, "Container terminated with signal *"},
     {SENTENCE_OF_ELEMENT, CODE_STOPPED_BY_USER, "it was stopped by a user"},
 };
 

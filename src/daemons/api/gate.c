@@ -13,6 +13,7 @@
 #include "auth/credentials.h"
 #include "auth/ranks.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/settings.h"
@@ -220,6 +221,8 @@ static const char *explain_rank(const struct http_request *r, enum action action
 void api_forbid(struct http_request *r, enum action action)
 {
     const char *why = explain_rank(r, action);
+    if (why == NULL)
+        http_add_answer_header(r, CODE_HEADER, code_name(CODE_FORBIDDEN));
     if (why != NULL)
         http_respond_text(r, 403, "403 Forbidden: %s.", why);
     else if (action == ACTION_ACCESS_SANDBOX || action == ACTION_ACCESS_MESOS_LOG)

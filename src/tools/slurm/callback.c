@@ -185,7 +185,10 @@ static void explain_failure(const struct waiting *w)
         find_element(w->s, arena_printf(w->s->arena, "%" PRId64, w->number));
     const char *message = element != NULL ? json_tree_text(element, "message") : "";
     // The executor first says how mesos-slurm-node has ended, which is no program of the user's.
-    const char *reason = sentence_wait_status(message) >= 0 ? strstr(message, ": ") : NULL;
+    enum code code =
+        element != NULL ? code_of_name(json_tree_text(element, "messageCode")) : CODE_NONE;
+    bool has_exited = sentence_code_unless(code, SENTENCE_OF_ELEMENT, message) == CODE_EXITED;
+    const char *reason = has_exited ? strstr(message, ": ") : NULL;
     if (message[0] != '\0')
         slurm_say(w->s, "error: %s", reason != NULL ? reason + 2 : message);
 }

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Refusals and warnings have codes in headers, so that clients need not read their words."""
 
+import json
+
 from harness import Scheduler
 from marathon_service import Marathon
 
@@ -32,3 +34,9 @@ def test_a_refused_update_names_its_roles(cluster):
     answer = scheduler.post({"type": "UPDATE_FRAMEWORK", "framework_id": own, "update_framework": {"framework_info": info}})
     scheduler.close()
     assert (answer.status, answer.headers["Meseta-Code"], answer.headers["Meseta-Refused-Roles"]) == (400, "roles_refused", "a,b c/d")
+
+
+def test_a_refusal_by_the_acls_has_a_code(cluster):
+    master = cluster.start_master(acls=json.dumps({"update_weights": [{"principals": {"type": "ANY"}, "roles": {"type": "NONE"}}]}))
+    answer = master.post("/api/v1", {"type": "UPDATE_WEIGHTS", "update_weights": {"weight_infos": [{"role": "a", "weight": 2}]}})
+    assert (answer.status, answer.headers["Meseta-Code"]) == (403, "forbidden")

@@ -457,6 +457,14 @@ static void test_the_master_hears_of_a_cleanup(void **state)
         agent_link_opened(f->agent, f->now);
         f_advance(f, NS_PER_S);
         assert_int_equal(f_last_sent(f)->reregister->agent->has_rebooted, starts[i].is_told);
+        if (!starts[i].is_told)
+            continue;
+        f_receive(f, "{'type':'REREGISTERED','registered':{'agent_id':{'value':'S1'},"
+                     "'master_info':{'id':'M','ip':1,'port':5050},"
+                     "'ping_timeout_total_ns':75000000000}}");
+        const char *answer = ask_about_unknown_task(f, f->boot_id);
+        assert_int_equal(strstr(answer, "has restarted") != NULL, starts[i].is_rebooted);
+        assert_int_equal(strstr(answer, "=cleanup") != NULL, !starts[i].is_rebooted);
     }
 }
 

@@ -349,6 +349,7 @@ static void test_only_what_has_not_begun_is_launched_again(void **state)
         {TASK(GONE), "Unknown" END_AFTER_REBOOT, 1, "N", CODE_NONE},
         {TASK(GONE), "Unknown" END_AFTER_REBOOT, -60, "R", CODE_NONE},
         {TASK(DROPPED), "Other words", 0, "N", CODE_UNKNOWN_AFTER_REBOOT},
+        {TASK(DROPPED), "Other words", 0, "N", CODE_UNKNOWN_AFTER_CLEANUP},
         {TASK(DROPPED), "A user's words" END_AFTER_REBOOT, 0, "R", CODE_OTHER},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {

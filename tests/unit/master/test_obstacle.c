@@ -75,16 +75,15 @@ static int tear_down(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-static void test_a_framework_hears_of_a_reboot(void **state)
+static void expect_unknown_task(struct scene *c, const char *more, const char *message)
 {
-    struct scene *c = *state;
     struct end *e = arena_zalloc(c->w.arena, sizeof(*e));
     end_break(&c->w, &c->e);
     end_send(&c->w, e,
              "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{" KNOWN
              "\"hostname\":\"host\",\"resources\":%s},\"version\":\"1.11.0\","
-             "\"pid\":\"slave(1)@10.0.0.1:5051\",\"has_rebooted\":true," CAPABILITIES "}}}",
-             amount(&c->w, "cpus:4;mem:1024;disk:100"));
+             "\"pid\":\"slave(1)@10.0.0.1:5051\",\"has_rebooted\":true,%s" CAPABILITIES "}}}",
+             amount(&c->w, "cpus:4;mem:1024;disk:100"), more);
     world_pass(&c->w, 3);
     c->s.seen = c->s.count;
     stream_call(&c->w, &c->s,
@@ -92,9 +91,21 @@ static void test_a_framework_hears_of_a_reboot(void **state)
                 "\"agent_id\":{\"value\":\"M-S0\"}}]}");
     const Mesos__V1__TaskStatus *status =
         stream_next(&c->s, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE)->update->status;
-    assert_string_equal(status->message,
-                        "Reconciliation: Task is unknown to the agent; the machine has restarted");
+    assert_string_equal(status->message, message);
     assert_non_null(status->unreachable_time);
+}
+
+static void test_a_framework_hears_of_a_reboot(void **state)
+{
+    expect_unknown_task(*state, "",
+                        "Reconciliation: Task is unknown to the agent; the machine has restarted");
+}
+
+static void test_a_framework_hears_of_a_cleanup(void **state)
+{
+    expect_unknown_task(*state, "\"was_cleaned_up\":true,",
+                        "Reconciliation: Task is unknown to the agent; the agent was started with "
+                        "--recover=cleanup");
 }
 
 int main(void)
@@ -102,6 +113,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_new_agent),
         TEST(test_a_framework_hears_of_a_reboot),
+        TEST(test_a_framework_hears_of_a_cleanup),
         TEST(test_an_agent_that_was_disconnected),
         TEST(test_an_agent_whose_old_link_is_open),
         TEST(test_an_agent_that_has_changed),

@@ -6,6 +6,7 @@ import { ApiError, errorOfChange, request } from '../data.js';
 import { number } from '../format.js';
 import { reader } from '../live.js';
 import { mayLeave, useDraft } from '../router.js';
+import { isRefusedByAcls } from '../sentences.js';
 import { said, t } from '../words.js';
 import { Failure, Skeleton } from './bits.js';
 
@@ -16,7 +17,7 @@ export function operatorCall(type, body, path = '/api/v1') {
     body: JSON.stringify({ type, [type.toLowerCase()]: body }),
   }).catch((error) => {
     if (error.status === 401) throw new ApiError(401, t('This needs a login.'));
-    if (error.text !== '403 Forbidden.') throw errorOfChange(error);
+    if (!isRefusedByAcls(error)) throw errorOfChange(error);
     throw new ApiError(403, t('The access rules (--acls) do not allow you to do this.'));
   });
 }

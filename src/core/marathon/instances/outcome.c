@@ -10,11 +10,13 @@
 #include "model/causes.h"
 #include "model/task_start.h"
 
-// A power cut may take all that an agent knew of a task. The master tells when the agent returned.
+// A power cut or a cleanup may take all that an agent knew of a task. The master tells when the
+// agent returned.
 static bool may_be_lost_in_reboot(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     enum code cause = status_cause(status);
-    if (cause != CODE_UNKNOWN_AFTER_REBOOT && cause != CODE_REBOOTED)
+    if (cause != CODE_UNKNOWN_AFTER_REBOOT && cause != CODE_UNKNOWN_AFTER_CLEANUP &&
+        cause != CODE_REBOOTED)
         return false;
     if (status->unreachable_time == NULL)
         return true;
@@ -160,6 +162,8 @@ static void read_exit(const Mesos__V1__TaskStatus *status, struct outcome *outco
         return;
     outcome->exit = WIFEXITED(end) ? EXIT_WITH_CODE : EXIT_BY_SIGNAL;
     outcome->number = (uint8_t)(WIFEXITED(end) ? WEXITSTATUS(end) : WTERMSIG(end));
+    if (outcome->message_code == CODE_OTHER)
+        outcome->message_code = CODE_EXITED;
     outcome->is_only_exit = outcome->number != 0 && strchr(outcome->message, ':') == NULL;
 }
 
