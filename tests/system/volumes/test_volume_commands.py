@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 
 import pytest
@@ -58,6 +59,8 @@ def test_the_life_of_a_named_volume(site):
         mesos.fails("volume create odd --size=" + size, USAGE, "is no size")
     site.deploy("db", {"volume": "data", "containerPath": "data"})
     site.wait_starts("data", 1)
+    assert re.search(r"Disk: +512MB/\S+ \(512MB reserved for volumes\)", mesos("node info n1"))
+    assert mesos.json("node info n1")["volume_resources"]["disk"] == 512
     assert "data at data" in mesos("app info db")
     first, original = site.path("data"), site.info("data")["id"]
     (first / "rows").write_bytes(os.urandom(3 << 20))

@@ -60,15 +60,66 @@ static double sum_of(const struct cli_node *node, const char *list, const char *
     return sum;
 }
 
-// Returns NULL if the node has none of it, or if that is not known.
-static const char *use_of(struct cli *cli, const struct cli_node *node, const char *name)
+// Whether it is a persistent volume, or is reserved beside the volumes of an app's instance.
+static bool is_for_volumes(const struct json_tree *resource)
+{
+    const struct json_tree *last = json_tree_get(resource, "reservations")->last;
+    last = last != NULL ? last : json_tree_get(resource, "reservation");
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(last, "labels"), "labels"), label)
+        if (strcmp(json_tree_text(label, "key"), "marathon_task_id") == 0)
+            return true;
+    return json_tree_has(json_tree_get(resource, "disk"), "persistence");
+}
+
+static double sum_for_volumes(const struct json_tree *resources, const char *name)
+{
+    double sum = 0;
+    JSON_TREE_FOREACH (resources, one)
+        if (strcmp(json_tree_text(one, "name"), name) == 0 && is_for_volumes(one))
+            sum += json_tree_number(json_tree_get(one, "scalar"), "value");
+    return sum;
+}
+
+// With `is_used`, it counts only what tasks have among their resources. No named volume is that.
+static double reserved_for_volumes(const struct cli_node *node, const char *name, bool is_used)
+{
+    double sum = 0;
+    NODE_AGENTS_FOREACH (node, agent) {
+        if (is_used)
+            sum += sum_for_volumes(json_tree_get(agent->json, "used_resources_full"), name);
+        else
+            JSON_TREE_FOREACH (json_tree_get(agent->json, "reserved_resources_full"), role)
+                sum += sum_for_volumes(role, name);
+    }
+    return sum;
+}
+
+static const char *amount_text(struct cli *cli, const char *name, double amount)
 {
     bool is_size = strcmp(name, "mem") == 0 || strcmp(name, "disk") == 0;
-    const char *(*text)(struct arena *, double) = is_size ? cli_text_megabytes : cli_text_amount;
+    return is_size ? cli_text_megabytes(cli->arena, amount) : cli_text_amount(cli->arena, amount);
+}
+
+// Counts what tasks use, and what volumes keep from other tasks. Returns NULL if the node has none
+// of it, or if that is not known.
+static const char *use_of(struct cli *cli, const struct cli_node *node, const char *name)
+{
     double total = sum_of(node, "resources", name), used = sum_of(node, "used_resources", name);
+    double idle = reserved_for_volumes(node, name, false) - reserved_for_volumes(node, name, true);
     if (total == 0)
         return NULL;
-    return arena_printf(cli->arena, "%s/%s", text(cli->arena, used), text(cli->arena, total));
+    return arena_printf(cli->arena, "%s/%s", amount_text(cli, name, idle > 0 ? used + idle : used),
+                        amount_text(cli, name, total));
+}
+
+static const char *explain_use(struct cli *cli, const struct cli_node *node, const char *name)
+{
+    const char *use = use_of(cli, node, name);
+    double reserved = reserved_for_volumes(node, name, false);
+    if (use == NULL || reserved == 0)
+        return use;
+    return arena_printf(cli->arena, "%s (%s reserved for volumes)", use,
+                        amount_text(cli, name, reserved));
 }
 
 static const char *kind_of(const struct cli_node *node)
@@ -116,6 +167,12 @@ static struct json_tree *describe(struct cli *cli, const struct cli_node *node)
     if (node->agents != NULL && node->agents->presence == AGENT_IS_REGISTERED) {
         json_tree_set(json, "resources", list_amounts(cli, node, "resources"));
         json_tree_set(json, "used_resources", list_amounts(cli, node, "used_resources"));
+        struct json_tree *reserved = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+        for (size_t i = 0; i < ARRAY_COUNT(amount_names); i++)
+            json_tree_set(reserved, amount_names[i],
+                          json_tree_new_double(cli->arena,
+                                               reserved_for_volumes(node, amount_names[i], false)));
+        json_tree_set(json, "volume_resources", reserved);
         json_tree_set(json, "volumes", cli_node_volumes(cli, node));
     }
     return json;
@@ -206,7 +263,7 @@ int cli_node_info(struct cli *cli, struct error *err)
     cli_field(cli, "Agent", cli_node_join(cli, list_agent_ids(cli, node), ", "));
     cli_field(cli, "Labels", cli_node_join(cli, cli_node_labels(cli, node), " "));
     for (size_t i = 0; i < ARRAY_COUNT(amount_names); i++)
-        cli_field(cli, titles[i], use_of(cli, node, amount_names[i]));
+        cli_field(cli, titles[i], explain_use(cli, node, amount_names[i]));
     cli_field(cli, "Volumes", cli_node_join(cli, cli_node_volumes(cli, node), ", "));
     NODE_AGENTS_FOREACH (node, agent)
         if (r == 0)
