@@ -248,6 +248,7 @@ static void note_launch(struct restores *r, const Mesos__V1__TaskInfo *info)
     launch->agent_id = mem_strdup(info->agent_id->value);
     launch->app = restore_app_of(launch->id);
     launch->called_at = restore_tick(r);
+    launch->is_from_plain_copy = r->has_had_plain_copy;
     launch->namesake = map_put(&r->by_task_id, launch->id, launch);
     list_append(&r->launches, &launch->link);
     map_put(&r->agent_ids, launch->agent_id, r);
@@ -442,6 +443,10 @@ bool restore_books_begin_command(struct restores *r, struct exec_task *task)
             return false;
         }
     }
+    for (const struct launch *one = launch->namesake; one != NULL; one = one->namesake)
+        REQUIRE(r->sim, launch->is_from_plain_copy || !is_live(r, one),
+                "two tasks have the id %s: on %s, and now on %s", one->id, one->agent_id,
+                launch->agent_id);
     launch->begun_at = restore_tick(r);
     for (size_t i = 0; i < launch->volume_count; i++) {
         struct book_volume *volume = launch->volumes[i];

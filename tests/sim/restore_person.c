@@ -210,7 +210,8 @@ static void remove_unused_volumes(struct restores *r, size_t app)
 }
 
 // Returns the request of the first warning that advises a wipe, or NULL.
-static const char *find_wipe(struct restores *r, const struct json_tree *warnings)
+static const char *find_wipe(struct restores *r, const struct json_tree *warnings,
+                             const char **ret_warning)
 {
     JSON_TREE_FOREACH (warnings, warning) {
         const char *start = strstr(warning->text, "DELETE /v2/apps/");
@@ -218,6 +219,7 @@ static const char *find_wipe(struct restores *r, const struct json_tree *warning
         if (end == NULL)
             continue;
         start += strlen("DELETE ");
+        *ret_warning = warning->text;
         return arena_printf(r->sim->scratch, "%.*s?wipe=true", (int)(end - start), start);
     }
     return NULL;
@@ -233,7 +235,8 @@ static bool are_agents_back(const struct sim *sim)
 }
 
 // She wipes only if she reads that advice in two rounds in which all agents are back. Then the
-// instance's volumes do not exist. Hence that is no order to destroy data.
+// instance's volumes do not exist. Hence that is an order only for the volumes that the warning
+// names as the instance's remaining ones.
 static void follow_warnings(struct restores *r, size_t app)
 {
     const struct json_tree *warnings = json_tree_get(restore_show_app(r, app).json, "warnings");
@@ -243,9 +246,13 @@ static void follow_warnings(struct restores *r, size_t app)
         if (strstr(warning->text, "`mesos volume remove`") != NULL)
             remove_unused_volumes(r, app);
     }
-    const char *wipe = are_agents_back(r->sim) ? find_wipe(r, warnings) : NULL;
+    const char *advice = NULL;
+    const char *wipe = are_agents_back(r->sim) ? find_wipe(r, warnings, &advice) : NULL;
     if (wipe != NULL && strcmp(wipe, r->apps[app].advised_wipe) == 0) {
         mark(r->sim, MARK_PERSON_FREED_INSTANCE);
+        MAP_FOREACH (&r->volumes, entry)
+            if (strstr(advice, entry->key) != NULL)
+                ((struct book_volume *)entry->value)->ordered_at = restore_tick(r);
         restore_ask(r, "DELETE", wipe, "");
     }
     text_format(r->apps[app].advised_wipe, sizeof(r->apps[app].advised_wipe), "%s",

@@ -111,6 +111,7 @@ static void put_copy_back(struct restores *r, size_t slot, bool is_sealed)
     disk_replace(&r->all->disk, copy->items, copy->count + is_sealed);
     r->plain_copy_at = is_sealed ? 0 : copy->taken_at;
     r->is_copy_of_takeover = !is_sealed && has_record(copy, "inheritance", "\"tasks\":true");
+    r->has_had_plain_copy |= !is_sealed;
     r->is_lost = false;
     LIST_FOREACH (&r->launches, struct launch, link, launch)
         launch->is_known = (launch->copies >> slot) & 1u;

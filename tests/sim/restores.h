@@ -44,8 +44,9 @@ struct launch {
     bool is_known;                         // the present state has made it
     unsigned copies;                       // a bit for each copy that has made it
     bool has_begun, is_killed;
-    bool is_told_away;     // unreachable, lost or unknown, so the service may give it up
-    bool is_told_finished; // by its agent
+    bool is_from_plain_copy; // or from a state that may descend from such a copy
+    bool is_told_away;       // unreachable, lost or unknown, so the service may give it up
+    bool is_told_finished;   // by its agent
 };
 
 struct book_app {
@@ -80,7 +81,8 @@ struct restores {
     uint64_t plain_copy_at; // the state is a copy without a seal from then; 0: it is not
     // That copy still expects the tasks of a lost state, and cannot tell newer tasks from those.
     bool is_copy_of_takeover;
-    bool is_lost; // the state was lost, and no copy has replaced it
+    bool has_had_plain_copy; // ever
+    bool is_lost;            // the state was lost, and no copy has replaced it
     // ---- restore_books.c ----
     struct list launches;
     struct map by_task_id; // the newest launch

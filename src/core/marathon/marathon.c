@@ -219,6 +219,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     listing_ask_soon(m);
     closings_take_subscribed(m);
     nodes_note_subscribed(m);
+    runs_note_subscribed(m);
     silent_forget_list(m);
     roles_repeat(m);
     offers_drop(m);

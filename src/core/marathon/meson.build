@@ -189,6 +189,7 @@ marathon_sources = files(
   'volumes/reservation_stray.c',
   'volumes/reservation_user.c',
   'volumes/volume.c',
+  'volumes/volume_limit.c',
   'volumes/volume_mount.c',
   'volumes/volume_move.c',
   'volumes/volume_offer.c',

@@ -767,9 +767,53 @@ static void test_the_loss_of_a_task_makes_no_choice(void **state)
     }
 }
 
+static void destroy_volume(struct world *w, const char *path)
+{
+    Mesos__V1__Resource **all;
+    size_t count = resources_to_proto(w->agents[0].left, w->arena, RESOURCES_OLD_FORM, false, &all);
+    for (size_t i = 0; i < count; i++) {
+        AUTO_RESOURCES struct resources *volume = NULL;
+        if (all[i]->disk == NULL || strcmp(all[i]->disk->volume->container_path, path) != 0)
+            continue;
+        assert_int_equal(resources_from_proto(&all[i], 1, &volume, NULL), 0);
+        resources_subtract(w->agents[0].left, volume);
+    }
+}
+
+// After a move, a person removes the old copies one by one.
+static void test_an_instance_that_lacks_one_volume_has_a_way_out(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 1);
+    change(&s, "POST", "/v2/apps",
+           "{'id':'/"
+           "db','cmd':'x','container':{'volumes':[{'containerPath':'a','persistent':{'size':9}},"
+           "{'containerPath':'b','persistent':{'size':9}}]}}",
+           201);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+    destroy_volume(w, "b");
+    story_restore(&s);
+    story_pass(&s, 70);
+    world_get(w, "/v2/apps/db");
+    story_pass(&s, 5);
+    world_get(w, "/v2/apps/db");
+    const char *text = strstr(w->answer.body.data, "has only some of its volumes: db#a#");
+    assert_non_null(text);
+    assert_null(strstr(text, "db#b#"));
+    assert_int_equal(world_count(w, "/db"), 0);
+    text = strstr(text, "/v2/apps/db/tasks/");
+    change(&s, "DELETE", arena_strndup(w->arena, text, strcspn(text, " ")), NULL, 200);
+    story_pass(&s, 40);
+    assert_int_equal(world_count(w, "/db"), 1);
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_instance_that_lacks_one_volume_has_a_way_out),
         cmocka_unit_test(test_only_destroyed_volumes_leave_no_choice),
         cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
         cmocka_unit_test(test_the_idle_volume_of_a_late_agent_is_listed),

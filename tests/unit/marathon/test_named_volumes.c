@@ -422,6 +422,48 @@ static void test_a_backup_unseals_nothing(void **state)
     finish(&c);
 }
 
+// A later state may have found the volume again, and have written to it.
+static void test_a_backup_removes_nothing(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "DELETE", "/v2/apps/db", "", 200, "");
+    pass(&c, 10);
+    w->agents[1].is_inactive = true;
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    map_put(&w->stored, "backup", TEXT("{}"));
+    restart(&c);
+    w->agents[1].is_inactive = false;
+    pass(&c, 100);
+    assert_string_equal(list(&c), "data a1 100 ready");
+    finish(&c);
+}
+
+static void test_a_backup_creates_no_volume_that_was_replaced(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    struct map backup = MAP_INIT;
+    w->agents[0].is_inactive = w->agents[2].is_inactive = true;
+    send(&c, "POST", "/v2/volumes", "{'name':'data','size':100}", 201, "creating");
+    MAP_FOREACH (&w->stored, entry)
+        map_put(&backup, entry->key, entry->value);
+    pass(&c, 20);
+    send(&c, "DELETE", "/v2/volumes/data", "", 204, "");
+    w->agents[2].is_inactive = false;
+    pass(&c, 200);
+    send(&c, "POST", "/v2/volumes", "{'name':'data','size':50,'node':'a2'}", 201, "");
+    pass(&c, 20);
+    map_free(&w->stored);
+    w->stored = backup;
+    restart(&c);
+    pass(&c, 200);
+    assert_string_equal(list(&c), "data a2 50 ready");
+    finish(&c);
+}
+
 static void forget_volumes(struct cluster *c)
 {
     MAP_FOREACH (&c->w.stored, entry)
@@ -562,6 +604,61 @@ static void test_members_have_only_their_own(void **state)
     finish(&c);
 }
 
+static struct world *begin_as_ann(struct cluster *c)
+{
+    struct world *w = begin(c);
+    set_roster(w, "member");
+    w->options.roster = roster;
+    restart(c);
+    w->login = "ann";
+    return w;
+}
+
+#define SIZED(name, size) "{'volume':'" name "','containerPath':'data','size':" #size "}"
+
+static void test_a_member_gets_half_of_a_nodes_disk(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_as_ann(&c);
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':501}", 403, "half of a node's disk");
+    send(&c, "POST", "/v2/apps", APP("/x", "", SIZED("x", 501)), 403, "--max-volume-disk");
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':400,'node':'a0'}", 201, "");
+    send(&c, "POST", "/v2/volumes", "{'name':'y','size':101,'node':'a0'}", 403, "only 100 MB");
+    send(&c, "POST", "/v2/volumes", "{'name':'y','size':200,'node':'a1'}", 201, "");
+    send(&c, "POST", "/v2/apps", APP("/z", "", SIZED("z", 400)), 201, "");
+    pass(&c, 30);
+    assert_int_equal(world_task(w, "/z", 0)->agent, 2);
+    send(&c, "POST", "/v2/volumes/x/resize", "{'size':501}", 403, "half");
+    send(&c, "POST", "/v2/volumes/y/move", "{'node':'a0'}", 403, "half");
+    w->login = "zoe";
+    send(&c, "POST", "/v2/volumes/y/move", "{'node':'a0'}", 202, "");
+    finish(&c);
+}
+
+static void test_an_admin_limits_a_users_volumes(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_as_ann(&c);
+    w->login = "zoe";
+    send(&c, "PUT", "/v1/queue/users/*", "{'maxVolumeDisk':900}", 200, "\"maxVolumeDisk\":900");
+    restart(&c);
+    w->login = "ann";
+    send(&c, "POST", "/v2/apps", APP("/late", "'instances':0,", SIZED("late", 200)), 201, "");
+    send(&c, "POST", "/v2/volumes", "{'name':'x','size':800}", 201, "");
+    send(&c, "POST", "/v2/volumes", "{'name':'y','size':101}", 403, "900 MB in all");
+    send(&c, "PUT", "/v2/apps/late", "{'instances':1}", 200, "");
+    pass(&c, 30);
+    assert_int_equal(w->task_count, 0);
+    send(&c, "GET", "/v2/apps/late", "", 200, "900 MB in all");
+    w->login = "zoe";
+    send(&c, "PUT", "/v1/queue/users/ann", "{'maxVolumeDisk':1000}", 200, "");
+    pass(&c, 30);
+    assert_int_equal(w->task_count, 1);
+    finish(&c);
+}
+
 static void test_an_apps_own_volumes_move_together(void **state)
 {
     (void)state;
@@ -669,6 +766,25 @@ static void test_an_instance_moves_only_when_all_its_volumes_are_copied(void **s
     finish(&c);
 }
 
+// The move may have failed because the originals are lost.
+static void test_a_failed_move_keeps_a_complete_copy(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    send(&c, "POST", "/v2/apps", APP("/db", "'constraints':[['hostname','IS','a1']],", OWN_VOLUMES),
+         201, "");
+    pass(&c, 20);
+    c.slow_prefix = "db#b#";
+    send(&c, "POST", path_of(&c, "a1", "/move"), "{'node':'a2'}", 202, "moving");
+    pass(&c, 100);
+    c.copy_status = 507;
+    pass(&c, 200);
+    assert_non_null(strstr(list(&c), "db#a# a2 100 spare"));
+    assert_null(strstr(list(&c), "db#b# a2"));
+    finish(&c);
+}
+
 static void test_a_volume_stays_while_its_app_is_between_two_tasks(void **state)
 {
     (void)state;
@@ -715,6 +831,9 @@ int main(void)
         cmocka_unit_test(test_a_resize_needs_no_restart),
         cmocka_unit_test(test_a_resize_that_the_master_refuses_ends),
         cmocka_unit_test(test_a_backup_unseals_nothing),
+        cmocka_unit_test(test_a_failed_move_keeps_a_complete_copy),
+        cmocka_unit_test(test_a_backup_creates_no_volume_that_was_replaced),
+        cmocka_unit_test(test_a_backup_removes_nothing),
         cmocka_unit_test(test_a_move_survives_a_restart_at_any_time),
         cmocka_unit_test(test_a_move_that_fails_returns_to_the_original),
         cmocka_unit_test(test_a_loaded_move_that_is_cancelled_keeps_its_target),
@@ -724,6 +843,8 @@ int main(void)
         cmocka_unit_test(test_a_volume_is_lost_with_a_node_that_is_marked_gone),
         cmocka_unit_test(test_bad_requests_change_nothing),
         cmocka_unit_test(test_members_have_only_their_own),
+        cmocka_unit_test(test_a_member_gets_half_of_a_nodes_disk),
+        cmocka_unit_test(test_an_admin_limits_a_users_volumes),
         cmocka_unit_test(test_an_apps_own_volumes_move_together),
         cmocka_unit_test(test_a_volume_without_a_filled_copy_can_be_removed),
         cmocka_unit_test(test_an_apps_sealed_volume_is_opened_by_a_choice),

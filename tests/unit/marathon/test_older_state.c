@@ -2,6 +2,8 @@
 //
 // An older copy of the state ends no task of an app that is newer, and loses no volume.
 
+#include <stdlib.h>
+
 #include "older_stories.h"
 
 #define DB                                                                                         \
@@ -73,6 +75,30 @@ static void test_an_instance_follows_the_agent_of_its_task(void **state)
     story_restore(&s);
     const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
     assert_string_equal(json_tree_text(task, "slaveId"), w->agents[1 - first].name);
+    story_end(&s);
+}
+
+// Outside a deployment, a new instance would take the place.
+static void test_a_restored_instance_skips_the_ids_of_its_successors(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 1);
+    change(&s, "POST", "/v2/apps", WEB, 201);
+    story_save(&s);
+    story_restore(&s);
+    w->holds_tasks = true;
+    change(&s, "PUT", "/v2/apps/web", "{'cmd':'y','upgradeStrategy':{'maximumOverCapacity':0}}",
+           200);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    world_store(w);
+    story_restart(&s);
+    story_pass(&s, 10);
+    size_t size = strlen(w->tasks[0].id) - strlen("1");
+    unsigned long number = 0;
+    for (size_t at = 1; at < w->task_count; at++)
+        if (strncmp(w->tasks[at].id, w->tasks[0].id, size) == 0)
+            number = strtoul(w->tasks[at].id + size, NULL, 10);
+    assert_in_range(number, 10000, 1000001);
     story_end(&s);
 }
 
@@ -618,6 +644,7 @@ int main(void)
         WITH_BOTH(test_newer_tasks_become_instances),
         WITH_BOTH(test_an_instance_keeps_the_later_of_two_tasks),
         WITH_BOTH(test_an_instance_follows_the_agent_of_its_task),
+        WITH(backup, test_a_restored_instance_skips_the_ids_of_its_successors),
         WITH_BOTH(test_an_older_health_check_spares_newer_tasks),
         WITH_BOTH(test_an_app_says_why_it_waits),
         WITH_BOTH(test_surplus_tasks_stay_until_a_user_acts),

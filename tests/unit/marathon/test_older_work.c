@@ -269,6 +269,34 @@ static void test_an_early_release_kills_no_task(void **state)
     story_end(&s);
 }
 
+// A new master does not know the tasks of an agent that is away, so it refuses no id.
+static void test_a_release_gives_no_id_of_an_absent_agents_task(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
+    story_save(&s);
+    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+    w->agents[w->tasks[0].agent].is_away = true;
+    for (size_t restores = 1; restores <= 2; restores++) {
+        story_restore(&s);
+        story_restart(&s);
+        story_pass(&s, 3);
+        change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+        assert_int_equal(w->task_count, restores + 1);
+        for (size_t at = 0; at < restores; at++)
+            assert_string_not_equal(w->tasks[restores].id, w->tasks[at].id);
+        if (restores > 1)
+            continue;
+        w->agents[w->tasks[0].agent].is_away = false;
+        story_pass(&s, 30);
+        assert_true(w->tasks[0].is_killed && !w->tasks[1].is_killed);
+        w->agents[w->tasks[1].agent].is_away = true;
+        s.forgotten = 1;
+    }
+    story_end(&s);
+}
+
 // ---- jobs ----
 
 static void test_a_newer_run_of_a_job_is_active(void **state)
@@ -800,6 +828,7 @@ int main(void)
         WITH_BOTH(test_nothing_starts_over_unlisted_ranks),
         WITH(backup, test_a_cancel_reaches_a_task_that_returns_late),
         WITH_BOTH(test_an_early_release_kills_no_task),
+        WITH(backup, test_a_release_gives_no_id_of_an_absent_agents_task),
         WITH_BOTH(test_a_newer_run_of_a_job_is_active),
         WITH_BOTH(test_a_retry_of_a_job_goes_on),
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),

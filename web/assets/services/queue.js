@@ -4,7 +4,7 @@
 import { html, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href } from '../router.js';
-import { RESOURCES, amountOf, duration, number, percent } from '../format.js';
+import { RESOURCES, amountOf, duration, megabytes, number, percent } from '../format.js';
 import { said, t, tn } from '../words.js';
 import { AgentState, Meter, PageHead, Pill, Section, Use } from '../parts/bits.js';
 import { DataTable } from '../parts/table.js';
@@ -75,10 +75,11 @@ export function Pending() {
 const fraction = (part) => html`<span class="use"><span>${percent(part, 1)}</span><${Meter} used=${part} total=${1} label=${percent(part, 1)} /></span>`;
 
 /** @param {Amounts} limits */
-function limitsOf({ maxCpus, maxMem, maxGpus, maxRunning }) {
+function limitsOf({ maxCpus, maxMem, maxGpus, maxRunning, maxVolumeDisk }) {
   const amounts = Object.entries({ cpus: maxCpus, mem: maxMem, gpus: maxGpus }).filter(([, most]) => most !== undefined);
   const texts = amounts.map(([name, most]) => amountOf(name, most));
   if (maxRunning !== undefined) texts.push(t('{0} running', number(maxRunning)));
+  if (maxVolumeDisk !== undefined) texts.push(t('{0} for volumes', megabytes(maxVolumeDisk)));
   return texts.join(', ') || '–';
 }
 

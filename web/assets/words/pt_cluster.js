@@ -435,6 +435,7 @@ export default {
   '{0} others': 'outros {0}',
   '{0} rescinded': '{0} retiradas',
   '{0} running': '{0} em execução',
+  '{0} for volumes': '{0} para volumes',
   '{0} task': '{0} tarefa',
   '{0} tasks': '{0} tarefas',
   '{0} problem': '{0} problema',

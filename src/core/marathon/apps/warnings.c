@@ -200,6 +200,26 @@ static void warn_of_wishes(struct rest_call *c, const struct app *app)
 
 // ---- volumes ----
 
+// `path` is the instance's in the API.
+static void warn_of_missing_volumes(struct rest_call *c, const struct instance *i, const char *path)
+{
+    AUTO_BUF struct buf remaining = BUF_INIT;
+    reservation_put_remaining(i, &remaining);
+    if (remaining.size > 0)
+        rest_warn(c,
+                  "%s: an instance cannot start, because the agent %s has only some of its "
+                  "volumes: %s. Export those if you need them. DELETE %s?wipe=true destroys them, "
+                  "and frees the instance for spare volumes, or new ones",
+                  i->app->id, reservation_agent_with_data(i), remaining.data, path);
+    else
+        rest_warn(c,
+                  "%s: an instance waits for volumes which the master does not "
+                  "list on the agent %s. If they were destroyed, DELETE "
+                  "%s?wipe=true frees it for spare volumes, or new ones. That destroys "
+                  "whatever volumes it has by then, so check first that it still waits",
+                  i->app->id, reservation_agent_with_data(i), path);
+}
+
 // Only a person decides that an agent's volumes are lost.
 static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
 {
@@ -213,12 +233,7 @@ static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
                                ? arena_printf(c->arena, "/v2/pods%s::instances/%s", app->id, i->id)
                                : arena_printf(c->arena, "/v2/apps%s/tasks/%s", app->id, i->id);
         if (reservation_is_missing(i)) {
-            rest_warn(c,
-                      "%s: an instance waits for volumes which the master does not "
-                      "list on the agent %s. If they were destroyed, DELETE "
-                      "%s?wipe=true frees it for spare volumes, or new ones. That destroys "
-                      "whatever volumes it has by then, so check first that it still waits",
-                      app->id, agent_id, path);
+            warn_of_missing_volumes(c, i, path);
             continue;
         }
         if (reservation_lacks_room(i))

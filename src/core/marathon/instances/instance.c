@@ -209,6 +209,7 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
 
 void instance_start_again(struct instance *i)
 {
+    i->skips_ids |= i->is_doubted;
     instance_clear_task(i);
     instance_set_state(i->marathon, i, INSTANCE_SCHEDULED);
 }

@@ -62,6 +62,7 @@ struct instance {
     int64_t killed_at;  // ms since 1970: when the master was first asked
     int64_t due_at;     // ms: the task's deadline; 0: its grace period applies
     bool is_doubted;    // its task is from before a restore, so the state may lack its successors
+    bool skips_ids;     // a lost state may have given the id of its next task
     bool is_loaded;     // it is from the stored state, which may be an older copy
     bool is_unanswered; // the master has not answered its reconciliation yet
     bool is_silent;     // its agent has fallen silent, and nothing is known since (silent.h)

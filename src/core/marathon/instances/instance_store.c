@@ -25,6 +25,8 @@ static char *store_instance(const struct instance *i)
     JSON_KEY_I64(&w, "incarnation", i->incarnation);
     if (i->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
+    if (i->skips_ids)
+        JSON_KEY_BOOL(&w, "skipsIds", true);
     if (i->wish != NULL) {
         DOC_OPEN_OBJECT(&w, "wish");
         JSON_KEY_STRING(&w, "agent", i->wish->agent_id);
@@ -114,6 +116,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_killing = json_tree_is_true(json, "killing");
     i->killed_at = json_tree_integer(json, "killed");
     i->due_at = json_tree_integer(json, "due");
+    i->skips_ids = json_tree_is_true(json, "skipsIds");
     i->is_doubted = json_tree_is_true(json, "doubted");
     i->is_reclaimed = json_tree_is_true(json, "reclaimed");
     i->is_silent = json_tree_is_true(json, "silent");

@@ -24,13 +24,14 @@ static bool launch(struct placing *p, struct run *run, uint32_t position, struct
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct instance **ranks = arena_calloc(arena, run->nodes, sizeof(*ranks));
     struct resources **found = arena_calloc(arena, run->nodes, sizeof(*found));
+    uint32_t launches = run_pass_lost_launches(run, position);
     bool is_whole = true;
     for (uint32_t rank = 0; rank < run->nodes; rank++) {
         struct instance *i = ranks[rank] =
             instance_new(p->marathon, p->app, run_instance_id(run, position, rank, arena));
         i->position = position;
         i->rank = rank;
-        i->incarnation = run_element(run, position)->launches;
+        i->incarnation = launches;
         if (run_opens_paths(run))
             i->start_marks =
                 (int64_t)prng_below(&p->marathon->prng, UINT64_C(1) << 2 * START_MARK_BITS) | 1;

@@ -96,8 +96,9 @@ enum limit { LIMIT_CPUS, LIMIT_MEM, LIMIT_GPUS, LIMIT_RUNNING, LIMITS };
 struct terms {
     double weight;        // 0: not set
     int64_t most[LIMITS]; // -1: not set
+    int64_t volume_disk;  // MB; -1: not set
 };
-#define TERMS_NONE ((struct terms){.most = {-1, -1, -1, -1}})
+#define TERMS_NONE ((struct terms){.most = {-1, -1, -1, -1}, .volume_disk = -1})
 
 // A user's part in the queue. It exists while she has work, terms, an account, or recent use.
 struct share {

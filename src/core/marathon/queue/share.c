@@ -18,6 +18,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/queue.h"
 #include "marathon/queue/queue_parts.h"
+#include "marathon/volumes/volume.h"
 #include "model/value.h"
 
 #define HALF_LIFE_S (7 * 86400.0)
@@ -151,7 +152,7 @@ bool share_has_terms(const struct share *share)
     for (size_t i = 0; i < LIMITS; i++)
         if (share->terms.most[i] >= 0)
             return true;
-    return share->terms.weight > 0;
+    return share->terms.weight > 0 || share->terms.volume_disk >= 0;
 }
 
 static bool is_forgotten(const struct share *share)
@@ -192,8 +193,17 @@ static void on_sweep_timer(struct timer *timer, struct instant now)
         timer_set(&m->timers, timer, now.mono + SWEEP_NS);
 }
 
+static int64_t find_volume_limit(const struct marathon *m, const char *user)
+{
+    const struct order *order = order_of(m);
+    const struct share *share = map_get(&order->shares, user);
+    share = share != NULL ? share : map_get(&order->shares, "*");
+    return share != NULL ? share_terms(order, share).volume_disk : -1;
+}
+
 void shares_begin(struct order *order)
 {
+    volumes_take_limits(order->marathon, find_volume_limit);
     list_init(&order->active);
     list_init(&order->unwritten);
     order->write_timer.run = on_write_timer;
@@ -317,6 +327,7 @@ struct terms share_terms(const struct order *order, const struct share *share)
     struct terms terms = share->terms, defaults = all != NULL ? all->terms : TERMS_NONE;
     for (size_t i = 0; i < LIMITS; i++)
         terms.most[i] = terms.most[i] >= 0 ? terms.most[i] : defaults.most[i];
+    terms.volume_disk = terms.volume_disk >= 0 ? terms.volume_disk : defaults.volume_disk;
     if (terms.weight == 0)
         terms.weight = defaults.weight > 0 ? defaults.weight : 1;
     return terms;
@@ -372,6 +383,8 @@ void share_set_terms(struct share *share, const Marathon__QueueUser *given)
         share->terms.most[LIMIT_GPUS] = scalar_from_double((double)given->max_gpus);
     if (given->has_max_running)
         share->terms.most[LIMIT_RUNNING] = given->max_running;
+    if (given->has_max_volume_disk)
+        share->terms.volume_disk = (int64_t)given->max_volume_disk;
 }
 
 void terms_put_limits(const struct terms *terms, struct json_writer *w)
@@ -385,6 +398,8 @@ void terms_put_limits(const struct terms *terms, struct json_writer *w)
         else
             json_i64(w, i == LIMIT_GPUS ? terms->most[i] / 1000 : terms->most[i]);
     }
+    if (terms->volume_disk >= 0)
+        JSON_KEY_I64(w, "maxVolumeDisk", terms->volume_disk);
 }
 
 void terms_put(const struct terms *terms, struct json_writer *w)

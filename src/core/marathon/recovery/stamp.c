@@ -78,6 +78,7 @@ void epochs_note_restore(struct marathon *m)
     epochs_keep_current(m);
     all->restored_at = marathon_now_ms(m);
     all->restored_version = all->loaded_version;
+    all->restored_number = all->loaded_number;
     all->has_restored = all->awaits_agents = true;
     all->backup_at = 0;
     marathon_keep(m, &stored_restored, "");
@@ -107,6 +108,15 @@ void stamp_task(const struct instance *i, const struct version *version, Mesos__
             WIRE_PUSH(labels, labels, one);
     task_add_label(labels, STAMP_LABEL, text, arena);
     task->labels = labels;
+}
+
+// The step follows from the random epoch, since the same backup may have been restored before.
+uint32_t stamp_skip_ids(struct marathon *m, uint32_t incarnation)
+{
+    enum { STEP_MIN = 10000, STEP_RANGE = 990000, SKIPPED_MAX = 2000000000 };
+    if (incarnation >= SKIPPED_MAX)
+        return incarnation + 1;
+    return incarnation + STEP_MIN + (uint32_t)(strtoull(m->epochs->current, NULL, 16) % STEP_RANGE);
 }
 
 bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp)
@@ -186,8 +196,9 @@ static char *write_restored(const struct marathon *m, const char *id)
 {
     (void)id;
     const struct epochs *all = m->epochs;
-    return mem_printf("{\"at\":%" PRId64 ",\"version\":%" PRId64 ",\"awaitsAgents\":%s}",
-                      all->restored_at, all->restored_version,
+    return mem_printf("{\"at\":%" PRId64 ",\"version\":%" PRId64 ",\"lastRun\":%" PRIu64
+                      ",\"awaitsAgents\":%s}",
+                      all->restored_at, all->restored_version, all->restored_number,
                       all->awaits_agents ? "true" : "false");
 }
 
@@ -200,6 +211,7 @@ static int read_restored(struct marathon *m, const struct stored_record *record,
     all->restored_version = json_tree_has(record->json, "version")
                                 ? json_tree_integer(record->json, "version")
                                 : INT64_MAX;
+    all->restored_number = (uint64_t)json_tree_integer(record->json, "lastRun");
     all->awaits_agents = json_tree_is_true(record->json, "awaitsAgents");
     return 0;
 }

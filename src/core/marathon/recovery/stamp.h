@@ -37,6 +37,7 @@ struct epochs {
     int64_t backup_at;        // ms, of the backup that is being loaded; 1: unknown; 0: it is none
     int64_t restored_at;      // ms, for people: the last restore; 0: there was none
     int64_t restored_version; // later versions are changes since that restore
+    uint64_t restored_number; // runs up to this number are from before that restore
     bool has_restored;        // that was in this process
     bool has_taken_over;      // this process is the first to see the tasks of a lost state
     bool has_listed_loss;     // some process has seen them
@@ -55,6 +56,9 @@ void epochs_disown(struct marathon *m);
 // Adds the stamp, in place of any label of that name from the definition.
 void stamp_task(const struct instance *i, const struct version *version, Mesos__V1__TaskInfo *task,
                 struct arena *arena);
+// Returns the number for the id of a task's successor, if a lost state may have given the next
+// ones.
+uint32_t stamp_skip_ids(struct marathon *m, uint32_t incarnation);
 // Returns false for a text that is no stamp. The strings are in the arena.
 bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp);
 enum task_origin stamp_origin(const struct marathon *m, const struct stamp *stamp);

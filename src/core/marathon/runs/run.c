@@ -509,8 +509,8 @@ void runs_free(struct marathon *m)
         run_free(CONTAINER_OF(all->all.last, struct run, in_all));
     timer_cancel(&m->timers, &all->expiry_timer);
     timer_cancel(&m->timers, &all->keep_timer);
-    struct map *maps[] = {&all->namesakes, &all->roles, &all->notes, &all->yielding,
-                          &all->backlogs};
+    struct map *maps[] = {&all->namesakes, &all->roles,    &all->notes,
+                          &all->yielding,  &all->backlogs, &all->twins};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
         map_free(maps[i]);
     buf_free(&all->chores);

@@ -202,6 +202,7 @@ struct runs {
     struct map namesakes;    // user and name -> struct tree of the active runs
     struct map roles;        // role -> how many active runs have it
     struct map notes;        // text -> struct note
+    struct map twins;        // ids of newer tasks that the present master knows -> any value
     uint64_t search_count;   // names each search, for the notes
     struct map yielding;     // kind -> any value: another role's guarantee comes first
     size_t yield_count;      // active runs with `yields`
@@ -368,6 +369,8 @@ void run_drop_reports(struct run *run);
 bool element_is_held_by_restore(const struct element *e);
 // Returns the message of a doubted element that waits, and its code.
 const char *element_tell_doubt(const struct element *e, unsigned *ret_code);
+// Returns the number after which the element's next task gets its id.
+uint32_t run_pass_lost_launches(const struct run *run, uint32_t position);
 // If the master has refused the launch since it has a task of that id, takes the launch back and
 // returns true. The instance is then freed.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/recovery/stamp.h"
 #include "marathon/runs/run.h"
@@ -273,6 +274,38 @@ static void reopen(struct run *run, uint32_t position)
     run_set_state(run, position, ELEMENT_PENDING);
 }
 
+void runs_note_subscribed(struct marathon *m)
+{
+    map_clear(&m->runs->twins);
+}
+
+static bool is_some_agent_away(const struct marathon *m)
+{
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct node *node = entry->value;
+        if (node->state == NODE_UNREACHABLE || node->is_disconnected)
+            return true;
+    }
+    return false;
+}
+
+// The master refuses the id of a task that it knows, and so keeps the element from running twice.
+// But a new master does not know the tasks of an agent that is away.
+uint32_t run_pass_lost_launches(const struct run *run, uint32_t position)
+{
+    struct marathon *m = run->marathon;
+    uint32_t launches = run_element(run, position)->launches;
+    if (run->number > m->epochs->restored_number || !is_some_agent_away(m))
+        return launches;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (uint32_t rank = 0; rank < run->nodes; rank++) {
+        const char *id = run_instance_id(run, position, rank, arena);
+        if (map_has(&m->runs->twins, arena_printf(arena, "%s._app.%u", id, launches + 1)))
+            return launches;
+    }
+    return stamp_skip_ids(m, launches) - 1;
+}
+
 static bool is_refused_as_twin(const Mesos__V1__TaskStatus *status)
 {
     enum code cause = status->state == TASK(ERROR) ? status_cause(status) : CODE_OTHER;
@@ -358,6 +391,8 @@ void runs_note_newer(struct marathon *m, const char *task_id, const struct newer
         inherit_kill(m, task_id);
         return;
     }
+    if (end == NULL)
+        map_put(&m->runs->twins, task_id, m);
     bool is_unlisted = has_unlisted_rank(&task);
     if (is_unlisted || run_element(task.run, task.position)->state != ELEMENT_PENDING)
         reopen(task.run, task.position);

@@ -39,6 +39,7 @@ void runs_resume(struct marathon *m); // call when the stored state is loaded
 void runs_free(struct marathon *m);
 
 // ---- a lost state, or an older copy. These ignore the tasks of other owners. ----
+void runs_note_subscribed(struct marathon *m);
 void runs_restore(struct marathon *m, int64_t backup_at);           // 0: that time is not known
 bool runs_lack_task(const struct marathon *m, const char *task_id); // it is newer than the state
 uint64_t runs_last_number(const struct marathon *m);

@@ -127,6 +127,8 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
         return WHY_RESERVATION;
     // As with an app's own volumes, a maintenance window does not keep a task from its data.
     double lacking_disk = volumes_lacking_disk(p->marathon, spec);
+    if (lacking_disk > 0 && !volumes_may_create(p->marathon, p->version, o->offer->agent_id->value))
+        return WHY_DISK;
     bool is_at_home = spec->mount_count > 0 && lacking_disk == 0 && !p->app->owner->is_planned;
     if (!spec->is_daemon && !is_at_home && closing_forbids(p->marathon, o->offer))
         return WHY_MAINTENANCE;

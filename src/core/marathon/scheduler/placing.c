@@ -112,7 +112,9 @@ static struct resources *take_resources(const struct spec *spec, struct offer *o
 static void fill(struct placing *p, struct instance *i, const struct offer *o, int32_t *ports)
 {
     const struct spec *spec = &p->version->spec;
-    i->incarnation++;
+    i->incarnation =
+        i->skips_ids ? stamp_skip_ids(p->marathon, i->incarnation) : i->incarnation + 1;
+    i->skips_ids = false;
     i->version = p->version->time;
     i->configured_at = p->version->configured_at;
     i->staged_at = marathon_now_ms(p->marathon);

@@ -72,6 +72,13 @@ void reservation_enlist(struct reservation *r, struct app *app)
     app_touch(app);
 }
 
+void kept_volume_clear(struct kept_volume *volume)
+{
+    mem_free(volume->path);
+    mem_free(volume->uuid);
+    mem_free(volume->id);
+}
+
 void reservation_free(struct reservation *r)
 {
     struct marathon *m = r->marathon;
@@ -85,11 +92,8 @@ void reservation_free(struct reservation *r)
     reservation_keep(r);
     mem_free(r->stray_of);
     mem_free(r->user);
-    for (size_t i = 0; i < r->volume_count; i++) {
-        mem_free(r->volumes[i].path);
-        mem_free(r->volumes[i].uuid);
-        mem_free(r->volumes[i].id);
-    }
+    for (size_t i = 0; i < r->volume_count; i++)
+        kept_volume_clear(&r->volumes[i]);
     doc_free_texts(r->values, r->value_count);
     mem_free(r->volumes);
     mem_free(r->role);
@@ -224,6 +228,14 @@ const char *reservation_agent_with_data(const struct instance *i)
 bool reservation_is_missing(const struct instance *i)
 {
     return i->reservation != NULL && i->reservation->is_missing;
+}
+
+void reservation_put_remaining(const struct instance *i, struct buf *out)
+{
+    const struct reservation *r = i->reservation;
+    for (size_t at = 0; at < r->volume_count; at++)
+        if (!r->volumes[at].is_missing)
+            buf_printf(out, "%s%s", out->size > 0 ? ", " : "", r->volumes[at].id);
 }
 
 bool reservation_lacks_room(const struct instance *i)

@@ -37,8 +37,9 @@ bool reservation_holds_data(const struct app *app); // some task was launched on
 const char *reservation_agent_with_data(const struct instance *i);
 // Returns whether the agent of its volumes has too little free for the app's definition.
 bool reservation_lacks_room(const struct instance *i);
-// Returns whether its volumes are older than a restore, and the master does not list them.
+// Returns whether its volumes are older than a restore, and the master does not list them all.
 bool reservation_is_missing(const struct instance *i);
+void reservation_put_remaining(const struct instance *i, struct buf *out); // the others' ids
 int64_t reservation_made_at(const struct instance *i); // ms; INT64_MAX: it has no volumes
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"
 

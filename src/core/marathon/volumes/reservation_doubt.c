@@ -196,7 +196,9 @@ int reservation_choose(struct reservation *r, struct error *err)
     if (app == NULL || app->is_removed)
         return error_set(err, -EINVAL, "The volume is being destroyed");
     if (r->is_missing)
-        return error_set(err, -ENOENT, "The master does not list the volume on the agent %s",
+        return error_set(err, -ENOENT,
+                         "The master does not list the volume, or another volume of the same "
+                         "instance, on the agent %s",
                          r->agent_id);
     size_t wanted = app->current.spec.instances;
     struct instance *unsure = r->holder == NULL ? find_unsure(app) : NULL;

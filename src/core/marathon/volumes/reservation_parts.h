@@ -17,8 +17,9 @@ enum { RESERVATION_OPERATIONS = 2 }; // to create one, or to free those of an of
 struct kept_volume {
     char *path; // in the sandbox
     char *uuid;
-    char *id;    // of the persistent volume
-    double size; // MB; 0: not seen yet
+    char *id;        // of the persistent volume
+    double size;     // MB; 0: not seen yet
+    bool is_missing; // as in its reservation, for this volume alone
 };
 
 struct reservation {
@@ -43,7 +44,8 @@ struct reservation {
     bool is_spare;       // an instance gets it only after all others
     bool is_live;        // the master's last list has a live task on it
     bool was_live;       // some list had, and nobody has killed that task
-    bool is_missing; // it is doubted, a spare or awaited, and that list shows its agent without it
+    // It is doubted, a spare or awaited, and that list shows its agent without some of its volumes.
+    bool is_missing;
     // For a stray (reservation_stray.c).
     bool is_stray;
     char *stray_of; // the id of the app in its label; "": that names none
@@ -72,6 +74,7 @@ struct reservation *reservation_new_stray(struct marathon *m, const char *id);
 void reservation_enlist(struct reservation *r, struct app *app); // a stray becomes the app's
 void reservation_keep(const struct reservation *r);              // has it written
 struct kept_volume *reservation_find_volume(const struct reservation *r, const char *id); // or NULL
+void kept_volume_clear(struct kept_volume *volume);
 void reservation_free(struct reservation *r);      // only forgets it; tells the master nothing
 void reservation_set_timer(struct reservation *r); // sets the timeout for its state
 void reservation_give_up(struct reservation *r);   // it is freed when it is next offered
@@ -130,7 +133,7 @@ void reservations_watch_agents(struct marathon *m); // goes on while there are r
 
 // ---- reservation_doubt.c ----
 // Returns whether an order to destroy must wait for the master's list, and asks for that. `r` is
-// NULL if only its id is remembered.
+// NULL if only its id is remembered, and for a copy of a volume.
 bool reservation_hold_order(struct marathon *m, const struct reservation *r, const char *agent_id);
 
 // ---- reservation_user.c ----

@@ -70,8 +70,29 @@ struct reservation *reservation_note(struct marathon *m, const Mesos__V1__Resour
     }
     if (has_changed)
         reservation_keep(r);
+    if (volume != NULL)
+        volume->is_missing = false;
     r->is_missing = false;
+    for (size_t i = 0; i < r->volume_count; i++)
+        r->is_missing |= r->volumes[i].is_missing;
     return r;
+}
+
+// A stray is only what the master has shown, so it loses the volumes that are gone.
+static void drop_missing_volumes(struct reservation *r)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < r->volume_count; i++)
+        if (r->volumes[i].is_missing)
+            kept_volume_clear(&r->volumes[i]);
+        else
+            r->volumes[count++] = r->volumes[i];
+    r->volume_count = count;
+    r->is_missing = false;
+    if (count > 0)
+        reservation_keep(r);
+    else
+        reservation_free(r);
 }
 
 static void note_listed(struct marathon *m, const struct json_tree *list, const char *agent_id)
@@ -108,6 +129,8 @@ void reservations_take_agents(struct marathon *m, const struct map *agents)
                 r->is_used && r->holder != NULL && r->holder->state == INSTANCE_SCHEDULED;
             r->is_missing = (r->is_doubted || r->is_spare || is_awaited) && agent != NULL &&
                             json_tree_has(agent, "reserved_resources_full");
+            for (size_t at = 0; at < r->volume_count; at++)
+                r->volumes[at].is_missing = r->is_missing;
         }
     }
     MAP_FOREACH (agents, agent)
@@ -115,7 +138,7 @@ void reservations_take_agents(struct marathon *m, const struct map *agents)
             note_listed(m, role, agent->key);
     MAP_FOREACH (&m->reservations->strays, entry)
         if (((struct reservation *)entry->value)->is_missing)
-            reservation_free(entry->value);
+            drop_missing_volumes(entry->value);
 }
 
 void reservations_look_again(struct marathon *m)

@@ -153,7 +153,7 @@ void copy_free(struct marathon *m, struct volume_copy *copy)
 void copy_remove(struct marathon *m, struct volume_copy *copy)
 {
     copy->state = COPY_REMOVING;
-    copy->is_unsettled = false;
+    copy->is_unsettled = copy->has_old_order = false;
     copy_keep(m, copy);
 }
 
@@ -267,21 +267,23 @@ static int read_copy(struct marathon *m, const struct stored_record *record, str
 {
     (void)err;
     const struct json_tree *json = record->json;
-    copy_add(m, &(struct volume_copy){
-                    .id = TEXT(record->id),
-                    .name = TEXT(json_tree_text(json, "name")),
-                    .user = TEXT(json_tree_text(json, "user")),
-                    .role = TEXT(json_tree_text(json, "role")),
-                    .agent_id = TEXT(json_tree_text(json, "agent")),
-                    .node = TEXT(json_tree_text(json, "node")),
-                    .reservation = doc_filled(json_tree_text(json, "reservation")),
-                    .path = doc_filled(json_tree_text(json, "path")),
-                    .size = json_tree_integer(json, "size"),
-                    .state = doc_is(json, "state", "removing") ? COPY_REMOVING
-                             : doc_is(json, "state", "new")    ? COPY_NEW
-                                                               : COPY_MADE,
-                    .is_unsettled = json_tree_is_true(json, "unsettled"),
-                });
+    copy_add(m,
+             &(struct volume_copy){
+                 .id = TEXT(record->id),
+                 .name = TEXT(json_tree_text(json, "name")),
+                 .user = TEXT(json_tree_text(json, "user")),
+                 .role = TEXT(json_tree_text(json, "role")),
+                 .agent_id = TEXT(json_tree_text(json, "agent")),
+                 .node = TEXT(json_tree_text(json, "node")),
+                 .reservation = doc_filled(json_tree_text(json, "reservation")),
+                 .path = doc_filled(json_tree_text(json, "path")),
+                 .size = json_tree_integer(json, "size"),
+                 .state = doc_is(json, "state", "removing") ? COPY_REMOVING
+                          : doc_is(json, "state", "new")    ? COPY_NEW
+                                                            : COPY_MADE,
+                 .is_unsettled = json_tree_is_true(json, "unsettled"),
+                 .has_old_order = doc_is(json, "state", "removing") || doc_is(json, "state", "new"),
+             });
     return 0;
 }
 

@@ -20,10 +20,14 @@
 extern const struct stored_kind stored_volume_copy, stored_volume; // in the order of loading
 void volumes_begin(struct marathon *m);
 void volumes_free(struct marathon *m);
-void volumes_restore(struct marathon *m); // the state is an older copy, so its moves are void
+void volumes_restore(struct marathon *m); // an older copy's moves and removals are void
 void volumes_settle(struct marathon *m);  // call in each step, before the offers are used
 bool volumes_need_step(const struct marathon *m);
 void volumes_add_roles(const struct marathon *m, struct map *roles); // as keys
+
+// Returns the MB that an admin allows the user's volumes, or -1 if none has set that.
+typedef int64_t volume_limit_fn(const struct marathon *m, const char *user);
+void volumes_take_limits(struct marathon *m, volume_limit_fn *find_limit);
 
 // ---- offers ----
 bool volumes_wait(const struct marathon *m); // for offers
@@ -42,9 +46,12 @@ bool volumes_hold_reservation(const struct marathon *m, const char *id);
 bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
                        Marathon__Volume *const *entries, size_t count);
 bool volumes_allow_agent(const struct marathon *m, const struct spec *spec, const char *agent_id);
+// Whether its owner's limit lets the version's first task create its volumes on that agent.
+bool volumes_may_create(const struct marathon *m, const struct version *version,
+                        const char *agent_id);
 double volumes_lacking_disk(const struct marathon *m, const struct spec *spec); // MB, to create
 // Returns why the version's tasks cannot start now, in the arena, or NULL. A volume that does not
-// exist yet is no reason.
+// exist yet is no reason, unless its owner's limit forbids it.
 const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
                                   struct arena *arena);
 bool volumes_hinder(const struct marathon *m, const struct version *version); // there is a reason

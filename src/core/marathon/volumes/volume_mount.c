@@ -4,6 +4,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/definition/maker.h"
+#include "marathon/definition/volume.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/volume_parts.h"
 
@@ -45,6 +46,7 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
                        Marathon__Volume *const *entries, size_t count)
 {
     const struct volume *first = NULL;
+    int64_t lacking = 0; // MB
     for (size_t at = 0; at < count; at++) {
         const Marathon__Volume *entry = entries[at];
         if (entry->volume == NULL)
@@ -58,7 +60,9 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
             return false;
         }
         if (v == NULL) {
-            if (!volumes_check_role(c) || !volumes_check_count(c, user))
+            lacking += entry->has_size ? entry->size : VOLUME_SIZE_DEFAULT;
+            if (!volumes_check_role(c) || !volumes_check_count(c, user) ||
+                !volumes_check_limit(c, NULL, lacking))
                 return false;
             rest_warn(c, "%s: the volume '%s' does not exist, and is created empty", id,
                       entry->volume);
@@ -120,6 +124,26 @@ double volumes_lacking_disk(const struct marathon *m, const struct spec *spec)
     return sum;
 }
 
+static const char *owner_of(const struct marathon *m, const struct version *version)
+{
+    const char *user = definition_user(version->definition);
+    return user != NULL ? user : m->options.user;
+}
+
+// `node` is as for volumes_find_allowance.
+static bool is_within_limit(const struct marathon *m, const struct version *version,
+                            const struct node *node)
+{
+    int64_t lacking = (int64_t)volumes_lacking_disk(m, &version->spec);
+    return lacking == 0 || lacking <= volumes_find_allowance(m, owner_of(m, version), node);
+}
+
+bool volumes_may_create(const struct marathon *m, const struct version *version,
+                        const char *agent_id)
+{
+    return is_within_limit(m, version, nodes_find(m, agent_id));
+}
+
 static const char *tell_obstacle(const struct marathon *m, const struct volume *v, const char *user,
                                  struct arena *arena)
 {
@@ -157,7 +181,10 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
                                 first->current->node, v->name, v->current->node);
         first = first != NULL ? first : v;
     }
-    return NULL;
+    if (is_within_limit(m, version, first != NULL ? nodes_find(m, first->current->agent_id) : NULL))
+        return NULL;
+    return arena_printf(arena, "its new volumes exceed a limit. The %s",
+                        volumes_tell_limit(m, owner_of(m, version), arena));
 }
 
 bool volumes_hinder(const struct marathon *m, const struct version *version)

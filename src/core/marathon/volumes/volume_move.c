@@ -129,10 +129,20 @@ static void unsettle(struct marathon *m, struct volume_copy *copy)
     copy_keep(m, copy);
 }
 
+// In an older state, tasks may have written to the target. And a source can be lost at any time.
+static bool may_be_only_data(const struct marathon *m, const struct volume *v)
+{
+    if (v->target->state != COPY_MADE)
+        return false;
+    if (v->transfer.is_loaded || v->transfer.is_done)
+        return true;
+    return v->transfer.has_begun && (v->current->is_missing || !copy_is_reachable(m, v->current));
+}
+
 static void cancel_one(struct marathon *m, struct volume *v)
 {
-    if (v->transfer.is_loaded && v->target->state == COPY_MADE)
-        unsettle(m, v->target); // tasks may have written to it, so a person removes it
+    if (may_be_only_data(m, v))
+        unsettle(m, v->target); // a person removes it
     else
         copy_remove(m, v->target);
     unsettle(m, v->current);
@@ -178,6 +188,15 @@ void volumes_unseal(struct marathon *m, struct reservation *r)
 
 void volumes_restore(struct marathon *m)
 {
+    MAP_FOREACH (&m->volumes->copies, entry) {
+        struct volume_copy *copy = entry->value;
+        if (!copy->has_old_order || copy->state != COPY_REMOVING)
+            continue;
+        log_warning("The volume %s on %s is not destroyed, because the order stands in an older "
+                    "state, and may have been taken back",
+                    copy->id, copy->node);
+        copy_free(m, copy); // if it exists, it is found again
+    }
     MAP_FOREACH (&m->volumes->by_name, entry) {
         struct volume *v = entry->value;
         if (v->current->is_unsettled) { // a later state may have sealed it for good
@@ -381,6 +400,7 @@ static void go_on_moving(struct marathon *m, struct volume *v)
         if (may_ask(m, v->current))
             ask(m, v->current, REQUEST_TICKET, "/volumes/seal", NULL);
     } else if (nodes_find(m, v->current->agent_id) != NULL && may_ask(m, v->target)) {
+        v->transfer.has_begun = true;
         ask(m, v->target, REQUEST_COPY, "/volumes/copy", v);
     }
 }

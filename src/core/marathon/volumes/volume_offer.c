@@ -205,6 +205,8 @@ static void take_volume(struct order *o, const Mesos__V1__Resource *offered)
         copy->size = seen.size; // a list may be older than the last resize, but an offer is not
         copy_keep(m, copy);
     }
+    if (copy->has_old_order && reservation_hold_order(m, NULL, copy->agent_id))
+        return;
     if (copy->state == COPY_REMOVING && !copy->is_refused)
         destroy(o, copy, offered);
     else if (v != NULL && v->current == copy && v->size != copy->size && !v->is_undecided)
@@ -218,6 +220,16 @@ static bool is_leftover(const struct marathon *m, const Mesos__V1__Resource *res
         return volumes_have_left(m, label);
     return reservation_find_label(resource, VOLUME_LABEL_NAME) != NULL &&
            strcmp(reservation_role_of(resource), m->options.role) == 0;
+}
+
+// In an older state, a later volume may have that name. Offers and the list get time to show it.
+static bool holds_creation(struct marathon *m, struct volume_copy *copy)
+{
+    if (!copy->has_old_order || copy_find_volume(m, copy)->current != copy)
+        return false;
+    if (copy->changed_at == 0)
+        copy->changed_at = m->now.mono;
+    return !volumes_are_known(m);
 }
 
 size_t volumes_operate(struct marathon *m, const Mesos__V1__Offer *offer, struct resources *left,
@@ -249,7 +261,7 @@ size_t volumes_operate(struct marathon *m, const Mesos__V1__Offer *offer, struct
         if (copy->state != COPY_NEW || strcmp(copy->agent_id, offer->agent_id->value) != 0)
             continue;
         room--;
-        if (copy_is_in_use(m, copy) && !copy_is_lagging(m, copy) &&
+        if (copy_is_in_use(m, copy) && !holds_creation(m, copy) && !copy_is_lagging(m, copy) &&
             (role == NULL || strcmp(role, copy->role) == 0))
             create(&o, copy_find_volume(m, copy), copy);
     }

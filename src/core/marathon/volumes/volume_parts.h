@@ -26,6 +26,8 @@ struct volume_copy {
     bool is_unsettled; // its agent has yet to seal it, or to unseal it if it is the current copy
     // The rest is not stored.
     bool is_missing;     // the master lists its agent without it
+    bool has_old_order;  // the order to create or remove it is from the loaded state, which may be
+                         // old
     bool is_asking;      // a request to its agent is under way
     bool was_current;    // when that request was sent
     int64_t former_size; // before the last resize that was sent; 0: none was
@@ -41,6 +43,7 @@ struct transfer {
     int64_t total, bytes;
     int64_t most_bytes;  // of any attempt: only more than that is progress
     int64_t progress_at; // monotonic
+    bool has_begun;      // the target's agent was asked to copy, so it may be done
     bool is_done;
     bool is_loaded; // an older state may have a move that has long ended
 };
@@ -58,6 +61,7 @@ struct volume {
 
 struct volumes {
     struct marathon *marathon;
+    volume_limit_fn *find_limit;
     struct map by_name;      // struct volume
     struct map copies;       // id -> struct volume_copy
     struct map reservations; // the id in a copy's `reservation` -> how many copies have it
@@ -97,6 +101,14 @@ void volumes_wake_at(struct marathon *m, int64_t deadline);
 // ---- volume_mount.c: each returns false after it has answered ----
 bool volumes_check_role(struct rest_call *c);
 bool volumes_check_count(struct rest_call *c, const char *user);
+
+// ---- volume_limit.c ----
+// Returns how many more MB the user's volumes may have on that node, or on the best one for NULL.
+// Returns INT64_MAX if she has no limit.
+int64_t volumes_find_allowance(const struct marathon *m, const char *user, const struct node *node);
+const char *volumes_tell_limit(const struct marathon *m, const char *user, struct arena *arena);
+// Returns false after it has refused a member so many more MB. `node` is as above.
+bool volumes_check_limit(struct rest_call *c, const struct node *node, int64_t more);
 
 // ---- volume_seen.c ----
 void volumes_take_list(struct marathon *m);

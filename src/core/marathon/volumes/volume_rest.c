@@ -79,7 +79,7 @@ static bool check_room(struct rest_call *c, const struct node *node, int64_t siz
                       "The node %s has %lld MB of disk left, and %lld MB are needed. Nothing was "
                       "changed",
                       node->name, (long long)find_room(m, node), (long long)size);
-    return true;
+    return volumes_check_limit(c, node, size);
 }
 
 // Returns NULL after it has answered.
@@ -97,7 +97,8 @@ static const struct node *find_node(struct rest_call *c, const char *word)
 static const struct node *choose_node(struct rest_call *c, int64_t size)
 {
     const struct marathon *m = c->marathon;
-    const struct node *best = NULL;
+    const char *member = asker_member(c);
+    const struct node *best = NULL, *forbidden = NULL;
     int64_t best_room = 0, most = 0;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
@@ -105,6 +106,10 @@ static const struct node *choose_node(struct rest_call *c, int64_t size)
         most = room > most ? room : most;
         if (room < size)
             continue;
+        if (member != NULL && volumes_find_allowance(m, member, node) < size) {
+            forbidden = node;
+            continue;
+        }
         bool is_plain = !nodes_has_gpus(m, node->id);
         if (best == NULL ||
             (is_plain == !nodes_has_gpus(m, best->id) ? room > best_room : is_plain)) {
@@ -112,7 +117,9 @@ static const struct node *choose_node(struct rest_call *c, int64_t size)
             best_room = room;
         }
     }
-    if (best == NULL)
+    if (best == NULL && forbidden != NULL)
+        (void)volumes_check_limit(c, forbidden, size);
+    else if (best == NULL)
         marathon_answer_error(c->answer, 409,
                               "No node has %lld MB of disk left. The most is %lld MB",
                               (long long)size, (long long)most);

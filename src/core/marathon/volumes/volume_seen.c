@@ -50,7 +50,11 @@ static struct volume_copy *add_unknown(struct marathon *m, const struct node *no
     copy_keep(m, copy);
     m->volumes->has_news = true;
     struct volume *v = copy_find_volume(m, copy);
-    if (v != NULL) {
+    if (v != NULL && v->current->state == COPY_NEW && v->current->has_old_order) {
+        copy_free(m, v->current); // a later state has removed it, or else it is found again
+        volume_free(m, v);
+        found_volume(m, copy);
+    } else if (v != NULL) {
         log_warning("The volume '%s' has a copy on %s that the stored state lacks", v->name,
                     copy->node);
         if (v->target != NULL)
@@ -90,6 +94,7 @@ struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
         return NULL;
     if (copy->state == COPY_NEW || (copy->state == COPY_MADE && copy->is_missing)) {
         copy->state = COPY_MADE;
+        copy->has_old_order = false;
         m->volumes->has_news = true;
         copy_keep(m, copy);
     }

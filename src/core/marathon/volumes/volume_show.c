@@ -129,9 +129,9 @@ const struct node_volume *volume_row_listed(const struct marathon *m, const stru
     return NULL;
 }
 
-static const char *find_state_of(const struct reservation *r)
+static const char *find_state_of(const struct reservation *r, size_t at)
 {
-    if (r->is_missing)
+    if (r->volumes[at].is_missing)
         return "missing";
     if (r->is_stray)
         return "unclaimed";
@@ -156,7 +156,7 @@ const char *volume_row_state(const struct marathon *m, const struct volume_row *
     if (!copy_is_reachable(m, &(struct volume_copy){.agent_id = TEXT(agent_of(row))}))
         return "unreachable";
     if (copy == NULL)
-        return find_state_of(row->reservation);
+        return find_state_of(row->reservation, row->at);
     if (v == NULL)
         return "spare";
     return copy->state == COPY_NEW ? "creating" : v->size != copy->size ? "resizing" : "ready";

@@ -21,6 +21,7 @@ static const struct setting {
     {"max-mem", "maxMem", "Memory, MB"},
     {"max-gpus", "maxGpus", "GPUs"},
     {"max-running", "maxRunning", "Elements"},
+    {"max-volume-disk", "maxVolumeDisk", "Volumes, MB"},
 };
 
 // ---- requests ----
@@ -288,7 +289,9 @@ static int take_number(struct cli *cli, const struct setting *setting, struct js
         json_tree_remove(body, setting->key);
         return 0;
     }
-    bool is_size = strcmp(setting->key, "maxMem") == 0 && cli_parse_size(text, &value);
+    bool takes_size =
+        strcmp(setting->key, "maxMem") == 0 || strcmp(setting->key, "maxVolumeDisk") == 0;
+    bool is_size = takes_size && cli_parse_size(text, &value);
     if (!is_size && text_parse_double(text, &value, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--%s: '%s' is neither a number nor none",
                          setting->flag, text);
@@ -518,6 +521,9 @@ const struct cli_command cli_queue_commands[] = {
                SETTING("max-mem", "SIZE", "The most memory, in MB or like 512GB."),
                SETTING("max-gpus", "N", "The most GPUs."),
                SETTING("max-running", "N", "The most jobs and array tasks that run at once."),
+               SETTING("max-volume-disk", "SIZE",
+                       "The most disk for her named volumes. Default for a member: half of each "
+                       "node's disk."),
                SETTING("delete", NULL, "Remove all her settings."), AT_SERVICE},
      .examples = {{"queue user ann --weight=2", "give ann twice the share"},
                   {"queue user '*' --max-gpus=4", "limit every user to four GPUs"}},
