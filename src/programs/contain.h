@@ -5,6 +5,7 @@
 
 #pragma once
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -19,6 +20,9 @@ _Noreturn void contain_refuse(const char *before, const char *object, const char
 _Noreturn void contain_refuse_namespace(const char *file); // for ORDER_GUARD
 // Writes ORDER_REPLY_NOT_BEGUN or ORDER_REPLY_FINISHED, and returns.
 void contain_tell_agent(int32_t news);
+// Executes `file`, which is searched for in the variables' PATH if it has no slash. `arguments[-1]`
+// is overwritten for a script. Returns only on failure, with errno set.
+void contain_execute(const char *file, char **arguments, char **variables);
 // As calloc, for memory that is never freed.
 void *contain_allocate(size_t count, size_t size);
 
@@ -54,6 +58,7 @@ struct contain_mount {
     const char *target;  // absolute, or relative to the sandbox; without empty or "." parts
     bool is_read_only;
     bool is_shared; // mounts made inside it also appear at `source` on the host
+    bool is_filled; // ORDER_MOUNT_FILLED
 };
 // Makes a tree of one file with these bytes. It is in memory that is never swapped, and only its
 // owner can read it.
@@ -109,6 +114,13 @@ int contain_make_root(const struct contain_root *root);
 // ---- contain_copy.c ----
 // Copies the layers to the empty directory `target`, which becomes a mount of its own.
 void contain_copy_layers(const struct contain_root *root, const char *target);
+// Copies what the directory `from` holds into the directory `to`.
+void contain_copy_tree(int from, int to);
+// Removes an entry of a directory with all that it holds, if it exists.
+void contain_remove_tree(int fd, const char *name);
+// Opens a separate stream over a directory; `fd` stays open. The reader skips "." and "..".
+DIR *contain_open_list(int fd);
+struct dirent *contain_read_list(DIR *dir);
 // ---- contain_disk.c ----
 // Makes what is written through a new overlay count for root->project. `upper` is its upper
 // directory, opened before the mount.

@@ -18,7 +18,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "contain.h"
+#include "contain_oci.h"
 #include "container/image_attributes.h"
 
 #define WHITEOUT ".wh."
@@ -44,8 +44,7 @@ static void copy_directory(struct copy *copy, int from, int to);
 
 // ---- removing hidden files ----
 
-// Opens a separate stream over a directory; `fd` stays open.
-static DIR *open_list(int fd)
+DIR *contain_open_list(int fd)
 {
     int own = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = own >= 0 ? fdopendir(own) : NULL;
@@ -54,7 +53,7 @@ static DIR *open_list(int fd)
     return dir;
 }
 
-static struct dirent *read_next(DIR *dir)
+struct dirent *contain_read_list(DIR *dir)
 {
     struct dirent *entry;
     do
@@ -65,7 +64,7 @@ static struct dirent *read_next(DIR *dir)
 
 static void clear_directory(int fd);
 
-static void remove_tree(int fd, const char *name)
+void contain_remove_tree(int fd, const char *name)
 {
     if (unlinkat(fd, name, 0) == 0 || errno == ENOENT)
         return;
@@ -80,9 +79,9 @@ static void remove_tree(int fd, const char *name)
 
 static void clear_directory(int fd)
 {
-    DIR *dir = open_list(fd);
-    for (struct dirent *entry; (entry = read_next(dir)) != NULL;)
-        remove_tree(fd, entry->d_name);
+    DIR *dir = contain_open_list(fd);
+    for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
+        contain_remove_tree(fd, entry->d_name);
     closedir(dir);
 }
 
@@ -101,15 +100,15 @@ static void take_hidden(int from, int to)
         clear_directory(to);
     else if (faccessat(from, WHITEOUT_ALL, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         clear_directory(to);
-    DIR *dir = open_list(from);
-    for (struct dirent *entry; (entry = read_next(dir)) != NULL;) {
+    DIR *dir = contain_open_list(from);
+    for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;) {
         struct stat there;
         if (is_whiteout_file(entry->d_name))
-            remove_tree(to, entry->d_name + strlen(WHITEOUT));
+            contain_remove_tree(to, entry->d_name + strlen(WHITEOUT));
         else if (entry->d_type == DT_CHR &&
                  fstatat(from, entry->d_name, &there, AT_SYMLINK_NOFOLLOW) == 0 &&
                  there.st_rdev == 0)
-            remove_tree(to, entry->d_name);
+            contain_remove_tree(to, entry->d_name);
     }
     closedir(dir);
 }
@@ -124,7 +123,8 @@ static void copy_attributes(int from, int to, const char *name)
     for (char *at = names; size > 0 && at < names + size; at += strlen(at) + 1) {
         ssize_t value_size = fgetxattr(from, at, value, sizeof(value));
         if (strncmp(at, prefix, strlen(prefix)) != 0 && value_size >= 0 &&
-            fsetxattr(to, at, value, (size_t)value_size, 0) < 0 && errno != EOPNOTSUPP)
+            fsetxattr(to, at, value, (size_t)value_size, 0) < 0 && errno != EOPNOTSUPP &&
+            !(contain_oci.is_on && !contain_oci.is_outside)) // only the host's root sets some
             contain_fail("Failed to set an attribute of", name);
     }
 }
@@ -133,7 +133,8 @@ static void copy_attributes(int from, int to, const char *name)
 static void copy_status(int from, int to, const struct stat *status, const char *name)
 {
     const struct timespec times[] = {status->st_atim, status->st_mtim};
-    if (fchown(to, status->st_uid, status->st_gid) < 0 || fchmod(to, status->st_mode & 07777) < 0)
+    if (fchown(to, contain_host_uid(status->st_uid), contain_host_gid(status->st_gid)) < 0 ||
+        fchmod(to, status->st_mode & 07777) < 0)
         contain_fail("Failed to change the owner of", name);
     copy_attributes(from, to, name);
     if (futimens(to, times) < 0)
@@ -199,7 +200,8 @@ static void copy_link(int from, int to, const char *name, const struct stat *sta
     ssize_t size = readlinkat(from, name, text, sizeof(text) - 1);
     text[size > 0 ? size : 0] = '\0';
     if (size < 0 || symlinkat(text, to, name) < 0 ||
-        fchownat(to, name, status->st_uid, status->st_gid, AT_SYMLINK_NOFOLLOW) < 0)
+        fchownat(to, name, contain_host_uid(status->st_uid), contain_host_gid(status->st_gid),
+                 AT_SYMLINK_NOFOLLOW) < 0)
         contain_fail("Failed to copy the link", name);
 }
 
@@ -227,7 +229,7 @@ static void copy_entry(struct copy *copy, int from, int to, const char *name)
         return; // a whiteout
     bool is_there = fstatat(to, name, &there, AT_SYMLINK_NOFOLLOW) == 0;
     if (is_there && !(S_ISDIR(there.st_mode) && S_ISDIR(status.st_mode)))
-        remove_tree(to, name);
+        contain_remove_tree(to, name);
     if (S_ISDIR(status.st_mode))
         copy_inner(copy, from, to, name, &status);
     else if (S_ISREG(status.st_mode))
@@ -235,7 +237,8 @@ static void copy_entry(struct copy *copy, int from, int to, const char *name)
     else if (S_ISLNK(status.st_mode))
         copy_link(from, to, name, &status);
     else if (mknodat(to, name, status.st_mode, 0) < 0 ||
-             fchownat(to, name, status.st_uid, status.st_gid, 0) < 0)
+             fchownat(to, name, contain_host_uid(status.st_uid), contain_host_gid(status.st_gid),
+                      0) < 0)
         contain_fail("Failed to copy", name);
 }
 
@@ -243,8 +246,8 @@ static void copy_directory(struct copy *copy, int from, int to)
 {
     size_t size = copy->path_size;
     take_hidden(from, to);
-    DIR *dir = open_list(from);
-    for (struct dirent *entry; (entry = read_next(dir)) != NULL;) {
+    DIR *dir = contain_open_list(from);
+    for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;) {
         if (strncmp(entry->d_name, WHITEOUT, strlen(WHITEOUT)) == 0)
             continue;
         int more = snprintf(copy->path + size, sizeof(copy->path) - size, "%s%s",
@@ -270,6 +273,13 @@ static void forget_links(struct copy *copy)
             copy->links[i] = next;
         }
     }
+}
+
+void contain_copy_tree(int from, int to)
+{
+    struct copy copy = {.root = to};
+    copy_directory(&copy, from, to);
+    forget_links(&copy);
 }
 
 static void copy_layer(struct copy *copy, int store, const char *name)

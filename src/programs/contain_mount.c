@@ -18,7 +18,7 @@
 
 #include <linux/mount.h>
 
-#include "contain.h"
+#include "contain_oci.h"
 #include "container/sandbox_open.h"
 #include "container/user_namespace.h"
 
@@ -146,6 +146,12 @@ int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid,
         contain_fail("Failed to mount a file system for secrets", NULL);
     int file = openat(root, "secret", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                       mount->is_read_only ? 0400 : 0600);
+    // An image's programs change their user, so all may read the secret, as under Docker.
+    if (contain_oci.is_on) {
+        uid = contain_host_uid(contain_oci.ids.uid);
+        gid = contain_host_gid(contain_oci.ids.gid);
+        (void)fchmod(file, mount->is_read_only ? 0444 : 0644);
+    }
     if (file < 0 || write(file, data, size) != (ssize_t)size || fchown(file, uid, gid) < 0)
         contain_fail("Failed to write a secret", NULL);
     close(file);

@@ -11,6 +11,7 @@
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -20,7 +21,7 @@
 
 #include <linux/mount.h>
 
-#include "contain.h"
+#include "contain_oci.h"
 #include "container/image_attributes.h"
 #include "container/user_namespace.h"
 
@@ -53,6 +54,30 @@ static int place_behind_link(int root, int parent_fd, const char *parent, const 
     return contain_place(root, path, is_directory);
 }
 
+// In an OCI container the entry belongs to its root, and is made only where that user could make
+// it.
+static bool make_entry(int parent, const char *name, bool is_directory)
+{
+    struct stat outer;
+    bool is_foreign =
+        contain_oci.is_outside && (fstat(parent, &outer) < 0 || !contain_oci_owns(&outer));
+    if (is_foreign) {
+        (void)setfsgid(contain_oci.root_gid);
+        (void)setfsuid(contain_oci.root_uid);
+    }
+    int made =
+        is_directory ? mkdirat(parent, name, 0755) : mknodat(parent, name, S_IFREG | 0644, 0);
+    int code = errno;
+    if (is_foreign) {
+        (void)setfsuid(0);
+        (void)setfsgid(0);
+    } else if (made == 0) {
+        contain_give_to_root(parent, name);
+    }
+    errno = code;
+    return made == 0;
+}
+
 int contain_place(int root, const char *path, bool is_directory)
 {
     int fd = find(root, path);
@@ -67,15 +92,11 @@ int contain_place(int root, const char *path, bool is_directory)
     memcpy(parent, path, size);
     parent[size] = '\0';
     int parent_fd = size > 0 ? contain_place(root, parent, true) : dup(root);
-    int made = is_directory
-                   ? mkdirat(parent_fd, name, 0755)
-                   : openat(parent_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (made < 0 && errno != EEXIST)
+    bool is_made = make_entry(parent_fd, name, is_directory);
+    if (!is_made && errno != EEXIST)
         contain_fail("Failed to create in the image", path);
-    if (made < 0)
+    if (!is_made)
         return place_behind_link(root, parent_fd, parent, name, is_directory);
-    if (!is_directory)
-        close(made);
     fd = openat(parent_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to create in the image", path);
@@ -97,8 +118,12 @@ static bool is_overlayfs(const char *path)
 static int layer_fds[LAYERS_MAX];
 static size_t layer_fd_count;
 
+static bool copies_owners; // each file will be chowned, which must not copy its data
+
 static const char *first_options(void)
 {
+    if (copies_owners)
+        return "metacopy=on,index=off,";
     return user_namespace_is_needed() ? "userxattr," : "";
 }
 
@@ -127,15 +152,15 @@ static void put_short_names(const struct contain_root *root, int place, char opt
         contain_fail("Failed to change to", "/proc/self/fd");
 }
 
-// False: overlayfs does not work there.
-static bool mount_layers(const struct contain_root *root, const char *target, int place)
+// `store` is a mount of root->store, or -1. False: overlayfs does not work there.
+static bool mount_layers(const struct contain_root *root, int store, const char *target, int place)
 {
     char options[OPTIONS_SIZE];
     if (is_overlayfs(root->place) || is_overlayfs(root->store))
         return false;
     if (image_attributes_are_missing(root->place) || image_attributes_are_missing(root->store))
         return false;
-    if (chdir(root->store) < 0)
+    if ((store >= 0 ? fchdir(store) : chdir(root->store)) < 0)
         contain_fail("Failed to change to", root->store);
     // Name it by descriptor, because commas and colons in a path would be taken as separators.
     char base[32] = "";
@@ -162,6 +187,23 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
     return r == 0;
 }
 
+// Overlayfs takes idmapped layers from Linux 5.19 on, and not all file systems can be idmapped.
+static bool mount_shifted_layers(const struct contain_root *root, const char *target, int place)
+{
+    int store = contain_map_store(root->store, place);
+    bool is_mounted = store >= 0 && mount_layers(root, store, target, place);
+    if (store >= 0)
+        close(store);
+    if (is_mounted)
+        return true;
+    copies_owners = true;
+    is_mounted = mount_layers(root, -1, target, place);
+    copies_owners = false;
+    if (is_mounted)
+        contain_shift_owners(target, root->image);
+    return is_mounted;
+}
+
 void contain_join_layers(const struct contain_root *root)
 {
     char target[PATH_MAX];
@@ -173,7 +215,13 @@ void contain_join_layers(const struct contain_root *root)
         contain_fail("Failed to create directories in", root->place);
     snprintf(target, sizeof(target), "%s/" ORDER_ROOT_MADE, root->place);
     int upper = root->project != NULL ? open(target, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    bool is_mounted = root->backend != ORDER_BACKEND_COPY && mount_layers(root, target, place);
+    // The container can leave setuid programs of its owner there.
+    if (contain_oci.is_on && chmod(root->place, 0700) < 0)
+        contain_fail("Failed to close", root->place);
+    contain_give_to_root(place, ORDER_ROOT_MADE);
+    bool is_mounted = root->backend != ORDER_BACKEND_COPY &&
+                      (contain_oci.is_on ? mount_shifted_layers(root, target, place)
+                                         : mount_layers(root, -1, target, place));
     if (!is_mounted && root->backend == ORDER_BACKEND_OVERLAY)
         contain_fail("Overlayfs cannot mount the layers of the image", root->image);
     if (!is_mounted)
@@ -226,6 +274,19 @@ static void share_with_host(int root, const char *path, bool is_directory, bool 
     close(source);
 }
 
+static void add_oci_devices(int root, int dev)
+{
+    char options[64] = "mode=1777";
+    if (contain_oci.shm_size > 0)
+        snprintf(options, sizeof(options), "mode=1777,size=%lld", (long long)contain_oci.shm_size);
+    mount_on(root, "dev/shm", "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, options);
+    contain_give_to_root(dev, "shm");
+    if (access("/proc/sys/fs/mqueue", F_OK) == 0)
+        mount_on(root, "dev/mqueue", "mqueue", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+    if (symlinkat("/proc/kcore", dev, "core") == 0)
+        contain_give_to_root(dev, "core");
+}
+
 static void make_devices(int root)
 {
     static const struct {
@@ -240,6 +301,7 @@ static void make_devices(int root)
                                            {"pts/ptmx", "ptmx"}};
     mount_on(root, "dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=65536k");
     int dev = find(root, "dev");
+    contain_give_to_root(dev, ".");
     for (size_t i = 0; i < sizeof(devices) / sizeof(devices[0]); i++) {
         char path[32];
         snprintf(path, sizeof(path), "/dev/%s", devices[i].name);
@@ -248,16 +310,25 @@ static void make_devices(int root)
         else if (mknodat(dev, devices[i].name, S_IFCHR | 0666,
                          makedev(devices[i].major, devices[i].minor)) < 0)
             contain_fail("Failed to make the device", devices[i].name);
+        contain_give_to_root(dev, devices[i].name);
     }
-    for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++)
+    for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++) {
         if (symlinkat(links[i][0], dev, links[i][1]) < 0)
             contain_fail("Failed to make the link", links[i][1]);
-    close(dev);
+        contain_give_to_root(dev, links[i][1]);
+    }
+    char options[96];
+    snprintf(options, sizeof(options), "newinstance,ptmxmode=0666,mode=0620,gid=%u",
+             contain_host_gid(5));
     mount_on(root, "dev/pts", "devpts", MS_NOSUID | MS_NOEXEC,
              user_namespace_is_needed()
                  ? "newinstance,ptmxmode=0666,mode=0600" // it has no group tty
-                 : "newinstance,ptmxmode=0666,mode=0620,gid=5");
-    mount_on(root, "dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
+                 : options);
+    if (contain_oci.is_on)
+        add_oci_devices(root, dev);
+    else
+        mount_on(root, "dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
+    close(dev);
 }
 
 // Hides the parts of /proc and /sys that expose the host, or makes them read-only.
@@ -266,7 +337,7 @@ static void guard_machine(int root)
     static const char *const hidden[] = {
         "proc/acpi",       "proc/asound",        "proc/kcore",       "proc/keys",
         "proc/key-users",  "proc/latency_stats", "proc/sched_debug", "proc/scsi",
-        "proc/timer_list", "proc/timer_stats",   "sys/firmware",
+        "proc/timer_list", "proc/timer_stats",   "sys/firmware",     "sys/devices/virtual/powercap",
     };
     static const char *const read_only[] = {"proc/bus", "proc/fs", "proc/irq", "proc/sys",
                                             "proc/sysrq-trigger"};

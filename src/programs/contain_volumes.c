@@ -20,7 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "contain.h"
+#include "contain_oci.h"
 
 struct volume {
     struct contain_mount mount;
@@ -54,6 +54,8 @@ static void take_tree(struct volume *volume, int tree)
         tree = contain_copy_mounts(source, mount->source);
         close(source);
     }
+    if (mount->is_filled)
+        contain_claim_volume(tree);
     if (mount->is_read_only)
         contain_make_read_only(tree, mount->target);
     if (fstat(tree, &volume->shown) < 0)
@@ -212,6 +214,8 @@ void contain_show_volumes(void)
     for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
         if (volume->is_early)
             continue;
+        if (volume->mount.is_filled && !volume->mount.is_read_only)
+            contain_fill_volume(root, volume->path, volume->tree);
         if (list.has_image)
             attach(volume, contain_place(root, volume->path, S_ISDIR(volume->shown.st_mode)));
         else

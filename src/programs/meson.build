@@ -15,7 +15,7 @@ foreach function : ['getpwnam', 'getpwnam_r', 'getpwuid', 'getpwuid_r', 'getgrna
 endforeach
 # Started once for each command task: linked statically it starts in half the time and touches a third of the
 # pages. That needs the libraries as archives; without them, and under a sanitizer, it is linked as the others are.
-executor_sources = files('mesos_executor.c', 'executor_flags.c', 'early_task.c', 'one_task.c')
+executor_sources = files('mesos_executor.c', 'executor_flags.c', 'early_task.c', 'oci_task.c', 'one_task.c') + order_write_source
 executor_deps = [check_dep, client_dep, model_dep, env_dep]
 executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.
@@ -110,8 +110,8 @@ if not import('fs').exists(musl_lib / 'libc.a')
   error('The C library musl is missing. \'./dev all\' installs it (Debian\'s package musl-dev).')
 endif
 containerizer_row = {
-  'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_disk.c', 'contain_mount.c', 'contain_network.c',
-    'contain_root.c', 'contain_space.c', 'contain_task.c', 'contain_user.c', 'contain_volumes.c', 'output_copy.c', 'output_rotate.c') + order_source,
+  'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_disk.c', 'contain_executor.c', 'contain_mount.c', 'contain_network.c',
+    'contain_oci.c', 'contain_oci_files.c', 'contain_root.c', 'contain_space.c', 'contain_task.c', 'contain_user.c', 'contain_volumes.c', 'output_copy.c', 'output_rotate.c') + order_source,
   'dependencies': [declare_dependency(include_directories: inc)],
   'c_args': ['-isystem', root + '/usr/include' / musl, '-fno-sanitize=all'],
   'link_args': ['-static', '-nostdlib', musl_lib / 'crt1.o', musl_lib / 'libc.a', '-lgcc'],

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
 #include <sched.h>
 #include <signal.h>
@@ -22,7 +23,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "contain.h"
+#include "contain_oci.h"
 #include "container/order.h"
 #include "container/output_handover.h"
 #include "container/sandbox_open.h"
@@ -110,7 +111,8 @@ struct plan {
     const char *root_sandbox;
     int root_fd; // -1: the agent's root
     bool is_file_outside;
-    int file_fd; // the host's file, with is_file_outside
+    char *last_argument; // NULL: none
+    int file_fd;         // the host's file, with is_file_outside
     bool has_names;
     bool is_supervised;
     struct supervision supervision;
@@ -121,8 +123,12 @@ struct plan {
     int shm;          // a mount for /dev/shm; -1: none
     int64_t shm_size; // of a new /dev/shm; -1: none
     bool has_terminal;
-    const char *oom_score;    // NULL: unchanged
-    struct order_reader task; // the records of an early task, if any
+    const char *oom_score;     // NULL: unchanged
+    struct order_reader task;  // the records of an early task, if any
+    struct order_reader order; // all records
+    bool has_network;          // of its own
+    bool is_forked;            // the supervisor has stayed behind
+    bool is_outside_oci;       // this process becomes the executor of an OCI container
 };
 
 static int64_t number_of(const struct order_record *record, size_t index)
@@ -148,7 +154,7 @@ static void make_room(struct plan *plan, struct order_reader reader)
     }
     if (more < 0)
         fail_malformed();
-    arguments++; // an early task adds one
+    arguments++; // an early task adds one, and so does an OCI container
     // Both lists end in NULL.
     char **texts = contain_allocate(1 + arguments + 1 + variables + 1, sizeof(*texts));
     plan->user.groups = contain_allocate(groups + 1, sizeof(*plan->user.groups));
@@ -251,6 +257,10 @@ static bool take_root_record(struct plan *plan, const struct order_record *recor
         separate_mounts(plan);
         plan->root.place = record->data;
         plan->root_fd = contain_make_root(&plan->root);
+        if (contain_oci.is_on) {
+            contain_oci_find_user(plan->root_fd);
+            contain_share_sandbox(plan->mount.sandbox);
+        }
         return true;
     case ORDER_ROOT_SANDBOX:
         plan->root_sandbox = record->data;
@@ -291,6 +301,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         separate_mounts(plan);
         plan->mount.is_read_only = (number_of(record, 0) & ORDER_MOUNT_READ_ONLY) != 0;
         plan->mount.is_shared = (number_of(record, 0) & ORDER_MOUNT_SHARED) != 0;
+        plan->mount.is_filled = (number_of(record, 0) & ORDER_MOUNT_FILLED) != 0;
         contain_add_volume(&plan->mount, -1);
         return true;
     case ORDER_SECRET_OWNER:
@@ -300,7 +311,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         return true;
     case ORDER_SECRET:
         separate_mounts(plan);
-        plan->mount.is_shared = false;
+        plan->mount.is_shared = plan->mount.is_filled = false;
         contain_add_volume(&plan->mount,
                            contain_make_secret(&plan->mount, plan->secret_uid, plan->secret_gid,
                                                record->data, record->size));
@@ -320,6 +331,7 @@ static void leave_session(void)
 static void begin_supervision(struct plan *plan)
 {
     plan->supervisor = supervise_fork(&plan->supervision);
+    plan->is_forked = true;
     // An early task makes its own session. This process then needs one only to become the executor.
     if (!plan->supervision.has_task)
         leave_session();
@@ -335,6 +347,7 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         return true;
     case ORDER_NETWORK:
         contain_join_network(record->data);
+        plan->has_network = true;
         return true;
     case ORDER_HOSTNAME:
         contain_set_hostname(record->data);
@@ -365,6 +378,51 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         return true; // handled later, by make_devices and set_rlimits
     default:
         return false;
+    }
+}
+
+// The network's namespace is the host root's, so the container's capabilities do not count there.
+static void open_network(void)
+{
+    write_file("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    write_file("/proc/sys/net/ipv4/ping_group_range", "0 2147483647");
+}
+
+static void begin_oci(struct plan *plan, const struct order_record *record)
+{
+    contain_oci_begin(record, plan->order);
+    if (plan->has_network)
+        open_network();
+    plan->supervision.processes = contain_oci.has_executor ? NULL : "";
+    plan->supervision.is_first = true;
+    begin_supervision(plan);
+    if (contain_oci.has_executor)
+        plan->last_argument = contain_split_executor();
+    plan->is_outside_oci = plan->last_argument != NULL;
+    if (!plan->is_outside_oci && setgroups(0, NULL) < 0)
+        contain_fail("Failed to set the supplementary groups", NULL);
+}
+
+static bool take_oci_record(struct plan *plan, const struct order_record *record)
+{
+    static char processes[64];
+    switch (record->tag) {
+    case ORDER_OCI:
+        begin_oci(plan, record);
+        return true;
+    case ORDER_OCI_JOIN:
+        contain_oci_begin_session(record, plan->order);
+        snprintf(processes, sizeof(processes), "/proc/%d/ns/pid", (int)number_of(record, 1));
+        plan->supervision.processes = processes;
+        begin_supervision(plan);
+        return true;
+    case ORDER_OCI_USER:
+    case ORDER_OCI_DIRECTORY:
+    case ORDER_OCI_VARIABLE:
+    case ORDER_OCI_VOLUME:
+        return true; // contain_oci.c reads them
+    default:
+        return plan->is_outside_oci; // mounts are for the container, not for its executor
     }
 }
 
@@ -441,8 +499,9 @@ static void take_record(struct plan *plan, const struct order_record *record)
         plan->has_terminal = true;
         return;
     default:
-        if (!take_user_record(&plan->user, record) && !take_mount_record(plan, record) &&
-            !take_root_record(plan, record) && !take_space_record(plan, record))
+        if (!take_user_record(&plan->user, record) && !take_oci_record(plan, record) &&
+            !take_mount_record(plan, record) && !take_root_record(plan, record) &&
+            !take_space_record(plan, record))
             fail_malformed();
     }
 }
@@ -450,47 +509,43 @@ static void take_record(struct plan *plan, const struct order_record *record)
 // ---- becoming the container ----
 
 // Returns only on failure, with errno set.
-static void run(const struct plan *plan, const char *file)
+static void run(const char *file, char **arguments, char **variables)
 {
-    execve(file, plan->arguments, plan->environment);
-    if (errno == ENOEXEC) {
-        // Run a script without "#!" through the shell, as execvp(3) does.
-        char **arguments = plan->arguments - 1;
+    execve(file, arguments, variables);
+    if (errno == ENOEXEC && !contain_oci.is_on) {
+        // Run a script without "#!" through the shell, as execvp(3) does and Docker does not.
+        arguments--;
         arguments[0] = (char *)"/bin/sh";
         arguments[1] = (char *)file;
-        execve(arguments[0], arguments, plan->environment);
+        execve(arguments[0], arguments, variables);
     }
 }
 
-static const char *search_path(const struct plan *plan)
+static const char *search_path(char **variables)
 {
-    for (size_t i = 0; i < plan->environment_count; i++)
-        if (strncmp(plan->environment[i], "PATH=", 5) == 0)
-            return plan->environment[i] + 5;
+    for (size_t i = 0; variables[i] != NULL; i++)
+        if (strncmp(variables[i], "PATH=", 5) == 0)
+            return variables[i] + 5;
     return ORDER_PATH_DEFAULT;
 }
 
 // Searches PATH and execs, like glibc's execvpe(3); musl's does not run scripts. An empty entry
-// means the working directory. Returns only on failure, with errno set.
-static void find_and_run(const struct plan *plan)
+// means the working directory.
+void contain_execute(const char *file, char **arguments, char **variables)
 {
-    if (plan->is_file_outside) {
-        syscall(SYS_execveat, plan->file_fd, "", plan->arguments, plan->environment, AT_EMPTY_PATH);
-        return;
-    }
-    if (plan->file[0] == '\0' || strchr(plan->file, '/') != NULL) {
-        run(plan, plan->file);
+    if (file[0] == '\0' || strchr(file, '/') != NULL) {
+        run(file, arguments, variables);
         return;
     }
     bool is_denied = false;
     const char *end;
-    for (const char *at = search_path(plan);; at = end + 1) {
+    for (const char *at = search_path(variables);; at = end + 1) {
         end = strchrnul(at, ':');
         char path[PATH_MAX];
         int size = snprintf(path, sizeof(path), "%.*s%s%s", (int)(end - at), at,
-                            end > at ? "/" : "", plan->file);
+                            end > at ? "/" : "", file);
         if (size < (int)sizeof(path)) {
-            run(plan, path);
+            run(path, arguments, variables);
             if (errno == EACCES)
                 is_denied = true;
             else if (errno != ENOENT && errno != ENOTDIR && errno != ENODEV && errno != ESTALE &&
@@ -501,6 +556,14 @@ static void find_and_run(const struct plan *plan)
             break;
     }
     errno = is_denied ? EACCES : ENOENT;
+}
+
+static void find_and_run(const struct plan *plan)
+{
+    if (plan->is_file_outside)
+        syscall(SYS_execveat, plan->file_fd, "", plan->arguments, plan->environment, AT_EMPTY_PATH);
+    else
+        contain_execute(plan->file, plan->arguments, plan->environment);
 }
 
 // In an image, a missing working directory is created.
@@ -618,6 +681,51 @@ static void start_early(struct plan *plan, const char *order_start)
     _exit(1);
 }
 
+static void show_mounts(struct plan *plan)
+{
+    show_spaces(plan);
+    make_devices(plan->order);
+    contain_show_volumes();
+}
+
+// What every process gets, in its final root. `proc` is the host's /proc, and is closed.
+static void set_up_process(struct plan *plan, int proc)
+{
+    set_rlimits(plan->order);
+    umask(022);
+    if (plan->is_supervised && !plan->is_forked)
+        begin_supervision(plan);
+    if (plan->oom_score != NULL)
+        set_oom_score(proc, plan->oom_score);
+    close(proc); // or the command's path could lead through it
+}
+
+static void take_terminal(const struct plan *plan)
+{
+    if (plan->has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
+        contain_fail("Failed to take the terminal", NULL);
+}
+
+// Becomes the first process of an OCI container, or a session in one.
+static _Noreturn void become_oci(struct plan *plan, int proc)
+{
+    if (!contain_oci.is_session) {
+        show_mounts(plan);
+        contain_add_image_volumes();
+    }
+    set_up_process(plan, proc);
+    take_terminal(plan);
+    if (contain_oci.is_session)
+        contain_oci_join(contain_oci.first, CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWNET |
+                                                CLONE_NEWUTS | CLONE_NEWCGROUP);
+    contain_oci_become_user();
+    if (contain_oci.has_executor)
+        contain_await_request();
+    supervise_bind(plan->supervisor);
+    contain_execute(plan->file, plan->arguments, contain_oci.variables);
+    contain_fail("Failed to execute", plan->file);
+}
+
 int main(void)
 {
     if (fcntl(ORDER_FD, F_SETFD, FD_CLOEXEC) < 0 ||
@@ -635,28 +743,26 @@ int main(void)
         .root_fd = -1,
         .shm = -1,
         .shm_size = -1,
+        .order = reader,
     };
     int proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC); // before a volume can replace it
     make_room(&plan, reader);
-    struct order_reader start = reader;
     struct order_record record;
     while (order_next(&reader, &record) > 0)
         take_record(&plan, &record);
     if (plan.directory == NULL || plan.file == NULL || plan.argument_count == 0)
         fail_malformed();
-    show_spaces(&plan);
-    make_devices(start);
-    contain_show_volumes();
+    if (plan.is_outside_oci) {
+        plan.arguments[plan.argument_count++] = plan.last_argument;
+        plan.filter = NULL;
+    } else if (contain_oci.is_on) {
+        become_oci(&plan, proc);
+    } else {
+        show_mounts(&plan);
+    }
     enter_directory(&plan);
-    set_rlimits(start);
-    umask(022);
-    if (plan.is_supervised && plan.supervision.processes == NULL)
-        begin_supervision(&plan);
-    if (plan.oom_score != NULL)
-        set_oom_score(proc, plan.oom_score);
-    close(proc); // or the command's path could lead through it
-    if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
-        contain_fail("Failed to take the terminal", NULL);
+    set_up_process(&plan, proc);
+    take_terminal(&plan);
     // This comes first, so that no agent can take a task that has run for one that has not.
     bool may_start_early = supervise_announce_task();
     // The agent trusts the run file, so no process of the task's user may hold it.
@@ -669,7 +775,7 @@ int main(void)
     if (plan.is_supervised)
         supervise_bind(plan.supervisor);
     if (may_start_early)
-        start_early(&plan, start.at);
+        start_early(&plan, plan.order.at);
     if (plan.supervision.has_task)
         leave_session();
     // Signals need no reset: the agent's spawn left them at their defaults, and unblocked.

@@ -33,10 +33,12 @@
 #include "model/image_runtime.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
+#include "oci_task.h"
 #include "one_task.h"
 #include "wire/wire.h"
 
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
+#define OCI_GRACE_NS (10 * NS_PER_S)             // as for `docker stop`
 #define FILE_SERVER_PATIENCE_NS (600 * NS_PER_S) // for the last output of a task that has ended
 // This program runs with that first argument to open a task's files, and then executes the task.
 #define OPEN_OUTPUT_ARGUMENT "--open-output"
@@ -55,6 +57,7 @@ struct command_executor {
     struct timer sweep_timer;
     struct timer release_timer;
     struct task_hold hold;
+    struct oci_task oci;
     // For files that the task has handed over (container/output_handover.h).
     bool has_output_socket;
     int64_t flush_deadline;          // monotonic; 0: no flush was asked for
@@ -104,6 +107,8 @@ static void report_end(struct command_executor *e)
     bool is_done = WIFEXITED(e->status) && WEXITSTATUS(e->status) == 0;
     if (!is_done && !e->one.is_killed)
         one_task_put_cause(&message);
+    if (e->oci.pid > 0)
+        oci_task_put_failure(&e->oci, &message);
     // Whoever hears of the end finds the whole output. The task could not see that a write failed.
     if (!task_process_has_children())
         (void)output_pipes_flush(FLUSH_TIMEOUT_MS);
@@ -189,6 +194,7 @@ static void on_task_exit(void *ctx, pid_t pid, int status)
     e->status = status;
     e->one.phase = TASK_SWEEPS;
     task_checks_stop(e->one.checks);
+    oci_task_end_checks(&e->oci);
     env_timer_cancel(e->one.env, &e->kill_timer);
     env_timer_cancel(e->one.env, &e->release_timer);
     env_timer_cancel(e->one.env, &e->one.completion_timer);
@@ -203,8 +209,10 @@ static void on_child_signal(void *ctx, int signal)
     if (e->one.phase == TASK_RUNS && e->is_adopted && waitpid(e->pid, &status, WNOHANG) == e->pid) {
         on_task_exit(e, e->pid, status);
     } else if (e->one.phase == TASK_RUNS) {
-        pid_t awaited[1 + TASK_CHECKS_PIDS_MAX] = {e->pid};
-        task_process_reap_orphans(awaited, 1 + task_checks_pids(e->one.checks, awaited + 1));
+        pid_t awaited[1 + 2 * TASK_CHECKS_PIDS_MAX] = {e->pid};
+        size_t count = 1 + oci_task_reap_checks(&e->oci, awaited + 1);
+        task_process_reap_orphans(awaited,
+                                  count + task_checks_pids(e->one.checks, awaited + count));
     } else if (e->one.phase == TASK_SWEEPS) {
         sweep(e);
     }
@@ -287,7 +295,10 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
     if (FRAMEWORK_HAS(e->one.capabilities, TASK_KILLING_STATE))
         one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_KILLING);
     // This is for tasks that stop their own children in order, such as a Kubernetes node.
-    if (has_variable(t->task->command, "MESOS_SIGTERM_TO", "first")) {
+    if (e->oci.pid > 0) {
+        log_info("Sending signal %d to pid %d", e->oci.stop_signal, (int)e->pid);
+        kill(e->pid, e->oci.stop_signal);
+    } else if (has_variable(t->task->command, "MESOS_SIGTERM_TO", "first")) {
         log_info("Sending SIGTERM to pid %d", (int)e->pid);
         kill(e->pid, SIGTERM);
     } else {
@@ -369,6 +380,11 @@ static int open_output_and_execute(const char *file, char **arguments)
 
 static int start_command(struct command_executor *e, struct error *err)
 {
+    if (e->oci.pid > 0) {
+        e->pid = e->oci.pid;
+        e->is_adopted = true;
+        return oci_task_start(&e->oci, e->one.task, err);
+    }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Mesos__V1__CommandInfo *command;
     int r = complete_command(e, arena, &command, err);
@@ -441,7 +457,7 @@ static bool start_check(struct command_executor *e)
 {
     static const int files[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
     const char *text = task_start_check(e->one.task->command);
-    if (text == NULL)
+    if (text == NULL || e->oci.pid > 0) // it would run on the host
         return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__CommandInfo check = MESOS__V1__COMMAND_INFO__INIT;
@@ -457,7 +473,12 @@ static bool start_check(struct command_executor *e)
 static void launch(struct one_task *t)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
-    one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
+    if (e->oci.pid > 0) {
+        oci_task_add_health_check(&e->oci, t->task, t->arena);
+        one_task_add_checks(t, e->launcher_dir, &oci_task_command_ops);
+    } else {
+        one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
+    }
     if (!start_check(e))
         one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_STARTING);
     if (task_waits_for_start(t->task->command))
@@ -533,7 +554,7 @@ static void begin(struct command_executor *e, const struct early_task *early)
         .take_message = take_message,
     };
     e->one.environment.task = early->task;
-    e->one.kill_grace_ns = TASK_DEFAULT_GRACE_NS;
+    e->one.kill_grace_ns = e->oci.pid > 0 ? OCI_GRACE_NS : TASK_DEFAULT_GRACE_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
     e->release_timer.run = run_release;
@@ -553,7 +574,8 @@ int main(int argc, char **argv)
                                  .has_output_socket = output_is_socket(OUTPUT_SOCKET_FD)};
     struct error err = {0};
     struct early_task early;
-    if (early_task_read(&argc, argv, arena, &early, &err) < 0) {
+    if (early_task_read(&argc, argv, arena, &early, &err) < 0 ||
+        oci_task_read(&argc, argv, arena, &e.oci, &err) < 0) {
         fprintf(stderr, "%s\n", err.text);
         return EXIT_FAILURE;
     }

@@ -221,7 +221,7 @@ pid_t supervise_fork(const struct supervision *how)
     output_copy_redirect();
     if (how->processes != NULL)
         parent = 0; // getppid() gives 0 for a parent outside the namespace
-    if (child == 0 && end != NULL) {
+    if (child == 0 && end != NULL && !how->is_first) {
         parent = getpid();
         if (prctl(PR_SET_PDEATHSIG, SIGKILL + 0UL) < 0)
             contain_fail(failure, NULL);

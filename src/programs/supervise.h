@@ -20,6 +20,7 @@ struct supervision {
     // The pid namespace for the new process. A path: join that one. "": make a new one, with an
     // init process that reaps orphans. NULL: stay in the current one.
     const char *processes;
+    bool is_first; // the new process is process 1 of its new namespace, so there is no init
     bool has_task; // the order has an early task
 };
 // Forks, and returns only in the child, with its parent's pid. Both functions exit on failure

@@ -83,7 +83,7 @@ char **agent_environment_make(const struct agent_executor *executor, struct aren
     bool is_docker = agent_executor_is_docker(executor);
     bool has_image = is_docker ? !executor->is_generated
                                : container != NULL && container->mesos != NULL &&
-                                     container->mesos->image != NULL;
+                                     container->mesos->image != NULL && container->oci == NULL;
     for (char *const *v = agent->options.environment; v != NULL && *v != NULL; v++)
         if (!has_image || !text_starts_with(*v, "MESOS_DOMAIN_SOCKET="))
             environment_put(&e, arena_strdup(arena, *v));

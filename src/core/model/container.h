@@ -51,6 +51,12 @@ static inline const Mesos__V1__Image *container_image_of(const Mesos__V1__Contai
     return info != NULL && info->mesos != NULL ? info->mesos->image : NULL;
 }
 
+// What the container says about Docker's rules, or NULL. `info` may be NULL.
+static inline const Mesos__V1__OciInfo *container_oci_of(const Mesos__V1__ContainerInfo *info)
+{
+    return info != NULL && info->type == MESOS__V1__CONTAINER_INFO__TYPE__MESOS ? info->oci : NULL;
+}
+
 // Everything needed to launch a container. The caller builds it, with all its parts in its arena,
 // and passes ownership on.
 struct container_spec {

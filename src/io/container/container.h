@@ -145,6 +145,8 @@ struct container {
     bool keeps_images;         // they are safe from pruning
     const struct image *image; // the root image once pulled; NULL: the host's root
     bool has_root;             // its root comes from an image
+    bool is_oci;               // it runs by Docker's rules (oci/), or is a session in one that does
+    int stop_signal;           // of an OCI container that is no session; else 0
     struct fetch *fetch;       // while FETCHING
     struct cgroup *cgroup;     // NULL without cgroups
     struct session *session;   // NULL with cgroups
@@ -217,7 +219,7 @@ struct capability_set {
 // options.cgroups_root below that. Call it before making a driver.
 int containerizer_find_cgroup(struct containerizer *c, struct error *err);
 
-// The capabilities that the container's first process will have.
+// The capabilities that the container's first process will have; for OCI, its bounding set.
 uint64_t container_capabilities(const struct container *container);
 
 struct containerizer {
@@ -256,6 +258,7 @@ struct containerizer {
     struct perf_sampler *perf;                 // isolators/cgroups_perf_event.c
     struct xfs_quotas *xfs;                    // isolators/disk_xfs.c
     struct seccomp_filters *seccomp;           // isolators/linux_seccomp.c
+    struct oci_filter *oci_filter;             // oci/isolator.c
     struct net_classes *net_classes;           // isolators/cgroups_net_cls.c
     struct devices *devices;                   // isolators/devices.h
     struct gpus *gpus;                         // isolators/gpus.h

@@ -301,7 +301,7 @@ void container_put_image(const struct container *container, const struct image *
     order_put_text(order, ORDER_ROOT_LAYERS, image->layers);
     order_put_text(order, ORDER_ROOT_IMAGE, image->name);
     // An unprivileged user must not become root through a setuid program in the image.
-    if (container->user != NULL && container->user->uid != 0)
+    if (container->user != NULL && container->user->uid != 0 && !container->is_oci)
         order_put_number(order, ORDER_ROOT_NOSUID, 1);
     order_put_number(order, ORDER_ROOT_BACKEND, find_backend(options->image_backend));
     if (container->owner->xfs != NULL)

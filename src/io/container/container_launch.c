@@ -24,6 +24,7 @@
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
 #include "container/network/networks.h"
+#include "container/oci/oci.h"
 #include "container/order_write.h"
 #include "container/output_handover.h"
 #include "container/places.h"
@@ -189,6 +190,8 @@ static bool could_mislead(const struct container *container)
     const struct user *user = process_user(container);
     if (!container->spec->is_among_strangers || user == NULL || user->uid == 0)
         return false;
+    if (container->is_oci)
+        return false; // in its user namespace, a setuid program can only take one of her ids
     if (container->has_root || container_joins_mounts(container))
         return true;
     if (container_find_network(container) != NULL) // with a host name, which may be a parent's
@@ -237,6 +240,8 @@ static int write_order(struct container *container, bool is_placed, int *ret_fd,
     int code = needs_output_pipes(container) ? put_output_pipes(container, &order, err) : 0;
     if (code < 0 || (code = ISOLATE(container, enter, &order, err)) < 0)
         return code;
+    if (container->is_oci)
+        oci_put_variables(container, &order);
     if (could_mislead(container))
         order_put_numbers(&order, ORDER_PRCTL, (const int64_t[]){PR_SET_NO_NEW_PRIVS, 1}, 2);
     order_put_text(&order, ORDER_DIRECTORY, container->directory);

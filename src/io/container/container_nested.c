@@ -173,6 +173,8 @@ int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
 void container_complete_environment(struct container *container)
 {
     struct container_spec *spec = container->spec;
+    if (spec->is_session && container->is_oci)
+        return; // the helper has the container's variables
     if (spec->is_session) {
         char **inherited = container->parent->spec->environment;
         if (inherited == NULL)
@@ -255,6 +257,7 @@ int container_nest(struct container *container, struct error *err)
         spec->is_session ? arena_strdup(spec->arena, parent->directory) : spec->sandbox;
     container->has_mounts |= container_joins_mounts(container);
     container->has_root |= spec->is_session && parent->has_root;
+    container->is_oci |= spec->is_session && parent->is_oci;
     container->shares_limits = validate_shares_cgroups(spec->info);
     return parent->spec->is_docker ? docker_enter(container, err) : 0;
 }
@@ -380,6 +383,8 @@ int containerizer_kill(struct containerizer *c, const char *container_id, int si
         container_begin_destroy(container);
         return 0;
     }
+    if (signal == SIGTERM && container->stop_signal != 0 && !container->spec->is_command_task)
+        signal = container->stop_signal;
     log_info("Sending %s to container %s", strsignal(signal), container_id);
     if (kill(pid, signal) < 0 && errno != ESRCH)
         return error_errno(err, -errno, "Unable to send signal to container");

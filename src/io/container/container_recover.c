@@ -94,6 +94,7 @@ int container_write_head(const struct container *container, int fd, struct error
         file.owns_limits = !container->shares_limits;
         file.limits = spec->limits;
     }
+    file.stop_signal = container->stop_signal;
     file.has_seccomp = container->seccomp_name != NULL && !spec->is_session;
     if (file.has_seccomp)
         snprintf(file.seccomp, sizeof(file.seccomp), "%s", container->seccomp_name);
@@ -294,6 +295,8 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     container->pid = file.pid;
     container->has_mounts = file.has_mounts;
+    container->stop_signal = file.stop_signal;
+    container->is_oci = file.stop_signal != 0;
     if (file.has_seccomp)
         container->seccomp_name = arena_strdup(container->spec->arena, file.seccomp);
     container_inherit(container, file.is_foreign);

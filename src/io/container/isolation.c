@@ -96,6 +96,8 @@ static int refuse_rest(const struct containerizer *owner, const Mesos__V1__Conta
     if (linux_info->seccomp != NULL && !linux_info->seccomp->unconfined &&
         !containerizer_isolates(owner, "linux/seccomp"))
         return isolation_lacks(err, "Seccomp profiles are");
+    if (info->oci != NULL)
+        return 0; // it has namespaces of its own without those isolators
     if (linux_info->has_share_pid_namespace && !linux_info->share_pid_namespace &&
         !containerizer_isolates(owner, "namespaces/pid"))
         return isolation_lacks(err, "PID namespaces of their own are");

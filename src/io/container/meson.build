@@ -83,6 +83,8 @@ container_lib = static_library('meseta-container', files(
     'lookup.c',
     'machine.c',
     'network/networks.c',
+    'oci/filter.c',
+    'oci/isolator.c',
     'order_write.c',
     'parts.c',
     'places.c',
@@ -99,7 +101,8 @@ container_lib = static_library('meseta-container', files(
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])
 
 # The helper programs' own parts. mesos-containerizer compiles them anew, for its own C library.
-order_source = files('order.c', 'user_namespace.c')
+order_source = files('oci/accounts.c', 'order.c', 'user_namespace.c')
+order_write_source = files('order_write.c') # the command executor writes orders too
 order_lib = static_library('meseta-order', order_source, include_directories: inc)
 order_dep = declare_dependency(link_with: order_lib, include_directories: inc)
 

@@ -91,8 +91,35 @@ enum order_tag {
     ORDER_TASK_PREPARE, // two numbers: the arguments that are the shell's; 1 to append to the files
     ORDER_TASK_STDOUT,  // texts: the files that the shell would open
     ORDER_TASK_STDERR,
+    // Numbers: enum order_oci_number. The container runs by Docker's rules (oci/README.md). It
+    // comes after the records of namespaces, and before those of the root.
+    ORDER_OCI,
+    // Three numbers, for a session in such a container: the pids of its supervisor, of its first
+    // process, and of the parent of that process.
+    ORDER_OCI_JOIN,
+    ORDER_OCI_USER,      // text: USER
+    ORDER_OCI_DIRECTORY, // text: the program's working directory
+    ORDER_OCI_VARIABLE,  // text, repeated: NAME=value for the program; the later one counts
+    ORDER_OCI_VOLUME,    // text, repeated: a VOLUME of the image
 };
-_Static_assert(ORDER_TASK_STDERR == 55, "new tags go at the end");
+_Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
+
+enum order_oci_number {
+    ORDER_OCI_FIRST_ID, // id N in the container is this plus N on the host, except for 0
+    ORDER_OCI_ROOT_UID, // on the host
+    ORDER_OCI_ROOT_GID,
+    ORDER_OCI_OWNER,        // the uid of the task's user
+    ORDER_OCI_CAPABILITIES, // the bounding set
+    ORDER_OCI_SHM_SIZE,     // bytes; 0: the kernel's default
+    ORDER_OCI_OPTIONS,      // enum order_oci_option, or-ed
+    ORDER_OCI_NUMBER_COUNT,
+};
+enum order_oci_option {
+    ORDER_OCI_HAS_EXECUTOR = 1, // ORDER_FILE is a command executor, which stays on the host
+    ORDER_OCI_HAS_TERMINAL = 2,
+};
+// The supervisor of such a container keeps its order here. Sessions take their settings from it.
+enum { ORDER_KEPT_FD = 41 };
 
 // An ORDER_PRCTL with this option, which changes nothing, has further numbers: the processors to
 // run on, for the supervisor too. Earlier helpers ignore those.
@@ -109,6 +136,8 @@ _Static_assert(ORDER_TASK_STDERR == 55, "new tags go at the end");
 // of these, microseconds of processor time, and KiB of memory. The last such line counts. If the
 // task has not begun after all, or has finished, the supervisor adds that at the end, with pid 0.
 enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINISHED };
+// With ORDER_OCI_HAS_EXECUTOR, this letter starts the line with the pid of the first process.
+#define ORDER_RUN_FIRST 'p'
 // This letter starts a line that the supervisor writes last, if no process of the container is
 // left. The number after it means nothing.
 #define ORDER_RUN_GONE 'g'
@@ -122,6 +151,7 @@ enum order_mount_option {
     ORDER_MOUNT_READ_ONLY = 1,
     ORDER_MOUNT_SHARED = 2, // mounts in it appear at its source as well
     ORDER_MOUNT_LINKED = 4, // only create the source: the agent has made a link to it
+    ORDER_MOUNT_FILLED = 8, // with ORDER_OCI: it is the container's, and filled from the image
 };
 
 enum order_uri_option {

@@ -29,6 +29,7 @@ enum run_mark {
     RUN_SECCOMP = 'f',
     RUN_MOUNTS = 'm',
     RUN_FOREIGN = 'o',
+    RUN_STOP_SIGNAL = 'k',
 };
 
 void run_file_put_head(const struct run_file *file, struct buf *out)
@@ -54,6 +55,8 @@ void run_file_put_head(const struct run_file *file, struct buf *out)
     }
     if (file->has_seccomp)
         buf_printf(out, "%c%s\n", RUN_SECCOMP, file->seccomp);
+    if (file->stop_signal != 0)
+        buf_printf(out, "%c%d\n", RUN_STOP_SIGNAL, file->stop_signal);
     if (file->is_foreign)
         buf_printf(out, "%c%s\n", RUN_FOREIGN, file->birth);
 }
@@ -132,6 +135,12 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         break;
     case ORDER_RUN_INNER:
         read_inner(file, line + 1, size - 1);
+        break;
+    case RUN_STOP_SIGNAL:
+        file->stop_signal = (int)strtol(line + 1, NULL, 10);
+        break;
+    case ORDER_RUN_FIRST:
+        file->first = (pid_t)strtol(line + 1, NULL, 10);
         break;
     case ORDER_RUN_GONE:
         file->is_gone = true;

@@ -22,10 +22,12 @@ enum { RUN_FILE_SIZE_MAX = 1024, RUN_FILE_USER_SIZE = 257, CONTAINER_SECCOMP_NAM
 
 struct run_file {
     bool exists;
-    bool is_sound; // every line is valid
-    bool is_alive; // the lock is held, or the foreign process lives
-    pid_t pid;     // 0: not written
-    pid_t inner;   // 0: not written
+    bool is_sound;   // every line is valid
+    bool is_alive;   // the lock is held, or the foreign process lives
+    pid_t pid;       // 0: not written
+    pid_t inner;     // 0: not written
+    pid_t first;     // the same, for the first process of an OCI container that has an executor
+    int stop_signal; // of an OCI container; 0: it is none
     bool has_status;
     int status;
     bool is_gone; // no process was left when the supervisor ended

@@ -192,6 +192,7 @@ int agent_contacts_add(struct agent_daemon *d, struct container_spec *spec, stru
     const Mesos__V1__ContainerInfo *info =
         spec->info != NULL ? spec->info : containerizer_default_info(d->containerizer);
     bool has_root = spec->is_docker ? !spec->is_command_task : container_image_of(info) != NULL;
+    has_root &= container_oci_of(info) == NULL; // that executor stays outside
     bool has_folder = (spec->outlives_agent || d->flags->daemon.tls.enabled) &&
                       (!has_root || d->token_socket != NULL);
     AUTO_FREE char *folder = folder_path(d, spec->id);

@@ -408,6 +408,34 @@ static int resolve_named(const struct agent_daemon *d, const char *user,
                                err);
 }
 
+static bool has_range(const struct list *tasks, const struct agent_executor *executor,
+                      const char *user, uint32_t first_id)
+{
+    LIST_FOREACH (tasks, struct agent_task, link, task) {
+        const Mesos__V1__OciInfo *oci = container_oci_of(task->info->container);
+        if (oci != NULL && oci->first_id == first_id &&
+            text_is_equal(user,
+                          agent_task_user(task->info, executor->info, executor->framework->info)))
+            return true;
+    }
+    return false;
+}
+
+// Only the master gives out ranges of ids. With another one, a caller would get another's files.
+static int check_range(const struct agent_daemon *d, const char *user,
+                       const struct container_spec *spec, struct error *err)
+{
+    const Mesos__V1__OciInfo *oci = container_oci_of(spec->info);
+    AUTO_FREE char *outermost = mem_strndup(spec->id, strcspn(spec->id, "."));
+    const struct agent_executor *e = map_get(&d->agent->containers, outermost);
+    if (oci == NULL || spec->is_session ||
+        (e != NULL && has_range(&e->launched, e, user, oci->first_id)))
+        return 0;
+    return error_set(err, -EPERM,
+                     "The runtime 'oci' is only for the containers of tasks that ask for it, with "
+                     "their user and their range of ids");
+}
+
 static void launch(struct api_v1_request *q)
 {
     bool is_session = strcmp(q->name, "LAUNCH_NESTED_CONTAINER_SESSION") == 0;
@@ -432,7 +460,9 @@ static void launch(struct api_v1_request *q)
     if (r == 0) {
         const char *user = spec->user != NULL ? spec->user : agent_v1_user(d, id_of(q));
         spec->is_of_member = agent_is_members_user(d->agent, user);
-        r = resolve_named(d, user, spec, &err);
+        r = check_range(d, user, spec, &err);
+        if (r == 0)
+            r = resolve_named(d, user, spec, &err);
     }
     if (r == 0) {
         warn_of_limits(d, spec);

@@ -117,16 +117,19 @@ static int enter(struct container *container, struct buf *order, struct error *e
     if (image == NULL)
         return 0;
     const char *sandbox = owner->options.sandbox_directory;
-    const char *directory = image->runtime->workingdir;
-    container->directory = directory != NULL && directory[0] == '/' ? directory : sandbox;
-    complete_environment(container, sandbox);
     AUTO_FREE char *place = images_place(owner->images, container->id);
     container_put_image(container, image, order);
-    order_put_text(order, ORDER_ROOT_BASE, images_base(owner->images));
+    if (!container->is_oci) // the base belongs to the host's root
+        order_put_text(order, ORDER_ROOT_BASE, images_base(owner->images));
     order_put_text(order, ORDER_MOUNT_SANDBOX, spec->sandbox);
     order_put_text(order, ORDER_ROOT_SANDBOX,
                    volume_path_clean(spec->arena, arena_printf(spec->arena, "/%s", sandbox)));
     order_put_text(order, ORDER_ROOT, place);
+    if (container->is_oci)
+        return 0; // oci/isolator.c has the rest
+    const char *directory = image->runtime->workingdir;
+    container->directory = directory != NULL && directory[0] == '/' ? directory : sandbox;
+    complete_environment(container, sandbox);
     if (text_is_equal(variables_get(spec->environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED"), "true"))
         show_authorities(container, order);
     show_contact(container, order);

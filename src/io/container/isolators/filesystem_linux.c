@@ -338,10 +338,27 @@ static int arrange(struct container *container, struct error *err)
     return places_are_known(container) ? 0 : 1;
 }
 
+// Docker fills volumes, but no paths of the host.
+static bool is_filled(const struct container *container, const struct container_mount *mount)
+{
+    const struct container_spec *spec = container->spec;
+    if (!container->is_oci)
+        return false;
+    if (mount->from != CONTAINER_MOUNT_HOST)
+        return strcmp(mount->source, ".") != 0; // not a whole sandbox
+    for (size_t i = 0; i < spec->named_count; i++)
+        if (spec->named[i].source == mount->source)
+            return true;
+    for (size_t i = 0; i < spec->volume_count; i++)
+        if (spec->volumes[i].source == mount->source)
+            return true;
+    return mount->docker != NULL;
+}
+
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     const struct container *parent = container->parent;
-    if (container_joins_mounts(container)) {
+    if (container_joins_mounts(container) && !container->is_oci) {
         int code = container_put_namespace(container, "mnt", ORDER_MOUNT_NAMESPACE, order, err);
         if (code < 0)
             return code;
@@ -366,7 +383,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
         order_put_mount(order, base, mount->source, container->spec->sandbox, mount->target,
                         (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
                             (mount->is_shared ? ORDER_MOUNT_SHARED : 0) |
-                            (mount->is_link ? ORDER_MOUNT_LINKED : 0));
+                            (mount->is_link ? ORDER_MOUNT_LINKED : 0) |
+                            (is_filled(container, mount) ? ORDER_MOUNT_FILLED : 0));
     }
     return 0;
 }

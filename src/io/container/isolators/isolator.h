@@ -31,6 +31,7 @@
     ROW(linux_seccomp, "Allows only the system calls of a seccomp profile")                        \
     ROW(linux_devices, "Shows --allowed_devices in containers with an image")                      \
     ROW(linux_nnp, "No program can gain privileges, not even sudo")                                \
+    ROW(oci_runtime, "Runs an image by Docker's rules, in a user namespace (always on)")           \
     ROW(docker_runtime, "Applies an image's entry point and environment (always on)")              \
     ROW(docker_volume, "Mounts volumes of Docker's volume drivers")                                \
     ROW(filesystem_linux, "Mounts host volumes, in a mount namespace")                             \

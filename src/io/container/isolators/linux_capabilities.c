@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "container/isolators/isolator.h"
+#include "container/oci/oci.h"
 #include "container/order_write.h"
 #include "wire/wire.h"
 
@@ -106,6 +107,14 @@ uint64_t container_capabilities(const struct container *container)
     struct capability_set effective, bounding;
     if (choose(container, &effective, &bounding, NULL) != 0)
         return 0;
+    if (container->is_oci) {
+        const Mesos__V1__ContainerInfo *info = container->spec->info;
+        const Mesos__V1__LinuxInfo *own = info != NULL ? info->linux_info : NULL;
+        if (own != NULL && own->bounding_capabilities != NULL)
+            return bounding.bits;
+        return (OCI_CAPABILITIES | effective.bits) &
+               (bounding.is_given ? bounding.bits : UINT64_MAX);
+    }
     bool is_root = container->user != NULL ? container->user->uid == 0 : geteuid() == 0;
     return effective.is_given  ? effective.bits
            : !is_root          ? 0

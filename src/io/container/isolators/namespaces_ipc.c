@@ -64,7 +64,9 @@ static int share(const struct container *container, bool has_image, struct buf *
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     Mesos__V1__LinuxInfo__IpcMode mode = mode_of(container);
-    bool is_nested = container->parent != NULL;
+    if (container->is_oci && container->spec->is_session)
+        return 0; // it joins all namespaces at once
+    bool is_nested = container->parent != NULL && !container->is_oci;
     if (mode == MODE(SHARE_PARENT) || (mode == MODE(UNKNOWN) && is_nested))
         return share(container, mode == MODE(SHARE_PARENT) && container->image != NULL, order, err);
     order_put_text(order, ORDER_IPC, "");

@@ -30,7 +30,7 @@ static int check(struct container *container, struct error *err)
 
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
-    if (!container->has_processes)
+    if (!container->has_processes || container->is_oci) // that has one without this isolator
         return 0;
     if (container->parent != NULL && shares(container))
         return container_put_namespace(container, "pid", ORDER_PROCESSES, order, err);

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an image's configuration means by Docker's rules, for containers with ContainerInfo.oci.
+// image_runtime.h has Mesos' rules.
+
+#pragma once
+
+#include "base/arena.h"
+#include "base/error.h"
+#include "proto/image.pb-c.h"
+#include "proto/mesos.pb-c.h"
+
+// Returns the command to execute, in the arena; its first argument is the program's name. A shell
+// command replaces the entry point and Cmd. Otherwise `value` replaces both, as `--entrypoint`
+// does, and `arguments` replace Cmd. Returns -EINVAL if nothing names a program.
+int oci_complete_command(const Meseta__ImageRuntime *runtime, const Mesos__V1__CommandInfo *command,
+                         struct arena *arena, const Mesos__V1__CommandInfo **ret_command,
+                         struct error *err);
+
+// Reads the image's STOPSIGNAL; SIGTERM if it has none. Returns -EINVAL for an unknown signal.
+int oci_stop_signal(const Meseta__ImageRuntime *runtime, int *ret_signal, struct error *err);
+
+// Returns the image's HEALTHCHECK as a task's, in the arena; or NULL.
+Mesos__V1__HealthCheck *oci_health_check(const Meseta__ImageRuntime *runtime, struct arena *arena);

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks what an OCI container asks for, and writes its part of the order. The image's root itself
+// comes from isolators/docker_runtime.c, whose `enter` runs after this one's.
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "container/isolators/isolator.h"
+#include "container/oci/accounts.h"
+#include "container/oci/oci.h"
+#include "container/order_write.h"
+#include "model/image_runtime.h"
+#include "model/oci_rules.h"
+#include "model/volume_path.h"
+#include "wire/wire.h"
+
+enum { SHM_SIZE_DEFAULT = 64 << 20 };
+
+// The filter that was compiled last. Nearly all containers have the same capabilities.
+struct oci_filter {
+    uint64_t capabilities;
+    struct buf data;
+};
+
+static const Mesos__V1__LinuxInfo *linux_info_of(const struct container *container)
+{
+    static const Mesos__V1__LinuxInfo none = MESOS__V1__LINUX_INFO__INIT;
+    const Mesos__V1__ContainerInfo *info = container->spec->info;
+    return info->linux_info != NULL ? info->linux_info : &none;
+}
+
+struct oci_root oci_root_of(const struct container *container)
+{
+    const struct user *user = container->user;
+    uint32_t first_id = container->spec->info->oci->first_id;
+    if (user == NULL || user->uid == 0)
+        return (struct oci_root){first_id, first_id};
+    return (struct oci_root){user->uid, user->gid != 0 ? user->gid : first_id};
+}
+
+// ---- checking the request ----
+
+static int check(struct container *container, struct error *err)
+{
+    const struct container_spec *spec = container->spec;
+    const Mesos__V1__OciInfo *oci = container_oci_of(spec->info);
+    if (oci == NULL || spec->is_session)
+        return 0; // container_nest decides for a session
+    if (geteuid() != 0)
+        return error_set(err, -EPERM,
+                         "The runtime 'oci' needs an agent of root, which this one is not. Use the "
+                         "runtime 'mesos', or another node");
+    if (container_wants_image(container) == NULL)
+        return error_set(err, -EINVAL, "The runtime 'oci' needs an image");
+    if (!spec->is_command_task && !container_is_nested(container))
+        return error_set(err, -EINVAL,
+                         "The runtime 'oci' is for tasks, not for executors or standalone "
+                         "containers");
+    if (oci->first_id < OCI_ID_COUNT || oci->first_id >= UINT32_MAX - OCI_ID_COUNT)
+        return error_set(err, -EINVAL,
+                         "The runtime 'oci' needs a range of ids, and the master has given none. "
+                         "Upgrade the masters");
+    if (oci->as_owner)
+        return isolation_lacks(err, "Jobs in images are");
+    if (oci->working_dir != NULL && oci->working_dir[0] != '/' && oci->working_dir[0] != '\0')
+        return error_set(err, -EINVAL, "The working directory '%s' is not absolute",
+                         oci->working_dir);
+    if (linux_info_of(container)->share_pid_namespace)
+        return error_set(err, -EINVAL,
+                         "With the runtime 'oci' the program is process 1, so it cannot share a "
+                         "pid namespace");
+    container->is_oci = true;
+    return containerizer_isolates(container->owner, "namespaces/ipc")
+               ? 0
+               : isolator_namespaces_ipc.check(container, err);
+}
+
+// ---- the environment ----
+
+static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable)
+{
+    size_t count = command->environment != NULL ? command->environment->n_variables : 0;
+    size_t size = strcspn(variable, "=");
+    for (size_t i = 0; i < count; i++) {
+        const char *name = command->environment->variables[i]->name;
+        if (strlen(name) == size && strncmp(name, variable, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+// The executor's variables hold its token, with which a program could start one on the host.
+static bool is_of_host(const char *variable)
+{
+    static const char *const starts[] = {"MESOS_", "MESETA_", "LIBPROCESS_", "PATH=", "HOME="};
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
+        if (text_starts_with(variable, starts[i]))
+            return true;
+    return false;
+}
+
+// Of two variables with one name, the helper takes the later one.
+void oci_put_variables(const struct container *container, struct buf *order)
+{
+    const struct container_spec *spec = container->spec;
+    if (!spec->is_session) {
+        const Meseta__ImageRuntime *runtime = container->image->runtime;
+        for (size_t i = 0; i < runtime->n_env; i++)
+            if (strchr(runtime->env[i], '=') != NULL)
+                order_put_text(order, ORDER_OCI_VARIABLE, runtime->env[i]);
+    }
+    for (char **at = spec->environment; at != NULL && *at != NULL; at++)
+        if (is_given(spec->command, *at) || !is_of_host(*at))
+            order_put_text(order, ORDER_OCI_VARIABLE, *at);
+    AUTO_FREE char *sandbox =
+        mem_printf("MESOS_SANDBOX=%s", container->owner->options.sandbox_directory);
+    order_put_text(order, ORDER_OCI_VARIABLE, sandbox);
+}
+
+// ---- the order ----
+
+static void put_setting(struct buf *order, enum order_tag tag, const char *own,
+                        const char *of_image)
+{
+    const char *text = own != NULL && own[0] != '\0' ? own : of_image;
+    if (text != NULL && text[0] != '\0')
+        order_put_text(order, tag, text);
+}
+
+// A profile of linux/seccomp takes the place of the built-in one.
+static int put_filter(struct container *container, uint64_t capabilities, struct buf *order,
+                      struct error *err)
+{
+    const Mesos__V1__SeccompInfo *wish = linux_info_of(container)->seccomp;
+    struct containerizer *c = container->owner;
+    if ((wish != NULL && wish->unconfined) ||
+        (container->seccomp_name != NULL && container->seccomp_name[0] != '\0'))
+        return 0;
+    if (c->oci_filter == NULL)
+        c->oci_filter = mem_zalloc(sizeof(*c->oci_filter));
+    struct oci_filter *filter = c->oci_filter;
+    if (filter->data.size == 0 || filter->capabilities != capabilities) {
+        buf_free(&filter->data);
+        *filter = (struct oci_filter){.capabilities = capabilities, .data = BUF_INIT};
+        int code = oci_compile_filter(capabilities, &filter->data, err);
+        if (code < 0) {
+            buf_free(&filter->data);
+            return code;
+        }
+    }
+    order_put_data(order, ORDER_SECCOMP, filter->data.data, filter->data.size);
+    return 0;
+}
+
+static bool has_mount_at(const struct container *container, const char *path)
+{
+    for (size_t i = 0; i < container->mount_count; i++)
+        if (strcmp(container->mounts[i].target, path) == 0)
+            return true;
+    return false;
+}
+
+static void put_image_volumes(const struct container *container, struct buf *order)
+{
+    const Meseta__ImageRuntime *runtime = container->image->runtime;
+    struct arena *arena = container->spec->arena;
+    for (size_t i = 0; i < runtime->n_volumes; i++) {
+        const char *path =
+            volume_path_clean(arena, arena_printf(arena, "/%s", runtime->volumes[i]->key));
+        if (strcmp(path, "/") != 0 && !has_mount_at(container, path))
+            order_put_text(order, ORDER_OCI_VOLUME, path);
+    }
+}
+
+// The executor completes the command, and runs the health check. It is on the host, so it must
+// never have the image's variables as its own.
+static void tell_executor(struct container *container)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    Meseta__ImageRuntime bare = *container->image->runtime;
+    bare.n_labels = bare.n_env = bare.n_volumes = 0;
+    wire_json_encode(&bare.base, &text);
+    container_set_variable(container, IMAGE_RUNTIME_VARIABLE "=%s", text.data);
+}
+
+static int put_join(const struct container *container, struct buf *order, struct error *err)
+{
+    const struct container *target = container->parent;
+    while (target->spec->is_session)
+        target = target->parent;
+    struct run_file file;
+    run_file_read(container->owner->containers_dir, target->id, &file);
+    bool has_executor = target->spec->is_command_task;
+    pid_t first = has_executor ? file.first : file.inner;
+    if (!file.is_alive || file.has_status || file.pid != target->pid || first <= 0)
+        return error_set(err, -EBUSY, "Parent container %s does not run", target->id);
+    const Mesos__V1__OciInfo *oci = container_oci_of(container->spec->info);
+    if (oci != NULL) {
+        put_setting(order, ORDER_OCI_USER, oci->user, NULL);
+        put_setting(order, ORDER_OCI_DIRECTORY, oci->working_dir, NULL);
+    }
+    const int64_t numbers[] = {file.pid, first, has_executor ? file.inner : file.pid};
+    order_put_numbers(order, ORDER_OCI_JOIN, numbers, ARRAY_COUNT(numbers));
+    return 0;
+}
+
+static int put_namespaces(struct container *container, uint64_t capabilities, struct buf *order,
+                          struct error *err)
+{
+    const Mesos__V1__OciInfo *oci = container->spec->info->oci;
+    if (!containerizer_isolates(container->owner, "namespaces/ipc")) {
+        int code = isolator_namespaces_ipc.enter(container, order, err);
+        if (code < 0)
+            return code;
+    }
+    struct oci_root root = oci_root_of(container);
+    uid_t owner = container->user != NULL ? container->user->uid : 0;
+    if (owner >= oci->first_id && owner - oci->first_id < OCI_ID_COUNT)
+        return error_set(err, -EINVAL, "The user '%s' has the id %u, which is in her range of ids",
+                         container->spec->user, owner);
+    const int64_t numbers[ORDER_OCI_NUMBER_COUNT] = {
+        [ORDER_OCI_FIRST_ID] = oci->first_id,
+        [ORDER_OCI_ROOT_UID] = root.uid,
+        [ORDER_OCI_ROOT_GID] = root.gid,
+        [ORDER_OCI_OWNER] = owner,
+        [ORDER_OCI_CAPABILITIES] = (int64_t)capabilities,
+        [ORDER_OCI_SHM_SIZE] = SHM_SIZE_DEFAULT,
+        [ORDER_OCI_OPTIONS] = (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
+                              (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0),
+    };
+    order_put_numbers(order, ORDER_OCI, numbers, ARRAY_COUNT(numbers));
+    return 0;
+}
+
+static int enter(struct container *container, struct buf *order, struct error *err)
+{
+    struct container_spec *spec = container->spec;
+    if (!container->is_oci)
+        return 0;
+    if (spec->is_session)
+        return put_join(container, order, err);
+    const Meseta__ImageRuntime *runtime = container->image->runtime;
+    uint64_t capabilities = container_capabilities(container);
+    int code = oci_stop_signal(runtime, &container->stop_signal, err);
+    if (code == 0 && !spec->is_command_task)
+        code = oci_complete_command(runtime, spec->command, spec->arena, &spec->command, err);
+    if (code == 0)
+        code = put_filter(container, capabilities, order, err);
+    if (code < 0)
+        return code;
+    if (spec->is_command_task)
+        tell_executor(container);
+    put_setting(order, ORDER_OCI_USER, spec->info->oci->user, runtime->user);
+    put_setting(order, ORDER_OCI_DIRECTORY, spec->info->oci->working_dir, runtime->workingdir);
+    put_image_volumes(container, order);
+    return put_namespaces(container, capabilities, order, err);
+}
+
+static void stop(struct containerizer *c)
+{
+    if (c->oci_filter != NULL)
+        buf_free(&c->oci_filter->data);
+    mem_free(TAKE_PTR(c->oci_filter));
+}
+
+const struct isolator isolator_oci_runtime = {
+    .name = "oci/runtime",
+    .is_given = true,
+    .stop = stop,
+    .check = check,
+    .enter = enter,
+};

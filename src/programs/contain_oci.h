@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The steps of mesos-containerizer for OCI containers (src/io/container/oci/README.md). Root makes
+// all mounts and all other namespaces, as for any image, and enters the user namespace last.
+
+#pragma once
+
+#include <sys/stat.h>
+
+#include "contain.h"
+#include "container/oci/accounts.h"
+
+// ---- contain_oci.c: settings, ids and the user namespace ----
+
+struct contain_oci {
+    bool is_on;      // all other members are set only then
+    bool is_outside; // of the user namespace, so ids are the host's
+    bool is_session; // it joins a running container, and has that container's settings
+    bool has_executor, has_terminal;
+    uint32_t first_id;
+    uid_t root_uid, owner; // on the host
+    gid_t root_gid;
+    int64_t shm_size;
+    const char *user;      // USER, or ""
+    const char *directory; // the working directory
+    char **variables;      // NULL-terminated
+    size_t variable_count;
+    struct order_record filter; // of seccomp; `data` may be NULL
+    struct contain_user ids;    // inside, from contain_oci_find_user on; and the capabilities
+    int users;                  // the user namespace
+    int first;                  // of a session: a pidfd of the container's first process
+    struct order_reader order;
+};
+extern struct contain_oci contain_oci;
+
+// Each takes the settings from the whole order, before any fork. The first makes the user
+// namespace, and keeps the order for sessions. The second finds the container to join.
+void contain_oci_begin(const struct order_record *record, struct order_reader order);
+void contain_oci_begin_session(const struct order_record *record, struct order_reader order);
+// Adds a variable, "NAME=value", or replaces the one of that name.
+void contain_oci_set_variable(const char *variable);
+
+// The host's id for an id in the container. Without `is_outside`, the id itself.
+uid_t contain_host_uid(uid_t uid);
+gid_t contain_host_gid(gid_t gid);
+// Whether the container's root may do anything with this file.
+bool contain_oci_owns(const struct stat *file);
+// Gives a new entry of a directory to the container's root. Only with `is_outside`.
+void contain_give_to_root(int directory, const char *name);
+
+// Resolves USER with the files in the directory `root`.
+void contain_oci_find_user(int root);
+// Gives up the host's root, and becomes the container's, with all capabilities there.
+void contain_oci_enter_users(void);
+// Joins the other namespaces of the container whose first process has that pidfd.
+void contain_oci_join(int pidfd, int kinds);
+// The last step before a program is executed: the user namespace, the working directory, seccomp,
+// the user. It closes all descriptors above ORDER_REPLY_FD.
+void contain_oci_become_user(void);
+
+// ---- contain_oci_files.c: owners of files ----
+
+// Returns a read-only mount of the store that shows the host's ids for the images', attached in
+// `place`. Returns -1 if the kernel or the file system cannot do that.
+int contain_map_store(const char *store, int place);
+// For other kernels: gives each file below `path` the host's ids for its own.
+void contain_shift_owners(const char *path, const char *image);
+// Lets the container's root and its user write in the sandbox.
+void contain_share_sandbox(const char *sandbox);
+// Mounts the image's VOLUMEs. Call it in the new root, after the other volumes.
+void contain_add_image_volumes(void);
+// Gives the volume `tree` to the container's root, if it is the owner's and that is another user.
+void contain_claim_volume(int tree);
+// If the volume `tree` is empty, copies the image's directory at `path` into it.
+void contain_fill_volume(int root, const char *path, int tree);
+
+// ---- contain_executor.c: a command task, whose executor stays outside (oci/request.h) ----
+
+// Forks the container's first process, and returns NULL there. In the parent it returns once that
+// process is ready, with the executor's last argument.
+char *contain_split_executor(void);
+// In the first process: reports that it is ready, and executes the executor's request.
+_Noreturn void contain_await_request(void);

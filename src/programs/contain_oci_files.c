@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The owners of an OCI container's files. Layers keep their images' ids on disk, since all owners
+// share them. Everything writable holds the host's ids, and is never idmapped: through such a
+// mount, the container could make a setuid program of the host's root.
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mount.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <linux/mount.h>
+
+#include "contain_oci.h"
+#include "container/sandbox_open.h"
+
+// ---- layers ----
+
+int contain_map_store(const char *store, int place)
+{
+    struct mount_attr map = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_RDONLY,
+                             .userns_fd = (uint64_t)contain_oci.users};
+    int tree = (int)syscall(SYS_open_tree, AT_FDCWD, store, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (tree < 0)
+        contain_fail("Failed to copy the mounts of", store);
+    // Overlayfs takes only attached mounts.
+    if (syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH, &map, sizeof(map)) == 0 &&
+        mkdirat(place, "layers", 0700) == 0 &&
+        syscall(SYS_move_mount, tree, "", place, "layers", MOVE_MOUNT_F_EMPTY_PATH) == 0)
+        return tree;
+    close(tree);
+    return -1;
+}
+
+// A change of the owner clears setuid bits and capabilities, so they are set again.
+static int shift_owner(const char *path, const struct stat *file, int kind, struct FTW *where)
+{
+    static const char attribute[] = "security.capability";
+    char value[64];
+    (void)kind;
+    if (where->level == 0)
+        return 0; // it is the upper directory, which has its owner
+    ssize_t size = S_ISREG(file->st_mode) ? lgetxattr(path, attribute, value, sizeof(value)) : 0;
+    if (lchown(path, contain_host_uid(file->st_uid), contain_host_gid(file->st_gid)) < 0 ||
+        ((file->st_mode & (S_ISUID | S_ISGID)) != 0 && chmod(path, file->st_mode & 07777) < 0) ||
+        (size > 0 && lsetxattr(path, attribute, value, (size_t)size, 0) < 0))
+        contain_fail("Failed to change the owner of", path);
+    return 0;
+}
+
+void contain_shift_owners(const char *path, const char *image)
+{
+    enum { DEPTH_MAX = PATH_MAX / 2 }; // musl goes no deeper than its limit of descriptors
+    if (nftw(path, shift_owner, DEPTH_MAX, FTW_PHYS) != 0)
+        contain_fail("Failed to change the owners in the image", image);
+}
+
+// ---- the sandbox ----
+
+// An ACL leaves the sandbox to its owner and closed to others. Without ACLs, only the owner's
+// container root can use it.
+void contain_share_sandbox(const char *sandbox)
+{
+    enum { ALL = ACL_READ | ACL_WRITE | ACL_EXECUTE };
+    uid_t root = contain_oci.root_uid, user = contain_host_uid(contain_oci.ids.uid);
+    struct stat now;
+    int fd = sandbox_open(sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &now) < 0)
+        contain_fail("Failed to open", sandbox);
+    struct {
+        struct posix_acl_xattr_header head;
+        struct posix_acl_xattr_entry entries[6];
+    } acl = {.head.a_version = POSIX_ACL_XATTR_VERSION};
+    struct posix_acl_xattr_entry *at = acl.entries;
+    *at++ = (struct posix_acl_xattr_entry){ACL_USER_OBJ, ALL, 0};
+    if (root != contain_oci.owner)
+        *at++ = (struct posix_acl_xattr_entry){ACL_USER, ALL, root};
+    if (user != root)
+        *at++ = (struct posix_acl_xattr_entry){ACL_USER, ALL, user};
+    bool is_needed = at > acl.entries + 1;
+    *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, now.st_mode >> 3 & ALL, 0};
+    *at++ = (struct posix_acl_xattr_entry){ACL_MASK, ALL, 0};
+    *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
+    // The sticky bit keeps the container from replacing root's files, such as the logs.
+    if (is_needed && now.st_uid == contain_oci.owner &&
+        fchmod(fd, (now.st_mode & 0777) | S_ISVTX) == 0)
+        (void)fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl),
+                        0);
+    close(fd);
+}
+
+// ---- volumes ----
+
+// Nothing can mount a VOLUME again after its container, so it stays in the writable layer. It then
+// needs no copy, and counts for the container's disk.
+void contain_add_image_volumes(void)
+{
+    struct order_record record;
+    int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (struct order_reader order = contain_oci.order; order_next(&order, &record) > 0;) {
+        if (record.tag != ORDER_OCI_VOLUME)
+            continue;
+        int fd = contain_place(root, record.data, true);
+        contain_bind_place(fd, fd, false, record.data);
+        close(fd);
+    }
+    close(root);
+}
+
+void contain_claim_volume(int tree)
+{
+    struct stat top;
+    // Some network file systems refuse it. The volume may still be open to all.
+    if (fstat(tree, &top) == 0 && S_ISDIR(top.st_mode) && top.st_uid == contain_oci.owner &&
+        !contain_oci_owns(&top))
+        (void)!fchownat(tree, "", contain_oci.root_uid, contain_oci.root_gid, AT_EMPTY_PATH);
+}
+
+// A volume is filled in steps, so that the next start can go on after a crash:
+//
+//   empty --copy--> only COPYING --rename--> only COPIED --move its entries up--> filled
+#define COPYING ".meseta-copying"
+#define COPIED ".meseta-copied"
+
+static bool needs_filling(int volume)
+{
+    if (faccessat(volume, COPIED, F_OK, 0) == 0)
+        return true;
+    DIR *dir = contain_open_list(volume);
+    struct dirent *entry;
+    do
+        entry = contain_read_list(dir);
+    while (entry != NULL &&
+           (strcmp(entry->d_name, "lost+found") == 0 || strcmp(entry->d_name, COPYING) == 0));
+    closedir(dir);
+    return entry == NULL;
+}
+
+static int open_inner(int volume, const char *name, const char *path)
+{
+    int fd = openat(volume, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        contain_fail("Failed to fill the volume", path);
+    return fd;
+}
+
+static void fill(int source, int volume, const char *path)
+{
+    struct stat top;
+    if (flock(volume, LOCK_EX) == 0 && !needs_filling(volume))
+        return; // another container has done it
+    if (faccessat(volume, COPIED, F_OK, 0) < 0) {
+        contain_remove_tree(volume, COPYING);
+        if (mkdirat(volume, COPYING, 0700) < 0 && errno == EACCES)
+            return; // it belongs to another user, who shares it
+        int copy = open_inner(volume, COPYING, path);
+        contain_copy_tree(source, copy);
+        if (renameat(volume, COPYING, volume, COPIED) < 0)
+            contain_fail("Failed to fill the volume", path);
+    }
+    int copied = open_inner(volume, COPIED, path);
+    DIR *dir = contain_open_list(copied);
+    for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
+        if (renameat(copied, entry->d_name, volume, entry->d_name) < 0)
+            contain_fail("Failed to fill the volume", path);
+    // A volume that others share keeps its owner and its mode.
+    if (fstat(source, &top) == 0 && fchown(volume, top.st_uid, top.st_gid) == 0)
+        (void)fchmod(volume, top.st_mode & 07777);
+    if (unlinkat(volume, COPIED, AT_REMOVEDIR) < 0)
+        contain_fail("Failed to fill the volume", path);
+}
+
+// The owner may change the volume meanwhile, so a child with only her rights does the work.
+void contain_fill_volume(int root, const char *path, int tree)
+{
+    struct open_how how = {
+        .flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
+        .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | RESOLVE_NO_XDEV,
+    };
+    int source = (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
+    int volume = openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (source >= 0 && volume >= 0 && needs_filling(volume)) {
+        int status;
+        pid_t pid = fork();
+        if (pid == 0) {
+            contain_oci_enter_users();
+            fill(source, volume, path);
+            _exit(0);
+        }
+        errno = pid < 0 ? errno : 0;
+        if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
+            contain_fail("Failed to fill the volume", path);
+        if (status != 0)
+            _exit(1); // the child has told the agent
+    }
+    close(source);
+    close(volume);
+}

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tasks of the runtime `oci`, on an agent: what a comparison with Docker cannot show."""
+
+import pytest
+
+import pods
+from cli import Cli
+from harness import make_task
+from imaged import run, start_agent, wait_gone
+from lib.oci_tasks import needs_root, oci, read_output, save_images, shell, start
+
+pytestmark = needs_root
+
+SECOND = 1_000_000_000
+WAITS = "trap 'echo stopped; exit' USR1; echo ready; while :; do sleep 1000 & wait; done"
+WHO = "echo $$ $(id -u) $(id -G) $HOME $(pwd) $A"
+APP = {"User": "app", "WorkingDir": "/new/place", "Env": ["A=image"], "StopSignal": "SIGUSR1"}
+
+
+@pytest.fixture(scope="module")
+def images(tmp_path_factory):
+    check = {"Test": ["CMD-SHELL", WHO + "; [ ! -e /tmp/sick ]"], "Interval": SECOND // 10, "Retries": 1}
+    return save_images(str(tmp_path_factory.mktemp("images")), plain={}, app=APP, checked={**APP, "Healthcheck": check})
+
+
+@pytest.fixture
+def agent(cluster, master, images):
+    return start_agent(cluster, master, images)
+
+
+def test_the_program_is_process_1_and_the_images_user(cluster, agent, scheduler):
+    for user in "root", "daemon":
+        command = shell(WHO + "; touch $MESOS_SANDBOX/file && su app -c 'echo reopened >/dev/stdout'", user)
+        end, text = run(cluster, agent, scheduler, command, oci())
+        assert text == "1 0 0 /root /\nreopened\n", end
+        end, text = run(cluster, agent, scheduler, shell(WHO + "; touch $MESOS_SANDBOX/file", user), oci("app"))
+        assert text == "1 1000 1001 50 /home/app /new/place image\n", end
+    wait_gone(agent)
+
+
+def test_bad_settings_are_named(cluster, agent, scheduler):
+    for command, container, says in (
+            (shell("true"), oci(user="nemo"), "Unknown user 'nemo': the image's /etc/passwd"),
+            (shell("true"), oci(user="app:none"), "Unknown group in 'app:none'"),
+            (shell("true"), oci(user="70000"), "The user '70000' has an id above 65535"),
+            (shell("missing", shell=False), oci(), "Failed to execute 'missing': No such file or directory")):
+        end, _ = run(cluster, agent, scheduler, command, container)
+        assert end["state"] == "TASK_FAILED" and says in end["message"], end
+    wait_gone(agent)
+
+
+def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
+    scheduler, cli = cluster.scheduler(master, checkpoint=True, failover_timeout=1000.0), Cli(cluster, master)
+    task = start(cluster, agent, scheduler, shell(WAITS), oci("checked"))
+    task_id = task["task_id"]["value"]
+    scheduler.wait("UPDATE", lambda e: e["update"]["status"].get("healthy"))
+    assert " 1000 1001 50 /home/app /new/place image\n" in read_output(cluster, agent, scheduler, task, "stderr")
+    agent.kill()
+    cluster.wait_registered(agent.restart(), master)
+    seen = cli(["task", "exec", task_id, "sh", "-c", WHO + "; grep Seccomp: /proc/self/status; cat /proc/1/comm >/dev/stdout; env"])
+    assert seen.split(" ", 1)[1].startswith("1000 1001 50 /home/app /new/place image\nSeccomp:\t2\nsh\n"), seen
+    assert "TOKEN" not in seen and "MESOS_AGENT" not in seen
+    cli(["task", "exec", task_id, "touch", "/tmp/sick"])
+    end = scheduler.wait_end(task_id)
+    assert (end["state"], end["healthy"]) == ("TASK_KILLED", False)
+    assert read_output(cluster, agent, scheduler, task) == "ready\nstopped\n"
+    wait_gone(agent)
+
+
+def test_a_task_of_a_group(cluster, master, agent):
+    scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=1000.0)
+    task = make_task(shell(WHO + "; " + WAITS, "root"), container=oci("app"), kill_policy={"grace_period": {"nanoseconds": 100 * SECOND}})
+    executor = pods.launch(scheduler, [task])
+    scheduler.wait_update(pods.id_of(task), "TASK_RUNNING")
+    agent.kill()
+    cluster.wait_registered(agent.restart(), master)
+    assert Cli(cluster, master)(["task", "exec", pods.id_of(task), "id", "-u"]).strip() == "1000"
+    scheduler.kill(pods.id_of(task))
+    assert scheduler.wait_end(pods.id_of(task))["state"] == "TASK_KILLED"
+    assert pods.task_file(agent, executor, task) == "1 1000 1001 50 /home/app /new/place image\nready\nstopped\n"
