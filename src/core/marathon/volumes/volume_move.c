@@ -143,6 +143,8 @@ static void cancel_one(struct marathon *m, struct volume *v)
 {
     if (may_be_only_data(m, v))
         unsettle(m, v->target); // a person removes it
+    else if (v->transfer.is_loaded)
+        copy_free(m, v->target); // if a later state has made it, it is found again
     else
         copy_remove(m, v->target);
     unsettle(m, v->current);
@@ -416,7 +418,7 @@ static void settle_volume(struct marathon *m, struct volume *v)
         go_on_moving(m, v);
     else if (has_app && v->size != v->current->size && !v->current->is_missing)
         end_tasks(m, v); // the master resizes only a volume that no task has as a resource
-    else if (is_borrowed && (!has_app || !v->current->is_unsettled))
+    else if (is_borrowed && (!has_app || !v->current->is_unsettled || v->current->is_missing))
         give_back(m, v);
 }
 

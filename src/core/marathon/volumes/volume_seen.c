@@ -74,6 +74,8 @@ static bool follow_agent(struct marathon *m, struct volume_copy *copy, const str
     bool is_same_node = strcmp(copy->node, node->name) == 0;
     if (is_same_agent && is_same_node)
         return true;
+    // An app's own volume that was borrowed without a list of nodes has the id for a name.
+    is_same_node |= copy->reservation != NULL && strcmp(copy->node, copy->agent_id) == 0;
     if (!is_same_agent && (!is_same_node || copy_is_reachable(m, copy)))
         return false;
     mem_free(copy->agent_id);
