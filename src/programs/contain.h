@@ -70,6 +70,8 @@ int contain_open_source(const struct contain_mount *mount);
 void contain_add_volume(const struct contain_mount *mount, int tree);
 // Adds a file of /etc. A volume at the same path replaces it.
 void contain_add_name(const char *target, int tree);
+// Whether a volume is at that absolute path, above it, or below it.
+bool contain_has_volume_at(const char *path);
 // The first step, in the host's root. `inside` is where an image shows the sandbox; NULL: there is
 // no image.
 void contain_fill_sandbox(const char *sandbox, const char *inside);
@@ -132,6 +134,15 @@ void contain_tally(const struct contain_root *root, const char *copy);
 int contain_place(int root, const char *path, bool is_directory);
 // Mounts /proc, /sys and /dev; then pivots into the root and closes `root`.
 void contain_enter_root(int root);
+
+// ---- cgroups (contain_cgroups.c) ----
+
+// Mounts /sys/fs/cgroup, after the process has entered its cgroups and an image's root.
+void contain_show_cgroups(void);
+// Whether a process has another cgroup namespace; `file` is any file in its /proc/PID/ns. A session
+// in its container then needs a new namespace, so that the session's path is the mount's root.
+bool contain_has_other_cgroups(const char *file);
+void contain_separate_cgroups(void);
 
 // ---- networks ----
 

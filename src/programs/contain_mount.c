@@ -40,8 +40,11 @@ static void join_owner(int fd, const char *file)
 void contain_join_mounts(const char *file)
 {
     int fd = contain_open_namespace(file);
+    bool has_other_cgroups = contain_has_other_cgroups(file);
     if (user_namespace_is_needed())
         join_owner(fd, file);
+    if (has_other_cgroups)
+        contain_separate_cgroups();
     if (setns(fd, CLONE_NEWNS) < 0)
         contain_fail("Failed to join the mounts of", file);
     outer_mounts = fd;

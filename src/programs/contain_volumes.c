@@ -95,6 +95,14 @@ static const char *below(const char *path, const char *outer)
     return path + size + (path[size] == '/');
 }
 
+bool contain_has_volume_at(const char *path)
+{
+    for (const struct volume *volume = list.all; volume < list.all + list.count; volume++)
+        if (below(volume->path, path) != NULL || below(path, volume->path) != NULL)
+            return true;
+    return false;
+}
+
 static int compare(const void *one, const void *other)
 {
     const struct volume *a = one, *b = other;

@@ -413,6 +413,8 @@ static bool take_oci_record(struct plan *plan, const struct order_record *record
     case ORDER_OCI_JOIN:
         contain_oci_begin_session(record, plan->order);
         snprintf(processes, sizeof(processes), "/proc/%d/ns/pid", (int)number_of(record, 1));
+        if (contain_has_other_cgroups(processes))
+            contain_separate_cgroups();
         plan->supervision.processes = processes;
         begin_supervision(plan);
         return true;
@@ -597,6 +599,7 @@ static void enter_root(struct plan *plan)
     if (plan->is_file_outside && plan->file_fd < 0)
         contain_fail("Failed to open", plan->file);
     contain_enter_root(plan->root_fd);
+    contain_show_cgroups();
 }
 
 // Enters the root, and mounts /proc and /dev/shm for the namespaces. An image has its own /proc.
@@ -716,8 +719,8 @@ static _Noreturn void become_oci(struct plan *plan, int proc)
     set_up_process(plan, proc);
     take_terminal(plan);
     if (contain_oci.is_session)
-        contain_oci_join(contain_oci.first, CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWNET |
-                                                CLONE_NEWUTS | CLONE_NEWCGROUP);
+        contain_oci_join(contain_oci.first,
+                         CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWNET | CLONE_NEWUTS);
     contain_oci_become_user();
     if (contain_oci.has_executor)
         contain_await_request();

@@ -503,6 +503,12 @@ int cgroup_new_nested(const struct cgroup *parent, const char *name, bool owns_l
     return code;
 }
 
+int cgroup_show_limits(const struct cgroup *cgroup, const struct cgroup *holder, struct error *err)
+{
+    const struct cgroup_ops *ops = cgroup->driver->ops;
+    return ops->show_limits != NULL ? ops->show_limits(cgroup, holder, err) : 0;
+}
+
 int cgroup_open_directory(const struct cgroup *cgroup, int *ret_fd, struct error *err)
 {
     if (!cgroup->driver->spawns_inside) {

@@ -68,6 +68,11 @@ void cgroup_thaw(const struct cgroup *cgroup);
 bool cgroup_rejoin(const struct cgroup *cgroup, const char *sandbox, bool remakes_cpu);
 struct cgroup *cgroup_free(struct cgroup *cgroup); // frees the object, not the directories
 
+// Most programs read only the limits of the cgroup that they are in. With version 2, this copies
+// the limits on memory and CPUs from `holder`, whose limits apply, to the leaf of `cgroup`. They
+// may be the same. Call it after each change, since the copies are limits too.
+int cgroup_show_limits(const struct cgroup *cgroup, const struct cgroup *holder, struct error *err);
+
 // Opens the directory for env_spawn.cgroup_fd. Gives -1 if the child must enter the cgroup itself.
 int cgroup_open_directory(const struct cgroup *cgroup, int *ret_fd, struct error *err);
 // Lists the files that the child then writes "0" to, while it has only one thread. The paths are

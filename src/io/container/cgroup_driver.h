@@ -82,6 +82,8 @@ struct cgroup_ops {
     // Returns the hard memory limit: 0 if it cannot be read, UINT64_MAX if there is none.
     uint64_t (*get_memory)(const struct cgroup *cgroup);
     bool (*has_quota)(const struct cgroup *cgroup);
+    // For cgroup_show_limits; or NULL.
+    int (*show_limits)(const struct cgroup *cgroup, const struct cgroup *holder, struct error *err);
     // Opens `oom_fd`, which raises `oom_events` in epoll when memory runs out. May also limit swap.
     int (*watch_memory)(struct cgroup *cgroup, struct error *err);
     uint32_t oom_events;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Version 2: one tree. The limits are set on the container's directory, and its processes live in a
-// leaf below it. So the cgroups of nested containers can be siblings of the leaf.
+// leaf below it. So the cgroups of nested containers can be siblings of the leaf. The leaf has
+// a copy of the limits, for programs to read. So it may be the leaf that reaches a limit.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "container/cgroup_driver.h"
 
 // All controllers share one base. The freezer's index is always set, so it stands for all.
@@ -100,14 +103,59 @@ static bool v2_has_quota(const struct cgroup *cgroup)
     return cgroup_read_file(cgroup, TREE, "cpu.max", text, sizeof(text)) > 0 && text[0] != 'm';
 }
 
-// The kill counter includes kills at a nested container's own limit. Only the local counters (Linux
-// 5.2) show whether this container's limit was reached.
-static bool was_own_limit(const struct cgroup *cgroup)
+// A cgroup that shares its parent's limits has no controllers at first.
+static int enable_for_leaf(const struct cgroup *cgroup, const char *controller, struct error *err)
+{
+    static const char *const files[] = {"../../cgroup.subtree_control", "../cgroup.subtree_control",
+                                        "cgroup.subtree_control"};
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < ARRAY_COUNT(files); i++)
+        code = cgroup_write_file(cgroup, TREE, files[i], controller, err);
+    return code;
+}
+
+static int v2_show_limits(const struct cgroup *cgroup, const struct cgroup *holder,
+                          struct error *err)
+{
+    static const struct {
+        const char *copy, *controller;
+    } limits[] = {
+        {"leaf/memory.max", "+memory"},
+        {"leaf/memory.swap.max", "+memory"},
+        {"leaf/cpu.max", "+cpu"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(limits); i++) {
+        const char *copy = limits[i].copy;
+        char text[64];
+        if (cgroup_read_file(holder, TREE, copy + strlen("leaf/"), text, sizeof(text)) <= 0)
+            continue;
+        int code = cgroup_write_file(cgroup, TREE, copy, text_trim(text), err);
+        if (code == -ENOENT && cgroup != holder && !text_starts_with(text, "max") &&
+            enable_for_leaf(cgroup, limits[i].controller, NULL) == 0)
+            code = cgroup_write_file(cgroup, TREE, copy, text, err);
+        if (code < 0 && code != -ENOENT) // a leaf without the controller has no limit to outdate
+            return code;
+    }
+    return 0;
+}
+
+// True also if the kernel has no local counters, as before Linux 5.2.
+static bool was_reached(const struct cgroup *cgroup, const char *events)
 {
     char text[512];
     uint64_t reached = 1;
-    return cgroup_read_file(cgroup, TREE, "memory.events.local", text, sizeof(text)) <= 0 ||
+    return cgroup_read_file(cgroup, TREE, events, text, sizeof(text)) <= 0 ||
            !cgroup_stat_find(text, "oom", &reached) || reached > 0;
+}
+
+// The kill counter includes kills at a nested container's own limit. Only the local counters show
+// whether this container's limit was reached. The copy in a nested container that shares the limit
+// never comes first, since its parent uses memory too.
+static bool was_own_limit(const struct cgroup *cgroup)
+{
+    return was_reached(cgroup, "memory.events.local") ||
+           (cgroup_read_number(cgroup, TREE, "leaf/memory.max", 0) == v2_get_memory(cgroup) &&
+            was_reached(cgroup, "leaf/memory.events.local"));
 }
 
 static bool v2_has_oomed(struct cgroup *cgroup)
@@ -158,16 +206,27 @@ static int v2_take_down(struct cgroup *cgroup, struct error *err)
     return CGROUP_AGAIN;
 }
 
+static void take_throttling(const char *text, Mesos__V1__ResourceStatistics *s)
+{
+    CGROUP_TAKE_STAT(text, "nr_periods", s, cpus_nr_periods, 1);
+    CGROUP_TAKE_STAT(text, "nr_throttled", s, cpus_nr_throttled, 1);
+    CGROUP_TAKE_STAT(text, "throttled_usec", s, cpus_throttled_time_secs, 1e6);
+}
+
 static void v2_cpu_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStatistics *s)
 {
     char text[CGROUP_STAT_SIZE];
     if (cgroup_read_file(cgroup, TREE, "cpu.stat", text, sizeof(text)) > 0) {
         CGROUP_TAKE_STAT(text, "user_usec", s, cpus_user_time_secs, 1e6);
         CGROUP_TAKE_STAT(text, "system_usec", s, cpus_system_time_secs, 1e6);
-        CGROUP_TAKE_STAT(text, "nr_periods", s, cpus_nr_periods, 1);
-        CGROUP_TAKE_STAT(text, "nr_throttled", s, cpus_nr_throttled, 1);
-        CGROUP_TAKE_STAT(text, "throttled_usec", s, cpus_throttled_time_secs, 1e6);
+        take_throttling(text, s);
     }
+    // Each cgroup counts only what its own limit has held back.
+    uint64_t throttled_us = 0;
+    if (cgroup_read_file(cgroup, TREE, "leaf/cpu.stat", text, sizeof(text)) > 0 &&
+        cgroup_stat_find(text, "throttled_usec", &throttled_us) &&
+        (double)throttled_us / 1e6 > s->cpus_throttled_time_secs)
+        take_throttling(text, s);
 }
 
 static void v2_memory_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStatistics *s)
@@ -206,6 +265,7 @@ const struct cgroup_ops cgroup_v2_ops = {
     .set_memory = v2_set_memory,
     .get_memory = v2_get_memory,
     .has_quota = v2_has_quota,
+    .show_limits = v2_show_limits,
     .watch_memory = v2_watch_memory,
     .oom_events = EPOLLPRI,
     .has_oomed = v2_has_oomed,

@@ -194,6 +194,9 @@ static inline struct cgroup *container_own_cgroup(const struct container *contai
     return container->shares_limits || container->keeps_limits ? NULL : container->cgroup;
 }
 
+// Has the isolators set the limits of the container's spec, and shows them to its processes.
+int container_apply_limits(struct container *container, struct error *err);
+
 // Whether it starts in its parent's mount namespace. A parent with an image shares that only with
 // sessions; its other children see the host's file system, or their own image.
 static inline bool container_joins_mounts(const struct container *container)

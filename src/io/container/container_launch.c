@@ -367,7 +367,7 @@ static int isolate(struct container *container, struct error *err)
         code = cgroup_new_nested(parent->cgroup, strrchr(container->id, '.') + 1,
                                  !container->shares_limits, &container->cgroup, err);
     }
-    return code < 0 ? code : ISOLATE(container, update, err);
+    return code < 0 ? code : container_apply_limits(container, err);
 }
 
 static int start_process(struct container *container, struct error *err)

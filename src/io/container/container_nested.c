@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "container/container.h"
 #include "container/docker/engine.h"
+#include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "model/validate.h"
 #include "model/volume_path.h"
@@ -467,6 +468,32 @@ pid_t containerizer_pid(const struct containerizer *c, const char *container_id)
 {
     const struct container *container = map_get(&c->containers, container_id);
     return container == NULL ? 0 : container->pid;
+}
+
+// Sessions are left out, since each check would make a memory cgroup, which the kernel frees late.
+static int show_limits(const struct container *container, const struct cgroup *holder,
+                       struct error *err)
+{
+    if (container->cgroup == NULL || container->spec->is_session)
+        return 0;
+    int code = cgroup_show_limits(container->cgroup, holder, err);
+    LIST_FOREACH (&container->children, struct container, sibling, child)
+        if (code == 0 && child->shares_limits && child->state != CONTAINER_DESTROYING)
+            code = show_limits(child, holder, err);
+    return code;
+}
+
+int container_apply_limits(struct container *container, struct error *err)
+{
+    int code = ISOLATE(container, update, err);
+    const struct container *holder = container;
+    while (holder->shares_limits && holder->parent != NULL)
+        holder = holder->parent;
+    if (container_own_cgroup(holder) == NULL)
+        return code;
+    // After an error too, since other limits may have changed.
+    int shown = show_limits(container, holder->cgroup, code == 0 ? err : NULL);
+    return code != 0 ? code : shown;
 }
 
 bool containerizer_owns_limits(const struct containerizer *c, const char *container_id)

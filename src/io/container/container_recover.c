@@ -205,7 +205,7 @@ static void take_over_limits(struct container *container)
     struct error err;
     int code = ISOLATE(container, recover, &err);
     if (code == 0)
-        code = ISOLATE(container, update, &err);
+        code = container_apply_limits(container, &err);
     if (code < 0) {
         log_warning("Container %s keeps its former limits: %s", container->id, err.text);
         container->keeps_limits = true;

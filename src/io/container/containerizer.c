@@ -499,7 +499,8 @@ int containerizer_update(struct containerizer *c, const char *container_id,
         return error_set(err, -ENOTSUP, "Memory limits need the isolator 'cgroups/mem'");
     struct container_limits former = container->spec->limits;
     container->spec->limits = *limits;
-    int code = container->state == CONTAINER_DESTROYING ? 0 : ISOLATE(container, update, err);
+    int code =
+        container->state == CONTAINER_DESTROYING ? 0 : container_apply_limits(container, err);
     if (code < 0 && limits->is_mem_exact)
         container->spec->limits = former;
     container->spec->limits.is_mem_exact = false;
