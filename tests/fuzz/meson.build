@@ -22,6 +22,7 @@ fuzz_targets = {
   'hostfile': [mpirun_dep],
   'http_answer': [net_dep],
   'http_request': [net_dep],
+  'id_ranges': [model_dep],
   'image_texts': [image_dep, model_dep],
   'jobs': [marathon_dep],
   'join_token': [auth_dep],

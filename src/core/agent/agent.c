@@ -88,6 +88,7 @@ struct agent *agent_free(struct agent *agent)
     resources_free(agent->oversubscribed);
     mem_free(agent->obstacle);
     mem_free(agent->broken_parts);
+    mem_free(agent->id_ranges);
     mem_free(agent->refusal);
     mem_free(agent->ip);
     mem_free(agent->kept_ip);

@@ -233,7 +233,9 @@ void agent_checkpoint_resources(struct agent *agent)
     message.joined_by = (char *)agent->cluster.joined_by;
     message.has_volumes_id = agent->has_volumes = has_volumes(&message);
     message.volumes_id = agent->volumes_id;
-    bool is_needed = message.n_resources > 0 || message.cluster_id != NULL;
+    message.n_id_ranges = agent_ids_list(agent, arena, &message.id_ranges);
+    bool is_needed =
+        message.n_resources > 0 || message.n_id_ranges > 0 || message.cluster_id != NULL;
     put(agent, is_needed ? &message.base : NULL, "resources");
 }
 

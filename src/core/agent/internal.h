@@ -380,3 +380,11 @@ void agent_executor_hold_named(struct agent_executor *executor,
 // Fails unless a new container of `user` may have all named volumes in `info`.
 int agent_check_named(const struct agent *agent, const Mesos__V1__ContainerInfo *info,
                       const char *user, struct arena *arena, struct error *err);
+
+// ---- id_ranges.c ----
+
+void agent_ids_load(struct agent *agent, const ProtobufCMessage *resources);
+// Checkpoints those of a launch's ranges that are new here.
+void agent_ids_note(struct agent *agent, Meseta__Link__IdRange *const *ranges, size_t count);
+size_t agent_ids_list(const struct agent *agent, struct arena *arena,
+                      Meseta__Link__IdRange ***ret_ranges);

@@ -452,6 +452,7 @@ static void queue_tasks(const struct run *run, struct agent_framework *framework
     struct resources **resources;
     if (!read_resources(run, framework, &resources))
         return;
+    agent_ids_note(run->agent, run->ranges, run->range_count);
     bool is_new = executor == NULL;
     if (is_new) {
         executor = start_executor(run, framework);

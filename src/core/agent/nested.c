@@ -82,9 +82,6 @@ static const char *find_privilege(const struct agent_executor *executor, const c
 {
     if (agent_executor_is_docker(executor))
         return "a session in a container of the type DOCKER, whose engine runs as root";
-    // Only the master knows whose ids these are.
-    if (container != NULL && container->oci != NULL)
-        return "a nested container with 'oci' of its own (launch it as a task)";
     const char *found = find_in_command(command, user, is_in_other);
     return found != NULL ? found : privileges_find_in_container(container);
 }

@@ -411,8 +411,10 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
         int r = decode(is_resources ? &meseta__checkpoint__resources__descriptor
                                     : &meseta__checkpoint__doomed__descriptor,
                        arena, record, &message, &why);
-        if (r == 0 && is_resources)
+        if (r == 0 && is_resources) {
             agent_cluster_load(agent, message);
+            agent_ids_load(agent, message);
+        }
         if (r == 0 && is_resources)
             r = agent_resources_recover(agent, message, &why);
         else if (r == 0)

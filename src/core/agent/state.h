@@ -234,6 +234,11 @@ struct agent_cluster {
     struct cluster_claim met;     // of the master on the link
 };
 
+struct agent_id_range {
+    char *owner; // in the agent's arena
+    uint32_t first_id;
+};
+
 struct agent {
     uint32_t magic;
     struct arena *arena;          // owns options' texts
@@ -295,6 +300,8 @@ struct agent {
     struct arena *master_arena;    // owns `master`
     Mesos__V1__MasterInfo *master; // of the last registration, or NULL
     struct agent_cluster cluster;
+    struct agent_id_range *id_ranges; // id_ranges.c
+    size_t id_range_count;
 
     uint64_t group_count;             // task groups so far; numbers them
     struct map frameworks;            // id -> struct agent_framework

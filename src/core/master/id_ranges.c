@@ -54,6 +54,17 @@ static char *id_text(char text[16], uint32_t first_id)
     return text;
 }
 
+static bool is_in_area(const struct id_ranges *ids, uint32_t first_id)
+{
+    return first_id >= ids->area.first_id &&
+           (first_id - ids->area.first_id) / ID_RANGE_SIZE < ids->area.range_count;
+}
+
+static bool is_owner(const char *name)
+{
+    return name[0] != '\0' && strlen(name) <= ID_OWNER_SIZE_MAX;
+}
+
 static struct id_range *add_range(struct id_ranges *ids, const char *owner, uint32_t first_id,
                                   uint64_t number)
 {
@@ -65,9 +76,7 @@ static struct id_range *add_range(struct id_ranges *ids, const char *owner, uint
     memcpy(range->owner, owner, size);
     map_put(&ids->by_first_id, id_text(text, first_id), range);
     const struct id_range *former = map_get(&ids->by_owner, owner);
-    bool is_in_area = first_id >= ids->area.first_id &&
-                      (first_id - ids->area.first_id) / ID_RANGE_SIZE < ids->area.range_count;
-    if (is_in_area && (former == NULL || former->number < number))
+    if (is_in_area(ids, first_id) && (former == NULL || former->number < number))
         map_put(&ids->by_owner, owner, range);
     if (number > ids->newest_number)
         ids->newest_number = number;
@@ -84,6 +93,11 @@ int master_ids_load(struct master *m, const char *name, ProtobufCMessage *messag
     add_range(m->ids, stored->owner, stored->first_id, stored->number);
     m->ids->durable_number = m->ids->newest_number;
     return 0;
+}
+
+const struct id_range *master_ids_find(const struct master *m, const char *owner)
+{
+    return map_get(&m->ids->by_owner, owner);
 }
 
 // ---- messages that wait ----
@@ -151,7 +165,9 @@ static void free_write(struct write *write)
 
 static struct id_range *store_range(struct master *m, const char *owner, uint32_t first_id)
 {
-    struct id_range *range = add_range(m->ids, owner, first_id, m->ids->newest_number + 1);
+    bool is_spare = master_ids_find(m, owner) != NULL;
+    struct id_range *range =
+        add_range(m->ids, owner, first_id, is_spare ? 0 : m->ids->newest_number + 1);
     Meseta__Registry__IdRange stored = MESETA__REGISTRY__ID_RANGE__INIT;
     stored.owner = range->owner;
     stored.first_id = first_id;
@@ -161,10 +177,10 @@ static struct id_range *store_range(struct master *m, const char *owner, uint32_
     struct range_write *write = mem_zalloc(sizeof(*write));
     write->write.on_durable = on_durable;
     write->write.release = free_write;
-    write->number = range->number;
+    write->number = m->ids->newest_number;
     master_write(m, &write->write, &item, 1);
-    log_info("User '%s' has the ids %u-%u for containers", owner, (unsigned)first_id,
-             (unsigned)first_id + ID_RANGE_SIZE - 1);
+    log_info("User '%s' %s the ids %u-%u for containers", owner, is_spare ? "had" : "has",
+             (unsigned)first_id, (unsigned)first_id + ID_RANGE_SIZE - 1);
     return range;
 }
 
@@ -181,7 +197,7 @@ static uint32_t hash_owner(const char *owner)
 // Returns NULL if the area is full.
 static const struct id_range *find_or_make_range(struct master *m, const char *owner)
 {
-    const struct id_range *range = map_get(&m->ids->by_owner, owner);
+    const struct id_range *range = master_ids_find(m, owner);
     if (range != NULL)
         return range;
     const struct id_area *area = &m->ids->area;
@@ -195,6 +211,26 @@ static const struct id_range *find_or_make_range(struct master *m, const char *o
     return NULL;
 }
 
+void master_ids_learn(const struct agent *a, const Meseta__Link__AgentDescription *description)
+{
+    struct master *m = a->master;
+    for (size_t i = description->n_id_ranges; i-- > 0;) { // an owner's latest range first
+        const Meseta__Link__IdRange *used = description->id_ranges[i];
+        if (!id_range_is_valid(used->first_id) || !is_in_area(m->ids, used->first_id) ||
+            !is_owner(used->owner))
+            continue;
+        char text[16];
+        const struct id_range *known = map_get(&m->ids->by_first_id, id_text(text, used->first_id));
+        if (known == NULL)
+            store_range(m, used->owner, used->first_id);
+        else if (strcmp(known->owner, used->owner) != 0)
+            log_warning(
+                "On agent %s, files of user '%s' may have the ids from %s on, which are now "
+                "those of user '%s'",
+                a->id, used->owner, text, known->owner);
+    }
+}
+
 // ---- launches ----
 
 static const char *find_obstacle(const struct agent *a, const Mesos__V1__ContainerInfo *container,
@@ -202,7 +238,7 @@ static const char *find_obstacle(const struct agent *a, const Mesos__V1__Contain
 {
     if (container->type != MESOS__V1__CONTAINER_INFO__TYPE__MESOS)
         return "'ContainerInfo.oci' needs a container of the type MESOS";
-    if (owner[0] == '\0' || strlen(owner) > ID_OWNER_SIZE_MAX)
+    if (!is_owner(owner))
         return "'ContainerInfo.oci' needs a user whose name has 1 to 255 bytes";
     if (!a->runs_oci)
         return arena_printf(a->master->scratch,

@@ -6,6 +6,9 @@
 // "ids/FIRST_ID", and no entry is ever removed, since files on the nodes have these ids. If
 // --oci_ids no longer contains her range, she gets another range, and the former stays reserved.
 //
+// A restore may lose ranges. Agents bring back those that they have used. Until then, the hash of
+// her name leads an owner to the same range again, unless that range was taken at first.
+//
 // No agent hears of a range before it is durable. Until then the master holds back the launch, and
 // all later messages to that agent, so that their order stays.
 
@@ -16,7 +19,7 @@
 
 struct id_range {
     uint32_t first_id;
-    uint64_t number; // counts the ranges in the order in which they were stored
+    uint64_t number; // grows with each range; 0: it is only reserved
     char owner[];
 };
 
@@ -32,6 +35,11 @@ struct id_ranges *master_ids_new(const char *area);
 void master_ids_free(struct id_ranges *ids);
 int master_ids_load(struct master *m, const char *name, ProtobufCMessage *message,
                     struct error *err);
+
+// Stores those of an admitted agent's ranges that the registry lacks.
+void master_ids_learn(const struct agent *a, const Meseta__Link__AgentDescription *description);
+// Returns NULL if the owner has no range yet.
+const struct id_range *master_ids_find(const struct master *m, const char *owner);
 
 // The ranges of one launch.
 struct launch_ranges {

@@ -38,3 +38,32 @@ int id_area_parse(const char *text, struct id_area *ret_area, struct error *err)
     *ret_area = (struct id_area){(uint32_t)first, (uint32_t)((last + 1 - first) / ID_RANGE_SIZE)};
     return 0;
 }
+
+// Whether `count` ids from the id in `field` on meet the range.
+static bool overlaps(uint32_t first_id, const char *field, uint64_t count)
+{
+    uint64_t id = 0;
+    if (field == NULL || text_parse_u64(field, &id, NULL) < 0 || count == 0)
+        return false;
+    return id >= first_id ? id - first_id < ID_RANGE_SIZE : first_id - id < count;
+}
+
+const char *id_range_find_holder(uint32_t first_id, enum id_file kind, char *text)
+{
+    for (char *line; (line = strsep(&text, "\n")) != NULL;) {
+        const char *fields[4];
+        for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
+            fields[i] = strsep(&line, ":");
+        if (fields[2] == NULL || fields[0][0] == '#')
+            continue;
+        uint64_t count = 0;
+        bool is_held = kind == ID_FILE_SUBORDINATE
+                           ? text_parse_u64(fields[2], &count, NULL) == 0 &&
+                                 overlaps(first_id, fields[1], count)
+                           : overlaps(first_id, fields[2], 1) ||
+                                 (kind == ID_FILE_PASSWD && overlaps(first_id, fields[3], 1));
+        if (is_held)
+            return fields[0];
+    }
+    return NULL;
+}

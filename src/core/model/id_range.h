@@ -30,3 +30,12 @@ int id_area_parse(const char *text, struct id_area *ret_area, struct error *err)
 
 // Whether any area could have a range that begins there.
 bool id_range_is_valid(uint32_t first_id);
+
+enum id_file {
+    ID_FILE_PASSWD,
+    ID_FILE_GROUP,
+    ID_FILE_SUBORDINATE, // /etc/subuid or /etc/subgid
+};
+// Returns the name in the first line of the file's `text` that has an id of the range, or NULL. It
+// cuts `text` into pieces, and skips lines that it cannot read.
+const char *id_range_find_holder(uint32_t first_id, enum id_file kind, char *text);

@@ -133,6 +133,7 @@ struct container {
 
     struct lookup lookup; // while QUEUED: looks up its user or a path
     bool is_user_known;
+    bool has_free_ids;
     struct user *user;              // NULL: the agent's own
     bool has_sandbox;               // places.h
     size_t volumes_given;           // how many of spec->volumes belong to its user so far
@@ -194,6 +195,8 @@ static inline struct cgroup *container_own_cgroup(const struct container *contai
     return container->shares_limits || container->keeps_limits ? NULL : container->cgroup;
 }
 
+// id_overlap.c: if it returns false, the container is queued again later, or fails.
+bool container_has_free_ids(struct container *container);
 // Has the isolators set the limits of the container's spec, and shows them to its processes.
 int container_apply_limits(struct container *container, struct error *err);
 

@@ -451,7 +451,8 @@ void container_start(struct container *container)
                      &container->lookup);
         return;
     }
-    if (!container_resolve_secrets(container) || !container_has_images(container))
+    if (!container_has_free_ids(container) || !container_resolve_secrets(container) ||
+        !container_has_images(container))
         return;
     struct error err = {0};
     int code = ISOLATE(container, arrange, &err);

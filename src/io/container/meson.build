@@ -96,6 +96,7 @@ container_lib = static_library('meseta-container', files(
     'session.c',
     'uri.c',
     'user.c',
+    'id_overlap.c',
     'volume_gids.c', 'volume_record.c', 'volume_staging.c',
   ), include_directories: inc, dependencies: [docker_dep, env_dep, model_dep, seccomp_dep])
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])

@@ -132,6 +132,48 @@ static void test_failover_and_full_area(void **state)
     end(c);
 }
 
+// The new masters' registries are empty, as after the restore of an old backup.
+static void test_agents_bring_ranges_back(void **state)
+{
+    (void)state;
+    struct scene *c = begin(TWO_RANGES, ABLE);
+    uint32_t first = first_id_of(c, "a"), second = first_id_of(c, "c");
+    end(c);
+    c = begin(TWO_RANGES, ABLE);
+    assert_int_equal(first_id_of(c, "c"), first);
+    end(c);
+    AUTO_FREE char *used = mem_printf(ABLE ",\"id_ranges\":[{\"owner\":\"a\",\"first_id\":%u},"
+                                           "{\"owner\":\"c\",\"first_id\":7}]",
+                                      first);
+    c = begin(TWO_RANGES, used);
+    fail_over(c, ABLE);
+    assert_int_equal(first_id_of(c, "c"), second);
+    assert_int_equal(first_id_of(c, "a"), first);
+    end(c);
+}
+
+static void test_holders(void **state)
+{
+    (void)state;
+    static const struct {
+        enum id_file kind;
+        const char *text, *holder;
+    } cases[] = {
+        {ID_FILE_PASSWD, "a:x:131071:1::/:\n+\n\nb:x:196608:1::/:\n#c:x:131072:1", NULL},
+        {ID_FILE_PASSWD, "a:x:1:1::/:\nb:x:196607:1::/:", "b"},
+        {ID_FILE_PASSWD, "a:x:1:131072::/:", "a"},
+        {ID_FILE_GROUP, "a:x:1:131072\nb:x:131072:", "b"},
+        {ID_FILE_SUBORDINATE, "a:65536:65536\nb:196608:9\nc:131072:0\nd:131072:x", NULL},
+        {ID_FILE_SUBORDINATE, "a:65536:65537\n", "a"},
+        {ID_FILE_SUBORDINATE, "a:1:18446744073709551615", "a"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        AUTO_FREE char *text = mem_strdup(cases[i].text);
+        assert_true(
+            text_is_equal(id_range_find_holder(131072, cases[i].kind, text), cases[i].holder));
+    }
+}
+
 static void test_another_area(void **state)
 {
     (void)state;
@@ -229,9 +271,14 @@ static void test_areas(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_range_stays), cmocka_unit_test(test_failover_and_full_area),
-        cmocka_unit_test(test_another_area),  cmocka_unit_test(test_launch_waits_for_the_registry),
-        cmocka_unit_test(test_group),         cmocka_unit_test(test_agent_without_the_runtime),
+        cmocka_unit_test(test_a_range_stays),
+        cmocka_unit_test(test_failover_and_full_area),
+        cmocka_unit_test(test_agents_bring_ranges_back),
+        cmocka_unit_test(test_holders),
+        cmocka_unit_test(test_another_area),
+        cmocka_unit_test(test_launch_waits_for_the_registry),
+        cmocka_unit_test(test_group),
+        cmocka_unit_test(test_agent_without_the_runtime),
         cmocka_unit_test(test_areas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

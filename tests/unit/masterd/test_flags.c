@@ -139,6 +139,8 @@ static void test_refused(void **state)
         {"--min_allocatable_resources=cpus:0.1;mem",
          "Flag 'min_allocatable_resources': Failed to parse 'mem': missing or extra ':'"},
         {"--max_frameworks=0", "Flag 'max_frameworks' must be at least 1"},
+        {"--oci_ids=many",
+         "Flag 'oci_ids': 'many' is not FIRST-LAST, such as 2000224256-2147352575"},
         {"--registry=sql", "'sql' is not a supported option for registry persistence"},
         {"--ip=::1", "Flag 'ip': '::1' is not an IPv4 address"},
         {"--modules=/x", "--modules is not supported yet"},

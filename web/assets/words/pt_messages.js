@@ -161,6 +161,8 @@ export default {
   'exit status {0}': 'status de saída {0}',
   'see its last failure': 'veja a última falha',
   'no agent has anything free for its role': 'nenhum agente tem algo livre para o papel dele',
+  'no agent with room has the runtime oci, which needs root, images, user namespaces and this release on agents and masters':
+    'nenhum agente com espaço tem o runtime oci, que exige root, imagens, namespaces de usuário e esta versão nos agentes e nos masters',
   'no agent with room meets its constraints': 'nenhum agente com espaço atende às restrições dele',
   'no agent offers its reservation': 'nenhum agente oferece a reserva dele',
   'the agents are drained, or in maintenance': 'os agentes estão esvaziados ou em manutenção',
@@ -181,6 +183,8 @@ export default {
   'it waits for its volume': 'ela espera o seu volume',
   'no agent has offered room for it yet': 'nenhum agente ofereceu espaço para ela ainda',
   'the cluster has no agents': 'o cluster não tem agentes',
+  'no agent has the runtime oci, which needs root, images, user namespaces and this release on agents and masters':
+    'nenhum agente tem o runtime oci, que exige root, imagens, namespaces de usuário e esta versão nos agentes e nos masters',
   'no agent meets its constraints': 'nenhum agente atende às restrições dela',
   'no agent has all that it needs together': 'nenhum agente tem tudo de que ela precisa ao mesmo tempo',
   'it needs {0} on a node, and no agent for it has more than {1}': 'ela precisa de {0} num nó, e nenhum agente que sirva tem mais de {1}',

@@ -169,7 +169,8 @@ static void read_resources(struct arena *arena, const struct json_tree *json, st
 static void read_broken_parts(const struct json_tree *json, struct node *node)
 {
     node->broken_parts = broken_parts_read(json_tree_text(json, "broken_parts"));
-    if (json_tree_get(json, "runs_oci") == NULL)
+    // The master may know nothing of an agent that is away, as after a failover.
+    if (node->state != NODE_UNREACHABLE && !json_tree_is_true(json, "runs_oci"))
         node->broken_parts |= AGENT_PART_OCI;
     if ((node->broken_parts & AGENT_PART_GPUS) == 0)
         return;

@@ -8,6 +8,7 @@
 #include "marathon/agents/moved.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
+#include "model/broken_parts.h"
 #include "model/resources.h"
 
 // How old the list may get. A long list costs the master more, so it lasts longer.
@@ -226,6 +227,17 @@ bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const
 {
     return region == NULL || m->region == NULL || strcmp(region, m->region) == 0 ||
            names_domain(spec);
+}
+
+const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec)
+{
+    bool lacks_oci = (spec->parts & AGENT_PART_OCI) != 0;
+    MAP_FOREACH (nodes_all(m), entry)
+        lacks_oci &= (((const struct node *)entry->value)->broken_parts & AGENT_PART_OCI) != 0;
+    return lacks_oci
+               ? "no agent has the runtime oci, which needs root, images, user namespaces and "
+                 "this release on agents and masters"
+               : "no agent meets its constraints";
 }
 
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec)

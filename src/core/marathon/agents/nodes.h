@@ -88,6 +88,8 @@ bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const
 // Returns whether the spec's constraints and the rule for regions allow its first instance there.
 // For further ones, call node_is_allowed with a tally.
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec);
+// Why no node suits the spec.
+const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec);
 
 // ---- an instance's node ----
 // The name of its task's node, for people (model/node_name.h). NULL while it is SCHEDULED.

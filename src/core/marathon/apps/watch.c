@@ -268,6 +268,9 @@ static const char *tell_lack(const struct app *app)
         if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
             return "the node of its volume is full or closed, or does not meet its constraints";
     }
+    if (app->lacks_part && app->lacks_oci)
+        return "no agent with room has the runtime oci, which needs root, images, user namespaces "
+               "and this release on agents and masters";
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
     // The checks have an order. The offers that got furthest are the nearest to a fit.

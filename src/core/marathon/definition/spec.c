@@ -9,6 +9,7 @@
 #include "base/timer.h"
 #include "marathon/definition/pod.h"
 #include "marathon/definition/rollout.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 #include "model/value.h"
 
@@ -154,6 +155,8 @@ static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
         parts |= AGENT_PART_CNI;
     if (WIRE_GET(app->container, docker) != NULL)
         parts |= AGENT_PART_IMAGES;
+    if (runtime_is_oci(app->container))
+        parts |= AGENT_PART_OCI;
     WIRE_FOREACH (app, containers, one)
         if (one->image != NULL)
             parts |= AGENT_PART_IMAGES;

@@ -33,7 +33,7 @@ static const char *tell_misfit(struct marathon *m, const struct spec *spec, stru
     if (nodes_all(m)->count == 0)
         return "the cluster has no agents";
     if (suiting == 0)
-        return "no agent meets its constraints";
+        return nodes_tell_unsuited(m, spec);
     const char *excess = amounts_tell_excess(size, most, arena);
     return excess != NULL ? excess : "no agent has all that it needs together";
 }

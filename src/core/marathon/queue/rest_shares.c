@@ -626,7 +626,7 @@ const char *run_tell_misfit(struct run *run, struct arena *arena)
     if (nodes_all(run->marathon)->count == 0)
         return "the cluster has no agents";
     if (suiting == 0)
-        return "no agent meets its constraints";
+        return nodes_tell_unsuited(run->marathon, p.spec);
     const char *excess = amounts_tell_excess(want.size, most, arena);
     if (excess != NULL)
         return excess;

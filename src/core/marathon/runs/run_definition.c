@@ -312,6 +312,10 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
             buf_printf(&kind, " v%s", one->volume);
         run->has_constraints |= one->volume != NULL;
     }
+    if (runtime_is_oci(work->container)) { // only some nodes have it
+        buf_puts(&kind, " oci");
+        run->has_constraints = true;
+    }
     run->counts_tasks = false;
     WIRE_FOREACH (work->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||

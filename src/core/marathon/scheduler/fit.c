@@ -53,9 +53,14 @@ const char *offer_value_of(const struct offer *o, const char *field)
 
 // ---- does it fit ----
 
+bool offer_lacks_oci(const struct offer *o, const struct spec *spec)
+{
+    return (spec->parts & AGENT_PART_OCI) != 0 && offer_value_of(o, OCI_ATTRIBUTE) == NULL;
+}
+
 bool offer_lacks_part(const struct offer *o, const struct spec *spec)
 {
-    if ((spec->parts & AGENT_PART_OCI) != 0 && offer_value_of(o, OCI_ATTRIBUTE) == NULL)
+    if (offer_lacks_oci(o, spec))
         return true;
     return spec->parts != 0 &&
            (broken_parts_read(offer_value_of(o, BROKEN_PARTS_ATTRIBUTE)) & spec->parts) != 0;

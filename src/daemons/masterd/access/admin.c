@@ -6,6 +6,7 @@
 #include "api/understood.h"
 #include "auth/roster_address.h"
 #include "base/shell_word.h"
+#include "master/id_ranges.h"
 #include "masterd/access/shell.h"
 #include "net/http_origin.h"
 
@@ -316,6 +317,14 @@ static void put_account(struct master_access *s, struct json_writer *w, const vo
     json_key_string(w, "role", account->role);
     json_key_string(w, "user", account->user != NULL ? account->user : account->name);
     json_key_bool(w, "is_login", account->secret_hash != NULL);
+    const struct id_range *range =
+        master_ids_find(s->server->core, account->user != NULL ? account->user : account->name);
+    if (range != NULL) {
+        char ids[32];
+        text_format(ids, sizeof(ids), "%u-%u", (unsigned)range->first_id,
+                    (unsigned)range->first_id + ID_RANGE_SIZE - 1);
+        json_key_string(w, "oci_ids", ids);
+    }
     const Meseta__Access__Enrollment *enrollment =
         map_get(access_table(s->core, ACCESS_ENROLLED), account->name);
     if (enrollment == NULL)

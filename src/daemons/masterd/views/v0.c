@@ -265,6 +265,8 @@ void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
     JSON_KEY_STRING(w, "version", a->version);
     if (a->is_mesos)
         JSON_KEY_STRING(w, "kind", "mesos");
+    if (a->runs_oci)
+        JSON_KEY_BOOL(w, "runs_oci", true);
     JSON_KEY(w, "capabilities");
     json_array_open(w);
     for (size_t i = 0; i < a->capability_count; i++) {

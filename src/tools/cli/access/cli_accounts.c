@@ -67,8 +67,10 @@ static const char *tell_role(struct cli *cli, const struct json_tree *person)
 
 static int run_user_list(struct cli *cli, struct error *err)
 {
-    static const struct cli_column columns[] = {
-        {"NAME", CLI_COLUMN_TEXT}, {"ROLE", CLI_COLUMN_TEXT}, {"LAPTOPS", CLI_COLUMN_TEXT}};
+    static const struct cli_column columns[] = {{"NAME", CLI_COLUMN_TEXT},
+                                                {"ROLE", CLI_COLUMN_TEXT},
+                                                {"LAPTOPS", CLI_COLUMN_TEXT},
+                                                {"OCI IDS", CLI_COLUMN_TEXT}};
     struct json_tree *json;
     int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
     if (r != 0)
@@ -80,11 +82,17 @@ static int run_user_list(struct cli *cli, struct error *err)
         json_tree_set(person, "laptops", select_laptops(cli, json, json_tree_text(person, "name")));
     if (cli_access_put_plainly(cli, people, "name"))
         return 0;
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    bool has_ids = false;
+    JSON_TREE_FOREACH (people, person)
+        has_ids |= json_tree_has(person, "oci_ids");
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - (has_ids ? 0 : 1));
     JSON_TREE_FOREACH (people, person) {
         cli_table_add(table, json_tree_text(person, "name"));
         cli_table_add(table, tell_role(cli, person));
         add_laptops(table, json_tree_get(person, "laptops"));
+        const char *ids = json_tree_text(person, "oci_ids");
+        if (has_ids)
+            cli_table_add(table, ids[0] != '\0' ? ids : "-");
     }
     cli_table_print_or(table, "There are no users. Add one with `mesos user add NAME`.");
     return 0;
@@ -326,7 +334,8 @@ const struct cli_command cli_user_commands[] = {
      .run = run_user_add},
     {.name = "user list",
      .summary = "List the users, with their roles and laptops.",
-     .help = "Root on a master is an admin too, and is not listed.",
+     .help = "Root on a master is an admin too, and is not listed. OCI IDS are the user and group "
+             "ids of her containers with the runtime oci, once she has had such a container.",
      .examples = {{"user list", "all people"}},
      .has_output = true,
      .has_ids = true,
