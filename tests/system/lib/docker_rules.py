@@ -27,6 +27,7 @@ class Case:
     layers: tuple = ()  # the entries of each layer above the base
     args: list | None = None  # replaces CMD
     cmd: str | None = None  # a shell command, which replaces ENTRYPOINT and CMD
+    entrypoint: str | None = None  # replaces ENTRYPOINT and CMD
     env: dict = dataclasses.field(default_factory=dict)
     user: str | None = None
     workdir: str | None = None
@@ -69,8 +70,9 @@ def build_probe(path):
 def make_base(probe):
     with open("/bin/busybox", "rb") as busybox:
         content = busybox.read()
+    names = "sh", "cat", "echo", "env", "false", "id", "sleep", "test"
     return make_layer([("bin", None), ("bin/busybox", file(content, mode=0o755)), ("bin/probe", file(probe, mode=0o755)),
-                       *[("bin/" + name, (tarfile.SYMTYPE, "busybox")) for name in ("sh", "cat", "echo", "env", "false", "id", "sleep", "test")],
+                       *[("bin/" + name, (tarfile.SYMTYPE, "busybox")) for name in names],
                        ("bin/words", program('for word; do echo "[$word]"; done')),
                        ("etc", None), ("etc/passwd", file(PASSWD)), ("etc/group", file(GROUP)), ("root", directory(mode=0o700)),
                        ("home", None), ("home/app", directory(1000, 1000, 0o700)), ("tmp", directory(mode=0o1777))])
@@ -96,7 +98,7 @@ def list_files(top):
 
 def mode_of(*points):
     """Prints "ro" or "rw" for the last mount at each point."""
-    return "; ".join(f"awk '$2 == \"{point}\" {{mode = substr($4, 1, 2)}} END {{print \"{point}\", mode}}' /proc/mounts" for point in points)
+    return "; ".join(f"awk '$2 == \"{point}\" {{mode = substr($4, 1, 2)}} END {{print mode}}' /proc/mounts" for point in points)
 
 
 IDS = "id -u; id -g; id -G | tr ' ' '\\n' | sort -nu | xargs; echo $HOME"
@@ -117,6 +119,8 @@ CASES = {
     "args-follow-entrypoint": case(Entrypoint=["words", "first"], Cmd=["unused"], args=["--flag", "a b"]),
     "args-replace-cmd": case(Cmd=["words", "unused"], args=["echo", "given"]),
     "cmd-replaces-entrypoint": case(Entrypoint=["words", "unused"], Cmd=["unused"], cmd="echo given $#"),
+    "entrypoint-replaced": case(Entrypoint=["words", "unused"], Cmd=["unused"], entrypoint="echo"),
+    "entrypoint-replaced-with-args": case(Entrypoint=["words", "unused"], Cmd=["unused"], entrypoint="words", args=["a b"]),
     "argv0": case(Cmd=["cat", "/proc/self/cmdline"]),
     "relative-program": case(None, [("srv", None), ("srv/start", program("echo $0"))], Cmd=["./start"], WorkingDir="/srv"),
     "no-command": case(refusal="command"),
@@ -147,7 +151,8 @@ CASES = {
     # The environment
     "default-path": case("echo $PATH"),
     "path-of-the-image": case(None, [("opt", None), ("opt/tool", program("echo $PATH"))], Cmd=["tool"], Env=["PATH=/opt:/bin"]),
-    "path-replaced": case(None, [("opt", None), ("opt/tool", program("echo $PATH"))], Cmd=["tool"], Env=["PATH=/bin"], env={"PATH": "/opt"}),
+    "path-replaced": case(None, [("opt", None), ("opt/tool", program("echo $PATH"))], Cmd=["tool"], Env=["PATH=/bin"],
+                          env={"PATH": "/opt"}),
     "env": case('words "$A" "$B" "${EMPTY-unset}" "$C"', Env=["A=a b=c", "B=$A", "EMPTY=", "C=first", "C=last"]),
     "env-replaced": case('words "$A" "$B"', Env=["A=image", "B=image"], env={"A": "given"}),
     "home-of-the-image": case("echo $HOME", Env=["HOME=/srv"], User="app"),
@@ -181,8 +186,9 @@ CASES = {
     # Health checks and exec
     "healthy": case(WAIT, Healthcheck=health("CMD", "test", "-e", "/etc/passwd"), then="health"),
     "unhealthy": case(WAIT, Healthcheck=health("CMD-SHELL", "exit 1"), then="health"),
-    "health-check-is-like-the-program": case("touch /tmp/mine; " + WAIT, User="app", WorkingDir="/home", Env=["A=a"], then="health", Healthcheck=health(
-        "CMD-SHELL", 'test -e /tmp/mine && test "$(id -u) $PWD $A" = "1000 /home a"', StartPeriod=30 * SECOND)),
+    "health-check-is-like-the-program": case(
+        "touch /tmp/mine; " + WAIT, User="app", WorkingDir="/home", Env=["A=a"], then="health",
+        Healthcheck=health("CMD-SHELL", 'test -e /tmp/mine && test "$(id -u) $PWD $A" = "1000 /home a"', StartPeriod=30 * SECOND)),
     "exec-is-like-the-program": case(WAIT, User="app", WorkingDir="/tmp", Env=["A=a"], then="exec", command=IDS + "; pwd; echo $A"),
     "exec-joins-the-container": case("echo mine >/tmp/mine; " + WAIT, then="exec",
                                      command="cat /tmp/mine /proc/1/comm; " + status("CapEff", "CapBnd", "Seccomp")),
@@ -194,7 +200,8 @@ CASES = {
     "permissions-hold": case("cat /data/seed; echo $?; touch /etc/new; echo $?; touch ~/new; echo $?", DATA, User="app"),
     "root-changes-any-file": case("echo more >>/data/seed; chown 7:8 /data/seed; chmod 4711 /data/seed; mv /data/deep /data/moved; " +
                                   list_files("/data"), DATA),
-    "hard-links-and-times": case("stat -c '%h %Y' /one /two", [("one", file("x", mtime=86400)), ("two", file(mtime=86400, type=tarfile.LNKTYPE, linkname="one"))]),
+    "hard-links-and-times": case("stat -c '%h %Y' /one /two",
+                                 [("one", file("x", mtime=86400)), ("two", file(mtime=86400, type=tarfile.LNKTYPE, linkname="one"))]),
     "whiteouts": case(list_files("/data"), DATA, [("data", directory(5, 6)), ("data/.wh.seed", "")]),
     "opaque-directory": case(list_files("/data"), DATA, [("data", directory()), ("data/.wh..wh..opq", ""), ("data/new", file())]),
     "setuid-bits": case("stat -c '%u:%g %a' /tool", [("tool", copy_of_probe(uid=999, gid=101, mode=0o6755))]),
@@ -208,7 +215,8 @@ CASES = {
     "new-volume-is-filled": case(list_files("/data") + "; cat /data/seed; touch /data/new; echo $?", DATA, volume="/data", User="db"),
     "new-volume-takes-the-owner": case(list_files("/data"), DATA[:1], volume="/data"),
     "new-volume-without-directory": case(list_files("/srv"), volume="/srv/new"),
-    "new-volume-behind-a-link": case("grep -c ' /data ' /proc/mounts; ls /link/", DATA + [("link", (tarfile.SYMTYPE, "/data"))], volume="/link"),
+    "new-volume-behind-a-link": case("grep -c ' /data ' /proc/mounts; ls /link/", DATA + [("link", (tarfile.SYMTYPE, "/data"))],
+                                     volume="/link"),
     "root-gives-a-volume-away": case("chown 999:998 /data; chmod 700 /data; probe as 999 sh -c 'touch /data/new'; " + list_files("/data"),
                                      volume="/data"),
 
@@ -236,7 +244,8 @@ CASES = {
     "open-files-limit": case("test $(ulimit -n) = $(ulimit -Hn); echo $?"),
     "memory-limit": case(LIMIT.format("memory.max", "memory/memory.limit_in_bytes")),
     "cpu-limit": case(LIMIT.format("cpu.max", "cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us")),
-    "limits-are-read-only": case("cd /sys/fs/cgroup; for name in memory.max memory/memory.limit_in_bytes; do test ! -e $name || (: >>$name); done; echo $?"),
+    "limits-are-read-only": case("cd /sys/fs/cgroup; for name in memory.max memory/memory.limit_in_bytes; do "
+                                 "test ! -e $name || (: >>$name); echo $?; done"),
 
     # The network
     "hosts": case("grep -c '^127.0.0.1.*localhost' /etc/hosts; hostname -i | wc -l", is_bridged=True),
