@@ -243,6 +243,7 @@ static void make_agent(struct fixture *f)
         .work_dir = "/agent",
         .launcher_dir = "/libexec",
         .switch_user = f->own_user == NULL,
+        .runs_oci = f->own_user == NULL,
         .own_user = f->own_user,
         .acls = f->acls,
         .limits_cpus = true,

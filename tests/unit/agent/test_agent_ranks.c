@@ -186,6 +186,29 @@ static void test_a_launch_brings_the_frameworks_user(void **state)
     assert_string_equal(f_executor(f, "e2")->framework->info->user, "joe");
 }
 
+static bool launches_oci(struct fixture *f, const char *ranges)
+{
+    size_t count = f->launched_count;
+    f_receive(f,
+              "{'type':'RUN_TASK','run_task':{'framework_info':{'user':'ann','name':'n','id':{"
+              "'value':'F'}},'task':{'name':'n','task_id':{'value':'t%zu'},'agent_id':{'value':"
+              "'S1'},'command':{'value':'id'},'container':{'type':'MESOS','oci':{'first_id':65536}}"
+              "},'id_ranges':[%s]}}",
+              f->sent_count + count, ranges);
+    return f->launched_count > count;
+}
+
+// An earlier master passes on the `first_id` that a framework has chosen.
+static void test_only_the_master_gives_ids(void **state)
+{
+    struct fixture *f = *state;
+    restart_secure(f, NULL);
+    assert_false(launches_oci(f, ""));
+    assert_non_null(strstr(f_last_status(f)->message, "Upgrade the masters"));
+    assert_false(launches_oci(f, "{'owner':'bob','first_id':65536}"));
+    assert_true(launches_oci(f, "{'owner':'ann','first_id':65536}"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(void)
@@ -202,6 +225,7 @@ int main(void)
         TEST(test_a_person_may_run_her_own_agent),
         TEST(test_an_executor_speaks_only_of_its_tasks),
         TEST(test_what_an_executor_may_launch),
+        TEST(test_only_the_master_gives_ids),
         TEST(test_a_framework_keeps_its_checkpoints),
         TEST(test_a_launch_brings_the_frameworks_user),
         TEST(test_the_master_names_members_that_the_roster_lacks),
