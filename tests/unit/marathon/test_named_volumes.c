@@ -422,6 +422,46 @@ static void test_a_backup_unseals_nothing(void **state)
     finish(&c);
 }
 
+// A person may have gone back to the original since.
+static void test_a_backup_with_a_spare_waits_for_a_choice(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    move_to(&c, "a2");
+    pass(&c, 50);
+    map_put(&w->stored, "backup", TEXT("{}"));
+    restart(&c);
+    pass(&c, 100);
+    assert_string_equal(list(&c), "data a2 100 undecided, data@ a1 100 undecided");
+    send(&c, "POST", path_of(&c, "a2", "/use"), "", 200, "");
+    pass(&c, 20);
+    assert_string_equal(list(&c), "data a2 100 ready, data@ a1 100 spare");
+    expect_db(&c, 2, 2);
+    finish(&c);
+}
+
+static void test_a_backup_shrinks_nothing(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    struct map saved = MAP_INIT;
+    MAP_FOREACH (&w->stored, entry)
+        if (text_starts_with(entry->key, "volume"))
+            map_put(&saved, entry->key, arena_strdup(w->arena, entry->value));
+    send(&c, "POST", "/v2/volumes/data/resize", "{'size':300}", 202, "resizing");
+    pass(&c, 50);
+    MAP_FOREACH (&saved, entry)
+        map_put(&w->stored, entry->key, entry->value);
+    map_free(&saved);
+    map_put(&w->stored, "backup", TEXT("{}"));
+    restart(&c);
+    pass(&c, 200);
+    assert_string_equal(list(&c), "data a1 300 ready");
+    finish(&c);
+}
+
 // A later state may have found the volume again, and have written to it.
 static void test_a_backup_removes_nothing(void **state)
 {
@@ -553,6 +593,8 @@ static void test_bad_requests_change_nothing(void **state)
     send(&c, "POST", "/v2/apps", APP("/x", "", "{'volume':'date','containerPath':'d','mode':'RO'}"),
          422, "does not exist");
     send(&c, "POST", "/v2/apps", APP("/x", "", MOUNT("a/b")), 422, "letters");
+    send(&c, "POST", "/v2/apps", APP("/x", "", "{'volume':'data','containerPath':'../d'}"), 422,
+         "'..'");
     send(&c, "POST", "/v2/apps", APP("/x", "'user':'ann',", MOUNT("data")), 422,
          "belongs to 'root'");
     send(&c, "POST", "/v2/apps",
@@ -833,6 +875,8 @@ int main(void)
         cmocka_unit_test(test_a_backup_unseals_nothing),
         cmocka_unit_test(test_a_failed_move_keeps_a_complete_copy),
         cmocka_unit_test(test_a_backup_creates_no_volume_that_was_replaced),
+        cmocka_unit_test(test_a_backup_with_a_spare_waits_for_a_choice),
+        cmocka_unit_test(test_a_backup_shrinks_nothing),
         cmocka_unit_test(test_a_backup_removes_nothing),
         cmocka_unit_test(test_a_move_survives_a_restart_at_any_time),
         cmocka_unit_test(test_a_move_that_fails_returns_to_the_original),

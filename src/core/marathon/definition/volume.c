@@ -149,6 +149,12 @@ static char *driver_of(const Marathon__External *external)
     return doc_filled(definition_find_text(external->options, external->n_options, "dvdi/driver"));
 }
 
+static bool has_parent_step(const char *path)
+{
+    return strcmp(path, "..") == 0 || text_starts_with(path, "../") ||
+           text_ends_with(path, "/..") || strstr(path, "/../") != NULL;
+}
+
 static void check_volume(struct problems *p, const Marathon__App *app,
                          const Marathon__Volume *volume, const struct place *at)
 {
@@ -157,6 +163,8 @@ static void check_volume(struct problems *p, const Marathon__App *app,
                 (volume->volume != NULL);
     if (volume->volume != NULL && !volume_name_is_valid(volume->volume))
         problem_add_member(p, at, "volume", VOLUME_NAME_RULE);
+    if (volume->volume != NULL && has_parent_step(volume->container_path))
+        problem_add_member(p, at, "containerPath", "of a named volume must not have '..' in it");
     secret_check(p, app, volume->secret, at);
     if (volume->secret != NULL && definition_is_docker(app))
         problem_add_member(p, at, "secret",

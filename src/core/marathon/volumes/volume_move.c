@@ -214,6 +214,13 @@ void volumes_restore(struct marathon *m)
         v->is_undecided = v->current->reservation == NULL;
         end_move(m, v);
     }
+    MAP_FOREACH (&m->volumes->copies, entry) {
+        struct volume *v = copy_find_volume(m, entry->value);
+        if (v == NULL || v->current->reservation != NULL || copy_is_in_use(m, entry->value))
+            continue;
+        v->is_undecided = true; // a person may have chosen this spare since
+        volume_keep(m, v);
+    }
 }
 
 // ---- requests to the agents ----

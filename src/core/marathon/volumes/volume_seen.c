@@ -86,6 +86,20 @@ static bool follow_agent(struct marathon *m, struct volume_copy *copy, const str
     return true;
 }
 
+// An older state lacks a resize. After a resize of its own, this leader trusts only offers.
+static void take_growth(struct marathon *m, struct volume_copy *copy, int64_t size)
+{
+    struct volume *v = copy_find_volume(m, copy);
+    if (size <= copy->size || copy->former_size != 0)
+        return;
+    if (v != NULL && v->current == copy && v->size == copy->size) {
+        v->size = size;
+        volume_keep(m, v);
+    }
+    copy->size = size;
+    copy_keep(m, copy);
+}
+
 struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
                                 const struct node_volume *seen)
 {
@@ -101,6 +115,7 @@ struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
         copy_keep(m, copy);
     }
     copy->is_missing = false;
+    take_growth(m, copy, seen->size);
     return copy;
 }
 
