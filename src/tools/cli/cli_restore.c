@@ -59,6 +59,7 @@ static const struct {
     {BACKUP_OF_SERVICE, "app/", "apps", "apps"},
     {BACKUP_OF_SERVICE, "job/", "jobs", "jobs"},
     {BACKUP_OF_SERVICE, "batch/", "runs", "runs"},
+    {BACKUP_OF_SERVICE, "volume/", "volumes", "named volumes"},
     {BACKUP_OF_SERVICE, "reservation/", "reservations", "reservations for volumes"},
     {BACKUP_OF_SERVICE, "queue-reservation/", "queueReservations", "reservations of the queue"},
 };

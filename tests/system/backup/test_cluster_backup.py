@@ -7,6 +7,7 @@ import gzip
 import hashlib
 import io
 import json
+import lzma
 import os
 import pathlib
 import shutil
@@ -107,6 +108,9 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     assert os.stat(path).st_mode & 0o777 == 0o600
     parts, whole = unpack(path), pathlib.Path(path).read_bytes()
     assert list(parts)[:3] == ["manifest.json", "marathon.db", "registry.db"] and "usage/m1.db" in parts
+    assert "into gzip" in secure.run("admin", "mesos", "cluster", "backup", path + ".gz").stderr
+    piped = secure.run("admin", "sh", "-c", 'mesos cluster backup - | cat > "$0"', path + ".piped")
+    assert (piped.stderr, unpack(path + ".piped").keys()) == ("", parts.keys())
     facts = json.loads(secure.mesos("admin", "cluster", "restore", "--check", "-o", "json", path))
     assert (facts["masters"], facts["nodes"]) == ("m1", "a1") and "apps: 1" in facts["work"]
 
@@ -133,7 +137,8 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     strangers = {"mesos-member/" + name: pathlib.Path(stranger.path(name)).read_bytes()
                  for name in ("roster.json", "master/key.pem", "master/cert.pem")}
     for content, words in (
-            (b"", "it is empty"), (b"hello\n" * 200, "no file of `mesos cluster backup`"), (gzip.compress(whole), "gunzip"),
+            (b"", "it is empty"), (b"hello\n" * 200, "no file of `mesos cluster backup`"), (gzip.compress(whole), "`gzip -d`"),
+            (lzma.compress(whole, preset=0), "`xz -d`"),
             (parts["registry.db"], "only one state"), (whole[:len(whole) // 2], "cut short"), (whole[:-1024], "cut short"),
             (whole.replace(b"sleep 600", b"sleep 601"), "marathon.db has another checksum"),
             (whole.replace(b"registry.db", b"registry.dc", 1), "damaged at byte"),

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 
 import pytest
 
@@ -75,6 +76,7 @@ def test_the_life_of_a_named_volume(site):
     archive = site.cluster.path("data.tar.gz")
     assert "--live" in mesos.fails("volume export data " + archive, FAILED, "mounted by /db")
     mesos("volume export --live data " + archive)
+    mesos.fails("volume export --live data " + site.cluster.path("data.tar.zst"), USAGE, "For zstd")
     mesos.fails("volume rm --yes data", FAILED, "mounted by /db")
 
     assert b"it has volumes" in mesos.run("node drain n1").stderr and b"1 persistent volume" in mesos.run("status --may-stop=n1").stdout
@@ -83,6 +85,7 @@ def test_the_life_of_a_named_volume(site):
     site.wait_starts("data", 2)
     assert (site.path("data") / "rows").read_bytes() == (first / "rows").read_bytes() and site.info("data")["node"] == "n2"
     assert "already" in mesos("volume move data n2")
+    assert "All are spare copies" in mesos.fails("node remove n1", USAGE, "give --yes")
     mesos.fails("volume use " + original, FAILED, "Scale it to 0")
     assert "The volume data is kept" in mesos("app delete db --yes --wait")
     mesos.fails("volume inspect data@", AMBIGUOUS, original)
@@ -107,6 +110,8 @@ def test_the_life_of_a_named_volume(site):
     mesos.fails("volume import data " + archive, FAILED, "--replace")
     mesos("volume import --replace data -", input=mesos.run("volume export results -").stdout)
     assert os.listdir(site.path("data")) == ["log"]
+    subprocess.run(["tar", "-C", site.path("data").parent, "-czf", archive, site.path("data").name], check=True)
+    assert b"is now a directory inside the volume" in mesos.run("volume import --replace data " + archive).stderr
 
 
 def test_a_move_outlives_its_command_and_the_service(site):

@@ -15,6 +15,7 @@
 #include <zlib.h>
 
 #include "base/check.h"
+#include "base/compression.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/archive/volume_archive.h"
@@ -44,23 +45,20 @@ struct unpacking {
 
 // ---- the input ----
 
-static const char *name_other_format(const char *data, size_t size)
+static int check_format(const char *data, size_t size, struct error *err)
 {
-    static const struct {
-        const char *magic, *text;
-    } formats[] = {
-        {"\x28\xb5\x2f\xfd", "is compressed with zstd. Pipe it through `zstd -dc`"},
-        {"\xfd\x37zXZ", "is compressed with xz. Pipe it through `xz -dc`"},
-        {"BZh91AY", "is compressed with bzip2. Pipe it through `bzip2 -dc`"},
-        {"\x1f\x8b\x08", "is compressed twice. Pipe it through `gzip -dc`"},
-        {"PK\x03\x04", "is a zip file. Unpack it. " WAY_OUT},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(formats); i++) {
-        size_t magic_size = strlen(formats[i].magic);
-        if (size >= magic_size && memcmp(data, formats[i].magic, magic_size) == 0)
-            return formats[i].text;
-    }
-    return size == 0 ? "is empty. " WAY_OUT : NULL;
+    const char *program = compression_of_data(data, size);
+    if (size == 0)
+        return error_set(err, -EBADMSG, "The archive is empty. " WAY_OUT);
+    if (program == NULL)
+        return 0;
+    if (strcmp(program, "zip") == 0)
+        return error_set(err, -EBADMSG, "The archive is a zip file. Unpack it. " WAY_OUT);
+    if (strcmp(program, "gzip") == 0)
+        return error_set(err, -EBADMSG,
+                         "The archive is compressed twice. Pipe it through `gzip -dc`");
+    return error_set(err, -EBADMSG, "The archive is compressed with %s. Pipe it through `%s -dc`",
+                     program, program);
 }
 
 static int read_block(struct unpacking *u)
@@ -71,9 +69,8 @@ static int read_block(struct unpacking *u)
         return error_set(u->err, -EBADMSG, "The archive is %s",
                          code == Z_BUF_ERROR ? "cut off" : "damaged: its gzip data are wrong");
     }
-    const char *other = u->position == 0 ? name_other_format(u->block, (size_t)size) : NULL;
-    if (other != NULL)
-        return error_set(u->err, -EBADMSG, "The archive %s", other);
+    if (u->position == 0 && check_format(u->block, (size_t)size, u->err) < 0)
+        return -EBADMSG;
     if (u->options->needs_checksum && gzdirect(u->in) != 0)
         return error_set(u->err, -EBADMSG, "The archive has no checksum");
     u->block_size = (size_t)size;

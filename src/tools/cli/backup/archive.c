@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/compression.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -279,8 +280,11 @@ static int check_start(int fd, struct error *err)
     ssize_t size = pread(fd, &h, BLOCK, 0);
     if (size <= 0)
         return size < 0 ? refuse_read(-errno, err) : error_set(err, -EBADMSG, "it is empty");
-    if (memcmp(h.name, "\x1f\x8b", 2) == 0)
-        return error_set(err, -EBADMSG, "it is compressed, so run gunzip on it first");
+    const char *program = compression_of_data(h.name, sizeof(h.name));
+    if (program != NULL)
+        return error_set(err, -EBADMSG, "it is compressed, so run `%s%s` on it first",
+                         strcmp(program, "zip") == 0 ? "unzip" : program,
+                         strcmp(program, "zip") == 0 ? "" : " -d");
     if (memcmp(h.name, "SQLite format 3", 15) == 0)
         return error_set(err, -EBADMSG,
                          "it has only one state, as `mesos group backup` saves it. Give a "

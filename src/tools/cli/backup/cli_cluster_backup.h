@@ -65,7 +65,8 @@ int local_settings_restore(struct cli *cli, const struct archive *archive,
      .help = "Run it as root on a master. The file has the apps and jobs, the cluster state, this " \
              "master's keys and local settings, and the usage history, but no data of volumes. " \
              "Whoever has it can take the cluster over. If FILE is a directory, the backup gets " \
-             "a name with its time. Only an earlier backup of this cluster is overwritten.", \
+             "a name with its time; - stands for a pipe. Only an earlier backup of this cluster " \
+             "is overwritten.", \
      .words = {OPTIONAL("FILE", CLI_FILE)}, \
      .flags = {{0, "no-service", NULL, "Leave out the apps and jobs, if no mesos-marathon runs.", NULL, 0}, \
                {0, "scheduled", NULL, "Keep running, and follow the settings backup_dir, backup_interval " \

@@ -102,6 +102,10 @@ static void describe(const struct restore *a)
         tell_fact(cli, "Warning", "warning", "it has no apps and jobs");
     else if (cli_backup_find_loss(&c->service) != 0)
         tell_fact(cli, "Warning", "warning", "it is from after a loss of the state");
+    else if (c->archive.count == 0)
+        tell_fact(cli, "Warning", "warning",
+                  "a directory brings back no local settings and no usage history. If it is an "
+                  "unpacked backup, give the tar file instead");
     tell_fact(cli, "Checked", "checked",
               c->archive.count > 0 ? "every part is as it was saved"
                                    : "the parts are sound, and of one cluster");
@@ -470,6 +474,10 @@ static int restore(struct restore *a, struct error *err)
     int r = read_flags(a, err);
     if (r != 0)
         return r;
+    if (strcmp(cli->words[0], "-") == 0)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "A restore reads its backup more than once. Save the backup to a file, "
+                         "and name the file");
     if ((r = contents_read(cli->words[0], cli->arena, &a->contents, err)) != 0)
         return cli_wrap(err, r == -EACCES ? CLI_ERROR_DENIED : CLI_ERROR_FAILED, "%s is refused",
                         cli->words[0]);

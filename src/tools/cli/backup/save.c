@@ -19,6 +19,7 @@
 
 #include "api/version.h"
 #include "auth/roster_address.h"
+#include "base/compression.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -34,6 +35,7 @@ struct saving {
     struct cli *cli;
     const struct own_master *own;
     struct archive_writer writer;
+    bool replaces; // a file of that name
 };
 
 int save_act_as_master(struct cli *cli, struct own_master *ret_own, struct error *err)
@@ -294,7 +296,7 @@ static int fill(struct saving *s, const char *path, struct error *err)
     if (saved.has_service && cli_backup_find_loss(&saved.service) != 0)
         fputs("Warning: this backup is from after a loss of the state. See `mesos status`\n",
               stderr);
-    return prepare_replacing(s->cli, path, &saved, err);
+    return s->replaces ? prepare_replacing(s->cli, path, &saved, err) : 0;
 }
 
 int save_cluster(struct cli *cli, const struct own_master *own, const char *path, struct error *err)
@@ -305,7 +307,8 @@ int save_cluster(struct cli *cli, const struct own_master *own, const char *path
     AUTO_CLOSE int fd = open_new(directory, temporary, &is_named);
     if (fd < 0)
         return error_set(err, CLI_ERROR_FAILED, "Cannot write %s: %s", path, strerror(errno));
-    struct saving s = {.cli = cli, .own = own, .writer = {.fd = fd, .time = (int64_t)cli_now()}};
+    struct saving s = {
+        .cli = cli, .own = own, .writer = {.fd = fd, .time = (int64_t)cli_now()}, .replaces = true};
     int r = fill(&s, path, err);
     archive_writer_free(&s.writer);
     AUTO_CLOSE int place = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -322,6 +325,31 @@ int save_cluster(struct cli *cli, const struct own_master *own, const char *path
     return r;
 }
 
+// Only a whole and checked backup enters the pipe, so the backup is first made in a nameless file.
+static int save_to_output(struct cli *cli, const struct own_master *own, struct error *err)
+{
+    if (isatty(STDOUT_FILENO))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "Standard output is a terminal. Name a file, or use a pipe");
+    char *temporary = arena_strdup(cli->arena, "/var/tmp/mesos-backup-XXXXXX");
+    AUTO_CLOSE int fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd < 0 || unlink(temporary) < 0)
+        return error_set(err, CLI_ERROR_FAILED, "Cannot write to /var/tmp: %s", strerror(errno));
+    struct saving s = {.cli = cli, .own = own, .writer = {.fd = fd, .time = (int64_t)cli_now()}};
+    int r = fill(&s, temporary, err);
+    archive_writer_free(&s.writer);
+    if (r != 0)
+        return r;
+    char piece[PIPE_BUF];
+    ssize_t size;
+    for (off_t done = 0; (size = pread(fd, piece, sizeof(piece), done)) > 0; done += size)
+        if (fwrite(piece, 1, (size_t)size, stdout) != (size_t)size)
+            break;
+    if (size != 0 || fflush(stdout) != 0)
+        return error_set(err, CLI_ERROR_FAILED, "Cannot write the backup: %s", strerror(errno));
+    return 0;
+}
+
 int cli_cluster_backup(struct cli *cli, struct error *err)
 {
     struct own_master own;
@@ -336,6 +364,14 @@ int cli_cluster_backup(struct cli *cli, struct error *err)
     int r = save_act_as_master(cli, &own, err);
     if (r != 0)
         return r;
+    if (strcmp(path, "-") == 0)
+        return save_to_output(cli, &own, err);
+    if (compression_of_name(path) != NULL)
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "A backup is a plain tar file. Give it a name that ends with .tar, or pipe "
+            "`mesos cluster backup -` into %s",
+            compression_of_name(path));
     if (stat(path, &file) == 0 && S_ISDIR(file.st_mode))
         path = arena_printf(cli->arena, "%s/cluster-%s-%s.tar", path, own.machine.name,
                             cli_backup_name_now(cli));

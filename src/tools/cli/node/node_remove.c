@@ -20,6 +20,7 @@ struct cost {
     size_t task_count;
     struct json_tree *volumes; // their ids
     struct json_tree *named;   // the names of the named volumes whose current copy is there
+    size_t spare_count;        // of `volumes`, those that a move has left behind
     bool has_absent_agent;     // the master knows no volumes of such an agent
     bool has_silent_agent;     // it will not hear that it must kill its tasks
     // The masters that would remain. Both are 0 if the node is no master.
@@ -83,12 +84,19 @@ static void find_named_volumes(struct cli *cli, struct cost *cost)
         cli_volume_read_rows(cli, &rows, &ignored) != 0)
         return;
     JSON_TREE_FOREACH (rows, row) {
-        if (json_tree_has(row, "app") || json_tree_has(row, "copyOf"))
-            continue;
-        NODE_AGENTS_FOREACH (cost->node, agent)
-            if (strcmp(agent->id, json_tree_text(row, "agentId")) == 0)
+        NODE_AGENTS_FOREACH (cost->node, agent) {
+            if (strcmp(agent->id, json_tree_text(row, "agentId")) != 0)
+                continue;
+            cost->spare_count += strcmp(json_tree_text(row, "state"), "spare") == 0;
+            if (!json_tree_has(row, "app") && !json_tree_has(row, "copyOf"))
                 json_tree_add(cost->named, json_tree_copy(cli->arena, json_tree_get(row, "name")));
+        }
     }
+}
+
+static bool may_have_data(const struct cost *cost)
+{
+    return cost->volumes->count > cost->spare_count || cost->has_absent_agent;
 }
 
 static int find_cost(struct cli *cli, struct cost *cost, struct error *err)
@@ -136,6 +144,12 @@ static void tell_tasks_and_volumes(struct cli *cli, const struct cost *cost)
         fprintf(stderr, "  Volumes:  %zu: %s.\n", volumes, cli_node_join(cli, cost->volumes, ", "));
     else
         fprintf(stderr, "  Volumes:  not known while the node is away.\n");
+    if (!may_have_data(cost)) {
+        fprintf(stderr, "            All are spare copies, which no task needs. Their data stays "
+                        "on its disks,\n"
+                        "            unless you first run `mesos volume remove COPY`.\n");
+        return;
+    }
     if (cost->named->count == 0) {
         fprintf(stderr,
                 "            Their data stays on its disks. Their apps get new, empty volumes.\n");
@@ -169,8 +183,7 @@ static void tell_cost(struct cli *cli, const struct cost *cost)
 // A script's --yes was not written for the data that happens to be on this node.
 static int confirm(struct cli *cli, const struct cost *cost, struct error *err)
 {
-    bool may_have_data = cost->volumes->count > 0 || cost->has_absent_agent;
-    if (may_have_data && cli_has_flag(cli, "yes") && !cli_has_flag(cli, "abandon-volumes"))
+    if (may_have_data(cost) && cli_has_flag(cli, "yes") && !cli_has_flag(cli, "abandon-volumes"))
         return error_set(err, CLI_ERROR_FAILED,
                          "Node %s %s persistent volumes, so nothing was changed. To go on without "
                          "them, add --abandon-volumes",

@@ -16,7 +16,7 @@
 #include "cli/volume/volume_transfer.h"
 #include "marathon/definition/volume.h"
 
-enum { BUFFER_SIZE = 128 * 1024 };
+enum { BUFFER_SIZE = 128 * 1024, TAR_NAME_SIZE = 100 };
 
 // The agent knows that a task has the volume, and the service knows whose task that is.
 static int name_users(struct cli *cli, const struct json_tree *row, int code, struct error *err)
@@ -121,6 +121,26 @@ static int check_flags_of_new(struct cli *cli, const struct json_tree *row, stru
     return 0;
 }
 
+// `tar -cf FILE DIRECTORY` puts everything one level deeper than most people want.
+static void warn_of_nesting(struct cli *cli, const char *path, const char *volume)
+{
+    char first[TAR_NAME_SIZE + 1] = "";
+    struct stat there;
+    gzFile file = strcmp(path, "-") != 0 && stat(path, &there) == 0 && S_ISREG(there.st_mode)
+                      ? gzopen(path, "rbe")
+                      : NULL;
+    if (file == NULL)
+        return;
+    (void)gzread(file, first, TAR_NAME_SIZE);
+    gzclose(file);
+    const char *slash = strchr(first, '/');
+    if (first[0] != '.' && slash != NULL && slash[1] == '\0')
+        fprintf(stderr,
+                "Note: the archive's directory %s is now a directory inside the volume. For its "
+                "content alone: tar -C DIRECTORY -cf - . | mesos volume import --replace %s -\n",
+                cli_clean(cli->arena, first), cli_clean(cli->arena, volume));
+}
+
 int cli_volume_run_import(struct cli *cli, struct error *err)
 {
     const struct json_tree *rows, *row;
@@ -154,5 +174,6 @@ int cli_volume_run_import(struct cli *cli, struct error *err)
                 json_tree_text(row, "node"));
     cli_done(cli, "volume", name, "imported", "Imported %s into %s",
              cli_text_bytes(cli->arena, bytes), name);
+    warn_of_nesting(cli, transfer.file, name);
     return 0;
 }

@@ -371,7 +371,7 @@ int cli_volume_remove(struct cli *cli, struct error *err)
     if (r == 0 && removal.absent != NULL)
         cli_done(cli, "volume", name, "removing",
                  "%s is being removed. The node %s is not connected, and destroys its copy when it "
-                 "returns",
+                 "returns. A node that has left the cluster keeps the data on its disk",
                  name, removal.absent);
     else if (r == 0)
         cli_done(cli, "volume", name, "removed", "Destroyed %s", stakes);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "base/compression.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -99,8 +100,7 @@ static int fail_at(const char *file, struct error *err)
 
 static int download(struct stream *s, const struct cli_volume_transfer *transfer, struct error *err)
 {
-    bool is_packed =
-        text_ends_with(transfer->file, ".gz") || text_ends_with(transfer->file, ".tgz");
+    bool is_packed = compression_of_name(transfer->file) != NULL;
     s->out = gzdopen(dup(s->fd), is_packed ? "wb1" : "wbT");
     if (s->out == NULL)
         return fail_at(transfer->file, err);
@@ -163,7 +163,13 @@ static int export_to(struct stream *s, const struct cli_volume_transfer *transfe
                      struct error *err)
 {
     const char *file = transfer->file;
+    const char *program = compression_of_name(file);
     struct stat there;
+    if (program != NULL && strcmp(program, "gzip") != 0)
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "An export is a .tar or a .tar.gz file. For %s, give - as the file, and use a pipe",
+            program);
     if (strcmp(file, "-") == 0) {
         return isatty(s->fd)
                    ? error_set(err, CLI_ERROR_USAGE,
