@@ -104,6 +104,8 @@ static int pull_one(const struct options *options, const struct image_store *sto
         .stall_timeout_s = options->stall_timeout / 1000000000,
         .say = say,
     };
+    if (options->cached)
+        (void)image_store_add_pinned(store, name, NULL); // otherwise it is pulled
     bool may_reuse = options->cached && (!options->for_member || is_public(store, name));
     if (may_reuse && show(options, store, name, NULL) == 0)
         return 0;

@@ -17,6 +17,7 @@
 #include "env/program.h"
 #include "env/task_process.h"
 #include "model/container.h"
+#include "model/image_report.h"
 #include "model/image_runtime.h"
 #include "model/oci_rules.h"
 #include "wire/wire.h"
@@ -54,8 +55,7 @@ int oci_task_read(int *argc, char **argv, struct arena *arena, struct oci_task *
 void oci_task_add_health_check(const struct oci_task *oci, Mesos__V1__TaskInfo *task,
                                struct arena *arena)
 {
-    const Mesos__V1__OciInfo *info = container_oci_of(task->container);
-    if (task->health_check == NULL && (info == NULL || !info->as_owner))
+    if (image_check_is_wanted(task))
         task->health_check = oci_health_check(oci->runtime, arena);
 }
 

@@ -215,6 +215,10 @@ void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, stru
 // does not run meanwhile; the containerizer limits the wait.
 void agent_container_pulling(struct agent *agent, const char *container_id, bool is_pulling,
                              struct instant now);
+// Passes news of a command task's image on to its framework (model/image_report.h).
+struct image_report;
+void agent_container_image(struct agent *agent, const char *container_id,
+                           const struct image_report *report, struct instant now);
 void agent_container_launched(struct agent *agent, const char *container_id, pid_t pid,
                               struct instant now);
 // Sets the memory limit of an executor's container, for an operator. The limit follows later

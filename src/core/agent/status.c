@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/causes.h"
+#include "model/image_report.h"
 #include "model/task_state.h"
 #include "wire/wire.h"
 
@@ -187,6 +188,58 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
     agent_send(agent, TO_MASTER(STATUS_UPDATE, .status_update = &body));
 }
 
+// ---- a command task's image ----
+
+static void add_label(Mesos__V1__TaskStatus *s, const char *key, const char *value,
+                      struct arena *arena)
+{
+    if (s->labels == NULL)
+        s->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    Mesos__V1__Label **all = arena_calloc(arena, s->labels->n_labels + 1, sizeof(*all));
+    for (size_t i = 0; i < s->labels->n_labels; i++)
+        all[i] = s->labels->labels[i];
+    Mesos__V1__Label *label = all[s->labels->n_labels++] =
+        WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    label->key = arena_strdup(arena, key);
+    label->value = arena_strdup(arena, value);
+    s->labels->labels = all;
+}
+
+static void add_image_labels(const struct agent_executor *executor, Mesos__V1__TaskStatus *s,
+                             struct arena *arena)
+{
+    if (executor->image_digest != NULL)
+        add_label(s, IMAGE_DIGEST_LABEL, executor->image_digest, arena);
+    if (executor->has_image_check)
+        add_label(s, IMAGE_CHECK_LABEL, "true", arena);
+}
+
+void agent_container_image(struct agent *agent, const char *container_id,
+                           const struct image_report *report, struct instant now)
+{
+    struct agent_executor *executor = map_get(&agent->containers, container_id);
+    if (executor == NULL || !executor->is_generated || list_is_empty(&executor->queued))
+        return;
+    const struct agent_task *task = LIST_ENTRY(executor->queued.next, struct agent_task, link);
+    mem_free(executor->image_digest);
+    executor->image_digest = mem_strdup(report->digest);
+    executor->has_image_check = report->has_health_check && image_check_is_wanted(task->info);
+    if (report->progress == NULL || agent->state != AGENT_REGISTERED)
+        return;
+    struct arena *arena AUTO_ARENA = arena_new(512, 0);
+    const struct own_update update = {.task_id = task->info->task_id->value,
+                                      .executor_id = executor->id,
+                                      .state = MESOS__V1__TASK_STATE__TASK_STAGING,
+                                      .message = report->progress};
+    Meseta__Link__ToMaster__StatusUpdate body = MESETA__LINK__TO_MASTER__STATUS_UPDATE__INIT;
+    body.framework_id = executor->framework->info->id;
+    body.status = make_message(agent, &update, arena, now);
+    body.status->has_reason = body.status->has_uuid = false;
+    body.status->uuid = (ProtobufCBinaryData){0};
+    add_image_labels(executor, body.status, arena);
+    agent_send(agent, TO_MASTER(STATUS_UPDATE, .status_update = &body));
+}
+
 // ---- updates from executors ----
 
 const char *agent_container_id_text(const Mesos__V1__ContainerID *id, struct arena *arena)
@@ -289,6 +342,7 @@ static struct agent_status *complete_status(struct agent_executor *executor,
         s->timestamp = (double)now.wall / NS_PER_S;
     }
     add_container_status(executor, s, status->arena);
+    add_image_labels(executor, s, status->arena);
     agent_drain_mark_status(executor->framework, s);
     return status;
 }

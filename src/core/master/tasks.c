@@ -16,6 +16,7 @@
 #include "master/labels.h"
 #include "model/causes.h"
 #include "model/end_texts.h"
+#include "model/image_report.h"
 
 enum { STATUS_COUNT_MAX = 32 };
 
@@ -385,6 +386,9 @@ void master_task_copy_condition(const struct task *t, struct arena *arena,
     status->healthy = last->healthy;
     status->check_status = last->check_status;
     status->container_status = last->container_status;
+    if (image_report_label(last, IMAGE_DIGEST_LABEL) != NULL ||
+        image_report_label(last, IMAGE_CHECK_LABEL) != NULL)
+        status->labels = last->labels;
 }
 
 // ---- updates from agents ----

@@ -493,6 +493,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
         .on_launched = on_launched,
         .on_terminated = on_terminated,
         .on_pulling = agent_images_pulling,
+        .on_image_report = agent_images_report,
         .on_image_pulled = agent_images_pulled,
         .on_volumes_updated = on_volumes_updated,
         .find_resources = find_resources,

@@ -239,6 +239,7 @@ void agent_images_new(struct agent_daemon *daemon);
 void agent_images_start(struct agent_daemon *daemon);
 void agent_images_free(struct agent_daemon *daemon);
 void agent_images_add_routes(struct agent_daemon *daemon);
+void agent_images_report(void *ctx, const char *container_id, const struct image_report *report);
 void agent_images_pulling(void *ctx, const char *container_id, bool is_pulling);
 void agent_images_pulled(void *ctx, int64_t took_ns);
 void agent_images_put_metrics(struct agent_daemon *daemon, struct api_metric_sink *sink);

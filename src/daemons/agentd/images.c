@@ -121,6 +121,13 @@ void agent_images_pulling(void *ctx, const char *container_id, bool is_pulling)
     agent_daemon_touch(d);
 }
 
+void agent_images_report(void *ctx, const char *container_id, const struct image_report *report)
+{
+    struct agent_daemon *d = ctx;
+    agent_container_image(d->agent, container_id, report, env_now(d->env));
+    agent_daemon_touch(d);
+}
+
 void agent_images_pulled(void *ctx, int64_t took_ns)
 {
     struct agent_daemon *d = ctx;

@@ -13,6 +13,8 @@
 #include "container/container.h"
 #include "container/order_write.h"
 #include "container/secrets.h"
+#include "model/image_report.h"
+#include "model/oci_rules.h"
 #include "model/secrets.h"
 
 bool containerizer_runs_images(const struct containerizer *c)
@@ -99,6 +101,52 @@ static void on_pull_overdue(struct timer *timer, struct instant now)
                    container->pulling, time.data);
 }
 
+static bool is_oci_root(const struct container *container, const struct container_image *one)
+{
+    return one->target == NULL && container_oci_of(container->spec->info) != NULL;
+}
+
+static void report(const struct container *container, const struct image_report *news)
+{
+    const struct containerizer *owner = container->owner;
+    if (owner->callbacks.on_image_report != NULL)
+        owner->callbacks.on_image_report(owner->ctx, container->id, news);
+}
+
+static void on_progress(struct image_wait *wait, const char *digest, const char *progress)
+{
+    struct container *container = CONTAINER_OF(wait, struct container, image_wait);
+    const struct container_image *one = find_missing(container);
+    if (!is_oci_root(container, one))
+        return;
+    // A name with a digest would push the figures out of a terminal's line.
+    const char *name = one->wanted->docker->name, *pin = strstr(progress, "@sha256:");
+    size_t size = pin != NULL ? (size_t)(pin - progress) : strlen(progress);
+    AUTO_FREE char *text =
+        text_starts_with(progress, "Pulling ") || text_starts_with(progress, "Unpacking ")
+            ? mem_printf("%.*s%s", (int)size, progress, pin != NULL ? pin + strcspn(pin, "'") : "")
+            : mem_printf("Pulling '%.*s': %s", (int)strcspn(name, "@"), name, progress);
+    report(container, &(struct image_report){.digest = digest, .progress = text});
+}
+
+// Returns false if that has failed the container. By Mesos' rules, any image is tried.
+static bool take_image(struct container *container, struct container_image *one,
+                       struct image *image, bool was_pulled)
+{
+    one->image = image_hold(image);
+    if (!is_oci_root(container, one))
+        return true;
+    if (image->misfit != NULL) {
+        container_fail(container, "The image '%s' %s", one->wanted->docker->name, image->misfit);
+        return false;
+    }
+    bool has_check = oci_health_check(image->runtime, container->spec->arena) != NULL;
+    report(container, &(struct image_report){.digest = image->digest,
+                                             .progress = was_pulled ? "" : NULL,
+                                             .has_health_check = has_check});
+    return true;
+}
+
 // Queues the container again instead of starting it: many may have waited for the same image.
 static void on_image(struct image_wait *wait, struct image *image, const struct error *err)
 {
@@ -115,8 +163,8 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     env_timer_cancel(container->owner->env, &container->pull_timer);
     container_show_pull(container, NULL);
     container_report_pull(container, false);
-    find_missing(container)->image = image_hold(image);
-    container_enqueue(container);
+    if (take_image(container, find_missing(container), image, true))
+        container_enqueue(container);
 }
 
 // The roster cannot tell: it may lack a new member yet, and a removed one's containers run on.
@@ -136,7 +184,8 @@ bool container_has_images(struct container *container)
             one->wanted->cached && !one->was_removed ? images_find(images, name) : NULL;
         const char *logins = find_logins(container, one->wanted);
         if (known != NULL && (!needs_proof || image_is_open_to(known, logins))) {
-            one->image = image_hold(known);
+            if (!take_image(container, one, known, false))
+                return false;
             continue;
         }
         container_show_pull(container, name);
@@ -145,6 +194,7 @@ bool container_has_images(struct container *container)
         env_timer_set(container->owner->env, &container->pull_timer,
                       container->owner->options.image_pull_timeout_ns);
         container->image_wait.on_brought = on_image;
+        container->image_wait.on_progress = on_progress;
         images_bring(images, name, one->wanted->cached, needs_proof, logins,
                      &container->image_wait);
         return false;

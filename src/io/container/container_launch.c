@@ -436,7 +436,10 @@ static void on_user(struct lookup *lookup, const void *user, const struct error 
     struct error why = user == NULL ? *err : (struct error){0};
     if (user == NULL || check_user(container, &why) < 0) {
         container->end.has_no_user = true;
-        container_fail(container, "%s", why.text);
+        bool is_mistaken = why.code == -ENOENT && container_oci_of(container->spec->info) != NULL;
+        container_fail(container, "%s%s", why.text,
+                       is_mistaken ? " on this node. The user inside the image is `container.user`"
+                                   : "");
         return;
     }
     container->is_user_known = true;

@@ -18,6 +18,7 @@
 #include "proto/mesos.pb-c.h"
 
 struct containerizer;
+struct image_report;
 
 // The agent parses its flags straight into this struct (src/daemons/agentd/flags.c), so a member
 // must have the type of its flag. Strings must live as long as the containerizer.
@@ -127,6 +128,8 @@ struct containerizer_callbacks {
                           const struct container_termination *termination);
     // The container starts or stops waiting for an image. May be NULL.
     void (*on_pulling)(void *ctx, const char *container_id, bool is_pulling);
+    // There is news of the root image of a container with ContainerInfo.oci. May be NULL.
+    void (*on_image_report)(void *ctx, const char *container_id, const struct image_report *report);
     void (*on_image_pulled)(void *ctx, int64_t took_ns); // may be NULL
     // After containerizer_update_volumes. May be NULL.
     void (*on_volumes_updated)(void *ctx, const char *container_id);

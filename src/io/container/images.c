@@ -17,10 +17,12 @@
 #include "base/mem.h"
 #include "base/settings.h"
 #include "base/text.h"
+#include "container/image/pull.h"
 #include "container/image_tally.h"
 #include "container/inherited.h"
 #include "env/program.h"
 #include "model/contact.h"
+#include "model/image_report.h"
 #include "wire/wire.h"
 
 enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
@@ -64,14 +66,16 @@ struct asker {
 
 // The lines that a mesos-image has printed as errors.
 struct progress {
-    size_t logged; // bytes
-    char *last;    // line, or NULL
+    size_t logged;                  // bytes
+    char *last;                     // line, or NULL
+    char digest[IMAGE_DIGEST_SIZE]; // "" until a line has told it
 };
 
 struct pull {
     struct images *images;
     struct program *program; // NULL while it is queued
     struct progress progress;
+    bool is_told; // its waiters know `progress`
     char *name;
     char *key; // in `pulls`
     char *config;
@@ -202,7 +206,12 @@ struct images *images_free(struct images *images)
 
 struct image *images_find(const struct images *images, const char *name)
 {
-    return map_get(&images->known, name);
+    struct image *image = map_get(&images->known, name);
+    const char *at = strchr(name, '@');
+    if (image != NULL || at == NULL)
+        return image;
+    image = map_get_n(&images->known, name, (size_t)(at - name));
+    return image != NULL && text_is_equal(image->digest, at + 1) ? image : NULL;
 }
 
 static const char *hash_logins(const char *config, char ret_hash[2 * SHA256_DIGEST_LENGTH + 1])
@@ -322,6 +331,11 @@ static void take_lines(struct progress *progress, const char *errors, struct err
         mem_free(progress->last);
         progress->last = mem_strndup(at, (size_t)(end - at));
         progress->logged = (size_t)(end + 1 - errors);
+        const char *digest = text_starts_with(progress->last, PULL_DIGEST_LINE)
+                                 ? progress->last + strlen(PULL_DIGEST_LINE)
+                                 : NULL;
+        if (image_is_digest(digest))
+            memcpy(progress->digest, digest, IMAGE_DIGEST_SIZE);
         if (err != NULL && end[1] == '\0')
             error_set(err, -EIO, "%s", progress->last);
         else
@@ -329,15 +343,33 @@ static void take_lines(struct progress *progress, const char *errors, struct err
     }
 }
 
+static const char *show_progress(const struct pull *pull)
+{
+    if (pull->program == NULL)
+        return "It waits for other images";
+    return pull->progress.last != NULL ? pull->progress.last : "Asking its registry";
+}
+
+static void follow(struct pull *pull)
+{
+    size_t logged = pull->progress.logged;
+    if (pull->program != NULL)
+        take_lines(&pull->progress, program_errors(pull->program), NULL);
+    if (pull->is_told && pull->progress.logged == logged)
+        return;
+    pull->is_told = true;
+    const char *digest = pull->progress.digest[0] != '\0' ? pull->progress.digest : NULL;
+    LIST_FOREACH (&pull->waiters, struct image_wait, link, wait)
+        if (wait->on_progress != NULL)
+            wait->on_progress(wait, digest, show_progress(pull));
+}
+
 static void on_progress_due(struct timer *timer, struct instant now)
 {
     struct images *images = CONTAINER_OF(timer, struct images, progress_timer);
     (void)now;
-    MAP_FOREACH (&images->pulls, entry) {
-        struct pull *pull = entry->value;
-        if (pull->program != NULL)
-            take_lines(&pull->progress, program_errors(pull->program), NULL);
-    }
+    MAP_FOREACH (&images->pulls, entry)
+        follow(entry->value);
     if (images->running > 0)
         env_timer_set(images->env, timer, PROGRESS_INTERVAL_NS);
 }
@@ -348,10 +380,7 @@ void images_put_pulls(const struct images *images, struct json_writer *w)
         const struct pull *pull = entry->value;
         json_object_open(w);
         JSON_KEY_STRING(w, "name", pull->name);
-        JSON_KEY_STRING(w, "progress",
-                        pull->program == NULL         ? "It waits for other images"
-                        : pull->progress.last == NULL ? "Asking its registry"
-                                                      : pull->progress.last);
+        JSON_KEY_STRING(w, "progress", show_progress(pull));
         json_object_close(w);
     }
 }
@@ -377,6 +406,8 @@ static struct image *read_image(const struct pull *pull, const char *report)
     image->arena = arena;
     image->name = arena_strdup(arena, pull->name);
     image->id = brought->id != NULL ? brought->id : "";
+    image->digest = brought->digest;
+    image->misfit = brought->misfit;
     image->is_private = brought->is_private;
     char hash[2 * SHA256_DIGEST_LENGTH + 1];
     if (image->is_private && pull->is_for_member && pull->config != NULL)
@@ -496,6 +527,23 @@ static void start_next(struct images *images)
     }
 }
 
+// Finds the pull of NAME for NAME@DIGEST, so that the layers are not downloaded twice.
+static struct pull *find_unpinned(const struct images *images, const char *name, bool is_for_member,
+                                  const char *config)
+{
+    const char *at = strchr(name, '@');
+    MAP_FOREACH (&images->pulls, entry) {
+        struct pull *pull = entry->value;
+        if (at == NULL || strcmp(pull->progress.digest, at + 1) != 0 ||
+            pull->is_for_member != is_for_member)
+            continue;
+        if (strlen(pull->name) == (size_t)(at - name) && text_starts_with(name, pull->name) &&
+            strcmp(pull->config != NULL ? pull->config : "", config != NULL ? config : "") == 0)
+            return pull;
+    }
+    return NULL;
+}
+
 void images_bring(struct images *images, const char *name, bool is_cached, bool is_for_member,
                   const char *config, struct image_wait *wait)
 {
@@ -503,6 +551,8 @@ void images_bring(struct images *images, const char *name, bool is_cached, bool 
     AUTO_FREE char *key =
         mem_printf("%s\n%d%d%s", name, is_cached, is_for_member, config != NULL ? config : "");
     struct pull *pull = map_get(&images->pulls, key);
+    if (pull == NULL)
+        pull = find_unpinned(images, name, is_for_member, config);
     if (pull == NULL) {
         pull = mem_zalloc(sizeof(*pull));
         pull->images = images;
@@ -517,6 +567,7 @@ void images_bring(struct images *images, const char *name, bool is_cached, bool 
         list_append(&images->queue, &pull->queue_link);
     }
     list_append(&pull->waiters, &wait->link);
+    pull->is_told = false;
     start_next(images);
 }
 

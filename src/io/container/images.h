@@ -21,6 +21,8 @@ struct image {
     struct arena *arena;
     const char *name;
     const char *id;     // identifies the version that was pulled
+    const char *digest; // NULL: an earlier release has pulled it
+    const char *misfit; // such as "is for linux/arm64, but ..."; NULL: this machine runs it
     const char *layers; // directories in the store's `layers`, colon-separated, top first
     const Meseta__ImageRuntime *runtime;
     bool is_private;   // it was pulled with a task's own logins
@@ -39,7 +41,8 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
                           void *ctx);
 struct images *images_free(struct images *images); // accepts NULL; no container may be waiting
 
-// Returns a cached image, or NULL. Call image_hold to keep it.
+// Returns a cached image, or NULL. NAME@DIGEST also finds NAME, if that has the digest.
+// Call image_hold to keep it.
 struct image *images_find(const struct images *images, const char *name);
 // Whether a member with these logins, which may be NULL, gets it without asking its registry.
 bool image_is_open_to(const struct image *image, const char *config);
@@ -63,6 +66,9 @@ struct image_wait {
     struct list link; // unlinked while not waiting; call list_init first
     // Runs once, from the loop. `image` is NULL on an error; call image_hold to keep it.
     void (*on_brought)(struct image_wait *wait, struct image *image, const struct error *err);
+    // Runs from the loop when the pull has advanced. `digest` is NULL until it is known. May be
+    // NULL.
+    void (*on_progress)(struct image_wait *wait, const char *digest, const char *progress);
 };
 // Pulls an image. With `is_cached`, one that is in the store is not requested again. `config` is
 // JSON with registry logins that win over the agent's, or NULL.

@@ -32,6 +32,15 @@ void digest_put(EVP_MD_CTX *hash, char ret_digest[DIGEST_SIZE])
     *at = '\0';
 }
 
+void digest_of_bytes(const void *bytes, size_t size, char ret_digest[DIGEST_SIZE])
+{
+    EVP_MD_CTX *hash = EVP_MD_CTX_new();
+    EVP_DigestInit_ex(hash, EVP_sha256(), NULL);
+    EVP_DigestUpdate(hash, bytes, size);
+    digest_put(hash, ret_digest);
+    EVP_MD_CTX_free(hash);
+}
+
 int digest_of_file(int fd, char ret_digest[DIGEST_SIZE], struct error *err)
 {
     char block[BLOCK_SIZE];

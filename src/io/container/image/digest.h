@@ -14,5 +14,6 @@ enum { DIGEST_SIZE = 7 + 64 + 1 };
 bool digest_is_valid(const char *digest);
 // Finishes the hash and writes its digest.
 void digest_put(EVP_MD_CTX *hash, char ret_digest[DIGEST_SIZE]);
+void digest_of_bytes(const void *bytes, size_t size, char ret_digest[DIGEST_SIZE]);
 // Computes the digest of a whole file, from its start.
 int digest_of_file(int fd, char ret_digest[DIGEST_SIZE], struct error *err);

@@ -20,6 +20,7 @@ struct search {
     unsigned count;    // of the manifests and indexes that were asked for
     struct buf others; // the platforms that do not fit, for the error
     Meseta__ImageManifest *found;
+    char digest[DIGEST_SIZE]; // of the first manifest or index
 };
 
 static int rank(struct search *s, const Meseta__ImagePlatform *platform)
@@ -105,6 +106,8 @@ static int visit(struct search *s, const char *version, bool is_unnamed, struct 
     int r = registry_get_manifest(s->registry, version, &text, err);
     if (r < 0)
         return r;
+    if (s->count == 1)
+        digest_of_bytes(text.data, text.size, s->digest);
     r = wire_json_decode(&meseta__image_manifest__descriptor, s->arena, text.data, text.size,
                          &message, err);
     if (r < 0)
@@ -125,7 +128,7 @@ static int visit(struct search *s, const char *version, bool is_unnamed, struct 
 }
 
 int manifest_find(struct registry *registry, const char *version, struct arena *arena,
-                  Meseta__ImageManifest **ret_manifest, struct error *err)
+                  Meseta__ImageManifest **ret_manifest, const char **ret_digest, struct error *err)
 {
     struct search s = {.registry = registry, .arena = arena, .machine = platform_find_own(arena)};
     int r = visit(&s, version, false, err);
@@ -133,7 +136,9 @@ int manifest_find(struct registry *registry, const char *version, struct arena *
         r = error_set(err, -ENOENT, "There is none for linux on %s that this processor runs%s",
                       s.machine.architecture, s.others.data != NULL ? s.others.data : "");
     buf_free(&s.others);
-    if (r == 0)
-        *ret_manifest = s.found;
-    return r;
+    if (r != 0)
+        return r;
+    *ret_manifest = s.found;
+    *ret_digest = arena_strdup(arena, s.digest);
+    return 0;
 }

@@ -9,6 +9,7 @@
 
 enum { IMAGE_CONFIG_SIZE_MAX = 8 << 20, IMAGE_LAYERS_MAX = 500 };
 
-// `version` is a tag or digest. The manifest is in `arena`, and all its digests are valid.
+// `version` is a tag or digest. The manifest is in `arena`, and all its digests are valid. So is
+// *ret_digest, which stands for `version` on every platform.
 int manifest_find(struct registry *registry, const char *version, struct arena *arena,
-                  Meseta__ImageManifest **ret_manifest, struct error *err);
+                  Meseta__ImageManifest **ret_manifest, const char **ret_digest, struct error *err);

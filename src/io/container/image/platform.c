@@ -45,7 +45,7 @@ static const char *read_features(struct arena *arena)
     return features != NULL ? features : "";
 }
 
-struct platform platform_find_own(struct arena *arena)
+static const char *find_architecture(struct arena *arena)
 {
     static const char *const names[][2] = {
         {"x86_64", "amd64"},        {"aarch64", "arm64"}, {"i686", "386"},
@@ -54,11 +54,32 @@ struct platform platform_find_own(struct arena *arena)
     };
     struct utsname machine;
     uname(&machine);
-    struct platform own = {arena_strdup(arena, machine.machine), read_features(arena)};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(machine.machine, names[i][0]) == 0)
-            own.architecture = names[i][1];
-    return own;
+            return names[i][1];
+    return arena_strdup(arena, machine.machine);
+}
+
+struct platform platform_find_own(struct arena *arena)
+{
+    return (struct platform){find_architecture(arena), read_features(arena)};
+}
+
+static bool is_or_unnamed(const char *given, const char *own)
+{
+    return given == NULL || given[0] == '\0' || strcmp(given, own) == 0;
+}
+
+const char *platform_find_misfit(const Meseta__ImageConfig *config, struct arena *arena)
+{
+    const char *own = find_architecture(arena), *wanted = config->architecture;
+    bool is_32_bit = (strcmp(own, "amd64") == 0 && text_is_equal(wanted, "386")) ||
+                     (strcmp(own, "arm64") == 0 && text_is_equal(wanted, "arm"));
+    if (is_or_unnamed(config->os, "linux") && (is_or_unnamed(wanted, own) || is_32_bit))
+        return NULL;
+    return arena_printf(arena, "is for %.20s/%.20s, but this node is linux/%s",
+                        config->os != NULL ? config->os : "linux", wanted != NULL ? wanted : own,
+                        own);
 }
 
 static bool has_features(const struct platform *machine, const char *features)

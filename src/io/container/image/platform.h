@@ -21,3 +21,5 @@ struct platform platform_find_own(struct arena *arena);
 // 0.
 enum { PLATFORM_UNNAMED = 1 };
 int platform_rank(const struct platform *machine, const Meseta__ImagePlatform *wanted);
+// Says why this machine cannot run an image with that configuration. Returns NULL if it can.
+const char *platform_find_misfit(const Meseta__ImageConfig *config, struct arena *arena);

@@ -8,17 +8,22 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/fetch_steps.h"
 #include "container/image/archive.h"
 #include "container/image/digest.h"
 #include "container/image/layer.h"
 #include "container/image/manifest.h"
+#include "container/image/platform.h"
 #include "container/image/stack.h"
+#include "container/image/transfer.h"
+#include "wire/wire.h"
 
 #define LAYER_SIZE_MAX (UINT64_C(1) << 40)
 
@@ -47,8 +52,54 @@ static int pull_config(const struct image_store *store, struct registry *registr
         return r;
     r = stage_file(store, arena, &staged, &fd, err);
     if (r == 0)
-        r = registry_get_blob(registry, digest, IMAGE_CONFIG_SIZE_MAX, fd, err);
+        r = registry_get_blob(registry, digest, IMAGE_CONFIG_SIZE_MAX, fd, NULL, err);
     return r < 0 ? r : image_store_put(staged, place, err);
+}
+
+// Others may start with this digest at once, so an image that cannot run here does not tell it.
+static void tell_digest(const struct image_store *store, const struct image_pull *pull,
+                        const char *config, const char *digest, struct arena *arena)
+{
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    ProtobufCMessage *message = NULL;
+    if (file_read(image_store_config(store, config, arena), IMAGE_CONFIG_SIZE_MAX, &text, &size,
+                  NULL) == 0 &&
+        wire_json_decode(&meseta__image_config__descriptor, arena, text, size, &message, NULL) ==
+            0 &&
+        platform_find_misfit((const void *)message, arena) == NULL)
+        pull->say(PULL_DIGEST_LINE "%s", digest);
+}
+
+// ---- progress ----
+
+struct progress {
+    struct transfer_watcher watcher;
+    const struct image_pull *pull;
+    size_t layer, layer_count;
+    double done, total; // bytes: of the earlier layers, and of all
+    double told;        // bytes, in the last line
+    time_t told_at;     // monotonic seconds
+};
+
+static void tell_progress(struct progress *p, double bytes)
+{
+    p->pull->say("Pulling layer %zu of %zu of '%s': %.1f of %.1f MB", p->layer, p->layer_count,
+                 p->pull->name, bytes / 1e6, p->total / 1e6);
+    p->told = bytes;
+}
+
+// The agent logs each line. So there is at most one for each second, and for each half percent.
+static void on_size(struct transfer_watcher *watcher, uint64_t size)
+{
+    struct progress *p = CONTAINER_OF(watcher, struct progress, watcher);
+    struct timespec now;
+    double bytes = p->done + (double)size;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    if (now.tv_sec == p->told_at || bytes - p->told <= p->total / 200 || bytes > p->total)
+        return;
+    p->told_at = now.tv_sec;
+    tell_progress(p, bytes);
 }
 
 // ---- layers ----
@@ -106,8 +157,8 @@ static int unpack(const struct image_store *store, int fd, const char *digest, s
 }
 
 static int pull_layer(const struct image_store *store, struct registry *registry,
-                      const char *digest, struct arena *arena, struct unpacking *u,
-                      struct error *err)
+                      const char *digest, struct progress *progress, struct arena *arena,
+                      struct unpacking *u, struct error *err)
 {
     const char *packed = NULL;
     AUTO_CLOSE int fd = -1;
@@ -115,7 +166,7 @@ static int pull_layer(const struct image_store *store, struct registry *registry
     if (r < 0)
         return r;
     unlink(packed); // the open descriptor keeps it until it is unpacked
-    r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, err);
+    r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, &progress->watcher, err);
     if (r == 0)
         r = finish(u, err);
     return r < 0 ? r : unpack(store, TAKE_FD(fd), digest, arena, u, err);
@@ -126,17 +177,24 @@ static int pull_layers(const struct image_store *store, const struct image_pull 
                        struct map *fetched, struct arena *arena, struct error *err)
 {
     struct unpacking unpacking = {.staged = NULL};
+    struct progress progress = {
+        .watcher.on_size = on_size, .pull = pull, .layer_count = manifest->n_layers};
     int r = 0;
+    for (size_t i = 0; i < manifest->n_layers; i++)
+        progress.total += (double)manifest->layers[i]->size;
     for (size_t i = 0; i < manifest->n_layers && r == 0; i++) {
+        progress.layer = i + 1;
+        progress.done += i > 0 ? (double)manifest->layers[i - 1]->size : 0;
         const char *digest = manifest->layers[i]->digest;
         r = image_store_claim(store, digest, err);
         if (r < 0 || has_layer(store, pull, digest))
             continue;
-        pull->say("Pulling layer %zu of %zu of '%s': %lld bytes", i + 1, manifest->n_layers,
-                  pull->name, (long long)manifest->layers[i]->size);
-        r = pull_layer(store, registry, digest, arena, &unpacking, err);
+        tell_progress(&progress, progress.done);
+        r = pull_layer(store, registry, digest, &progress, arena, &unpacking, err);
         map_put(fetched, digest, manifest->layers[i]);
     }
+    if (r == 0 && unpacking.staged != NULL)
+        pull->say("Unpacking the last layer of '%s'", pull->name);
     struct error later;
     int last = finish(&unpacking, r < 0 ? &later : err);
     return r < 0 ? r : last;
@@ -177,7 +235,7 @@ static int prove_parts(const struct image_store *store, const struct image_pull 
         if (r < 0)
             return r;
         unlink(path);
-        r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, err);
+        r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, NULL, err);
         if (r < 0)
             return r;
     }
@@ -188,14 +246,15 @@ static int prove_parts(const struct image_store *store, const struct image_pull 
 
 // `layers` has room for one more.
 static int write_record(const struct image_store *store, const char *name, bool is_private,
-                        const char *config, const char **layers, size_t layer_count, int64_t size,
-                        struct arena *arena, struct error *err)
+                        const char *digest, const char *config, const char **layers,
+                        size_t layer_count, int64_t size, struct arena *arena, struct error *err)
 {
     int r = stack_complete(store, layers, &layer_count, arena, err);
     if (r < 0)
         return r;
     Meseta__StoredImage image = MESETA__STORED_IMAGE__INIT;
     image.name = (char *)(uintptr_t)name;
+    image.digest = (char *)(uintptr_t)digest;
     image.config = (char *)(uintptr_t)config;
     image.has_is_private = image.is_private = is_private;
     image.has_size = true;
@@ -206,8 +265,8 @@ static int write_record(const struct image_store *store, const char *name, bool 
 }
 
 static int write_pulled(const struct image_store *store, const char *name, bool is_private,
-                        const Meseta__ImageManifest *manifest, struct arena *arena,
-                        struct error *err)
+                        const char *digest, const Meseta__ImageManifest *manifest,
+                        struct arena *arena, struct error *err)
 {
     const char **layers = arena_calloc(arena, manifest->n_layers + 1, sizeof(*layers));
     int64_t size = 0;
@@ -215,7 +274,7 @@ static int write_pulled(const struct image_store *store, const char *name, bool 
         layers[i] = manifest->layers[i]->digest;
         size += manifest->layers[i]->size;
     }
-    return write_record(store, name, is_private, manifest->config->digest, layers,
+    return write_record(store, name, is_private, digest, manifest->config->digest, layers,
                         manifest->n_layers, size, arena, err);
 }
 
@@ -225,23 +284,26 @@ static int pull_from_registry(const struct image_store *store, const struct imag
     struct image_reference reference;
     struct registry *registry = NULL;
     Meseta__ImageManifest *manifest = NULL;
+    const char *digest = NULL;
     struct map fetched = MAP_INIT; // the layers that the registry has delivered, by digest
     int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
     if (r == 0)
         r = registry_open(&reference, pull, &registry, err);
     if (r == 0)
-        r = manifest_find(registry, reference.version, arena, &manifest, err);
+        r = manifest_find(registry, reference.version, arena, &manifest, &digest, err);
     bool is_private = r == 0 && registry_has_own_login(registry);
     if (is_private)
         r = file_replace(private_mark(store, arena), "", 0, 0600, err);
     if (r == 0)
         r = pull_config(store, registry, manifest->config->digest, arena, err);
     if (r == 0)
+        tell_digest(store, pull, manifest->config->digest, digest, arena);
+    if (r == 0)
         r = pull_layers(store, pull, registry, manifest, &fetched, arena, err);
     if (r == 0)
         r = prove_parts(store, pull, registry, manifest, &fetched, arena, err);
     if (r == 0)
-        r = write_pulled(store, pull->name, is_private, manifest, arena, err);
+        r = write_pulled(store, pull->name, is_private, digest, manifest, arena, err);
     map_free(&fetched);
     registry_close(registry);
     return r;
@@ -306,8 +368,10 @@ static int take_config(const struct image_store *store, const char *path, struct
     return r < 0 ? r : image_store_put(staged, image_store_config(store, *ret_digest, arena), err);
 }
 
+// `wanted` is the digest that its configuration must have, or NULL.
 static int take_parts(const struct image_store *store, const struct image_pull *pull,
-                      const struct archive_image *image, struct arena *arena, struct error *err)
+                      const struct archive_image *image, const char *wanted, struct arena *arena,
+                      struct error *err)
 {
     const char **layers = arena_calloc(arena, image->layer_count + 1, sizeof(*layers));
     const char *config = NULL;
@@ -315,11 +379,14 @@ static int take_parts(const struct image_store *store, const struct image_pull *
     int r = image->layer_count > IMAGE_LAYERS_MAX
                 ? error_set(err, -EFBIG, "It has more than %d layers", IMAGE_LAYERS_MAX)
                 : take_config(store, image->config, arena, &config, err);
+    if (r == 0 && wanted != NULL && strcmp(wanted, config) != 0)
+        r = error_set(err, -ENOENT,
+                      "Its archive has been replaced. A restart of the app takes the new image");
     for (size_t i = 0; i < image->layer_count && r == 0; i++)
         r = take_layer(store, pull, image->layers[i], arena, &layers[i], &size, err);
     return r < 0 ? r
-                 : write_record(store, pull->name, false, config, layers, image->layer_count, size,
-                                arena, err);
+                 : write_record(store, pull->name, false, config, config, layers,
+                                image->layer_count, size, arena, err);
 }
 
 static int pull_from_folder(const struct image_store *store, const struct image_pull *pull,
@@ -329,9 +396,15 @@ static int pull_from_folder(const struct image_store *store, const struct image_
     struct archive_image image;
     if (mkdir(staged, 0700) < 0)
         return error_errno(err, -errno, "Failed to create '%s'", staged);
-    int r = archive_open(pull->registry, pull->name, staged, arena, &image, err);
+    // NAME@DIGEST comes from NAME.tar, unless there is an archive with that whole name.
+    const char *name = pull->name, *at = strchr(name, '@'), *wanted = NULL;
+    if (at != NULL && access(arena_printf(arena, "%s/%s.tar", pull->registry, name), F_OK) < 0) {
+        wanted = at + 1;
+        name = arena_strndup(arena, name, (size_t)(at - name));
+    }
+    int r = archive_open(pull->registry, name, staged, arena, &image, err);
     if (r == 0)
-        r = take_parts(store, pull, &image, arena, err);
+        r = take_parts(store, pull, &image, wanted, arena, err);
     path_remove_tree(staged, NULL);
     return r;
 }

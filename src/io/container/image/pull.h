@@ -9,6 +9,9 @@
 
 #include "container/image/store.h"
 
+// Begins the line of progress that has the image's digest. That comes before the layers are pulled.
+#define PULL_DIGEST_LINE "The digest is "
+
 struct image_pull {
     const char *name;     // as the user wrote it
     const char *registry; // the default registry's URL, or a directory of archives

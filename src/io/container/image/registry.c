@@ -304,9 +304,9 @@ int registry_get_manifest(struct registry *r, const char *version, struct buf *o
 }
 
 int registry_get_blob(struct registry *r, const char *digest, uint64_t size_max, int fd,
-                      struct error *err)
+                      struct transfer_watcher *watcher, struct error *err)
 {
-    AUTO_TRANSFER struct transfer t = {.fd = fd, .size_max = size_max};
+    AUTO_TRANSFER struct transfer t = {.fd = fd, .size_max = size_max, .watcher = watcher};
     int code = get_checked(r, "blobs", digest, &t, err);
     return code < 0 ? error_wrap(err, code, "Failed to get %s", digest) : 0;
 }

@@ -13,6 +13,7 @@
 #include "container/image/reference.h"
 
 struct registry;
+struct transfer_watcher;
 
 // Takes logins, the time-out and `say` from `pull`. The arguments must outlive the registry.
 int registry_open(const struct image_reference *image, const struct image_pull *pull,
@@ -25,8 +26,9 @@ bool registry_has_own_login(const struct registry *registry);
 int registry_get_manifest(struct registry *registry, const char *version, struct buf *out,
                           struct error *err);
 // Downloads a blob into the empty file and checks its digest. -EFBIG: it exceeds `size_max` bytes.
+// `watcher` may be NULL.
 int registry_get_blob(struct registry *registry, const char *digest, uint64_t size_max, int fd,
-                      struct error *err);
+                      struct transfer_watcher *watcher, struct error *err);
 // The same, into memory.
 int registry_read_blob(struct registry *registry, const char *digest, uint64_t size_max,
                        struct buf *out, struct error *err);

@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/image/digest.h"
+#include "container/image/platform.h"
 #include "container/image_tally.h"
 #include "container/image_use.h"
 #include "wire/wire.h"
@@ -378,6 +379,21 @@ int image_store_read(const struct image_store *store, const char *name, struct a
     return 0;
 }
 
+int image_store_add_pinned(const struct image_store *store, const char *name, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Meseta__StoredImage *image = NULL;
+    const char *at = strchr(name, '@');
+    if (at == NULL || image_store_read(store, name, arena, &image, NULL) == 0)
+        return 0;
+    if (image_store_read(store, arena_strndup(arena, name, (size_t)(at - name)), arena, &image,
+                         NULL) != 0 ||
+        !text_is_equal(image->digest, at + 1))
+        return 0;
+    image->name = arena_strdup(arena, name);
+    return image_store_write(store, image, err);
+}
+
 int image_store_describe(const struct image_store *store, const char *name, struct arena *arena,
                          Meseta__BroughtImage **ret_image, struct error *err)
 {
@@ -398,6 +414,8 @@ int image_store_describe(const struct image_store *store, const char *name, stru
         return error_wrap(err, r, "The configuration of the image '%s' cannot be read", name);
     Meseta__BroughtImage *image = WIRE_NEW(arena, Meseta__BroughtImage, meseta__brought_image);
     image->runtime = ((Meseta__ImageConfig *)(void *)message)->config;
+    image->misfit = (char *)(uintptr_t)platform_find_misfit((const void *)message, arena);
+    image->digest = stored->digest;
     image->id = (char *)(uintptr_t)id_of(stored, arena);
     struct image_mark mark = image_use_read_mark(store->path);
     image->has_mark_file = image->has_mark_time = true;

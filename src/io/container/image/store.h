@@ -64,6 +64,8 @@ int image_store_read(const struct image_store *store, const char *name, struct a
 // The same, in the form that the agent needs.
 int image_store_describe(const struct image_store *store, const char *name, struct arena *arena,
                          Meseta__BroughtImage **ret_image, struct error *err);
+// If the name is NAME@DIGEST, and the store's NAME has that digest, stores it under this name too.
+int image_store_add_pinned(const struct image_store *store, const char *name, struct error *err);
 // Lists all images, sorted by name.
 int image_store_list(const struct image_store *store, struct arena *arena,
                      Meseta__StoredImage ***ret_images, size_t *ret_count, struct error *err);

@@ -128,6 +128,8 @@ static int take_body(struct transfer *t, const char *data, size_t size, struct e
         return error_set(err, -EFBIG, "It has more than %llu bytes",
                          (unsigned long long)t->size_max);
     EVP_DigestUpdate(t->hash, data, size);
+    if (t->watcher != NULL)
+        t->watcher->on_size(t->watcher, t->size);
     if (t->body == NULL)
         return fetch_write(t->fd, data, size, err);
     buf_append(t->body, data, size);

@@ -22,6 +22,10 @@ struct transfer_line {
     struct buf headers; // of the last response; the owner of `curl` frees them
 };
 
+struct transfer_watcher {
+    void (*on_size)(struct transfer_watcher *watcher, uint64_t size); // after each piece
+};
+
 // The caller sets the first group, and frees the rest with AUTO_TRANSFER.
 struct transfer {
     const char *url;
@@ -31,6 +35,7 @@ struct transfer {
     struct buf *body;          // gets the response; NULL: the empty file `fd` does
     int fd;
     uint64_t size_max;
+    struct transfer_watcher *watcher; // or NULL
 
     uint64_t size;      // bytes of the response so far
     EVP_MD_CTX *hash;   // SHA-256 of those bytes
