@@ -87,6 +87,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     m->rules = (struct definition_rules){
         .role = m->options.role,
         .default_network = m->options.default_network,
+        .prefers_oci = options->prefers_oci,
         .has_gpus = options->has_gpus,
     };
     m->framework_id = mem_strdup("");

@@ -93,6 +93,7 @@ struct marathon_options {
     const char *default_network; // --default_network_name; NULL: none
     const char *env_prefix;      // --env_vars_prefix; NULL: none
     bool has_gpus;               // --enable_features=gpu_resources
+    bool prefers_oci;            // --default_runtime=oci
     int32_t port_min, port_max;  // service ports: --local_port_min and --local_port_max
     int64_t launch_timeout_ns;   // from a launch to TASK_STAGING, and from there to TASK_RUNNING
     int64_t decline_ns;          // how long a declined offer stays away

@@ -86,6 +86,7 @@ marathon_sources = files(
   'instances/app.c',
   'instances/calls.c',
   'instances/delay_store.c',
+  'instances/digests.c',
   'instances/doubt.c',
   'instances/events.c',
   'instances/failures.c',

@@ -11,6 +11,7 @@
 #include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
@@ -123,6 +124,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_inheritance, // inheritance: the framework was taken over after a loss of the state
     &stored_earlier,     // earlier/ID: the app's failures before the last one
     &stored_delay,       // delay/ID: the back-off of an app, a pod or a job's run
+    &stored_digests,     // digests/ID: the images of an app or a job's run
     &stored_last_number, // batches: the last number of a submitted run
     &stored_share,       // queue-user/SERIAL: a user's weight, limits and recent use
     &stored_account,     // queue-account/NAME

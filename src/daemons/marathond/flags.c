@@ -89,6 +89,9 @@ static const struct flag rows[] = {
     ROW(members_queue_only, FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_RULE,
         "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps and "
         "no defined jobs, which the queue's limits do not count."),
+    ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
+        "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
     ROW(run_order, FLAG_TEXT, "fair", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The order in which submitted runs start: 'fair' between users, with "
         "backfill, or by 'arrival'."),
@@ -337,6 +340,9 @@ static int check(struct marathon_flags *f, struct error *err)
         return error_set(err, -EINVAL, "Flag 'app_log_size' must be 0B, or at least 64KB");
     if (launch_ports_check_flag(f->launch_ports, err) < 0)
         return -EINVAL;
+    if (strcmp(f->default_runtime, "oci") != 0 && strcmp(f->default_runtime, "mesos") != 0)
+        return error_set(err, -EINVAL, "Flag 'default_runtime' must be 'oci' or 'mesos', not '%s'",
+                         f->default_runtime);
     if (strcmp(f->run_order, "fair") != 0 && strcmp(f->run_order, "arrival") != 0)
         return error_set(err, -EINVAL, "Flag 'run_order' must be 'fair' or 'arrival', not '%s'",
                          f->run_order);

@@ -589,6 +589,7 @@ static struct marathon *make_core(struct marathon_server *server)
     options.default_network = flags->default_network_name;
     options.env_prefix = flags->env_vars_prefix;
     options.has_gpus = flags->has_gpus;
+    options.prefers_oci = strcmp(flags->default_runtime, "oci") == 0;
     options.port_min = (int32_t)flags->local_port_min;
     options.port_max = (int32_t)flags->local_port_max;
     options.launch_timeout_ns = flags->task_launch_timeout * NS_PER_MS;

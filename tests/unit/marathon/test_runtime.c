@@ -140,6 +140,202 @@ static void test_an_earlier_release_finds_no_valid_image(void **state)
     world_close(w);
 }
 
+// ---- the default ----
+
+static void expect_runtime(struct world *w, const char *method, const char *id, const char *body,
+                           const char *expected)
+{
+    assert_in_range(world_ask(w, method,
+                              FORMAT(w, "/v2/apps%s?force=true&partialUpdate=false",
+                                     strcmp(method, "PUT") == 0 ? id : ""),
+                              requote(w, FORMAT(w, "{'id':'%s','instances':0,%s}", id, body))),
+                    200, 201);
+    expect_at(w, FORMAT(w, "/v2/apps%s", id), FORMAT(w, "{'app':{'container':{%s}}}", expected));
+}
+
+static void test_the_default_is_for_new_definitions(void **state)
+{
+    static const char plain[] = "'container':{'docker':{'image':'x'}}";
+    static const char of_agent[] = "'container':{'type':'MESOS','docker':{'image':'y'}}";
+    static const char job[] = "{'id':'%s','run':{'ucr':{'image':{'id':'pg:16'}}}}";
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    expect_runtime(w, "POST", "/old", of_agent, "'type':'MESOS','runtime':null");
+    expect_runtime(w, "POST", "/engine", plain, "'type':'DOCKER','runtime':null");
+    expect_answer(w, "POST", "/v1/jobs", FORMAT(w, job, "old"), 201, "ucr");
+    world_turn(w, 2);
+    w->options.prefers_oci = true;
+    world_crash(w);
+    expect_runtime(w, "PUT", "/old", of_agent, "'type':'MESOS','runtime':null");
+    expect_runtime(w, "PUT", "/engine", plain, "'type':'DOCKER','runtime':null");
+    expect_runtime(w, "POST", "/new", plain, "'type':'MESOS','runtime':'oci'");
+    expect_runtime(w, "POST", "/typed", of_agent, "'runtime':'oci'");
+    expect_runtime(w, "POST", "/asked", "'container':{'type':'DOCKER','docker':{'image':'x'}}",
+                   "'runtime':null");
+    expect_runtime(w, "POST", "/package", FORMAT(w, "'labels':{'MESOS_PACKAGE':'p'},%s", of_agent),
+                   "'runtime':null");
+    expect_runtime(w, "POST", "/saved",
+                   FORMAT(w, "'version':'2020-01-01T00:00:00.000Z',%s", of_agent),
+                   "'runtime':null");
+    expect_answer(w, "PUT", "/v1/jobs/old", FORMAT(w, job, "old"), 200, "ucr");
+    expect_answer(w, "POST", "/v1/jobs", FORMAT(w, job, "new"), 201, "oci");
+    expect_answer(w, "POST", "/v1/runs", "{'run':{'ucr':{'image':{'id':'pg:16'}}}}", 201, "");
+    assert_non_null(last_task(w)->info->container->oci);
+    w->options.prefers_oci = false;
+    world_crash(w);
+    expect_runtime(w, "PUT", "/new", plain, "'type':'MESOS','runtime':'oci'");
+    expect_answer(w, "PUT", "/v1/jobs/new", FORMAT(w, job, "new"), 200, "oci");
+    expect_answer(w, "POST", "/v2/apps", "{'id':'n','user':'1000','container':{" OCI "}}", 422,
+                  "'container.user'");
+    world_close(w);
+}
+
+// ---- digests ----
+
+static const char *digest_of(struct world *w, const char *digit)
+{
+    return FORMAT(w, "sha256:%s", repeat(w, digit, 64, ""));
+}
+
+static const Mesos__V1__Image *image_of(const struct world_task *task)
+{
+    return task->info->container->mesos->image;
+}
+
+// Expects exactly one new task, with the tag. Its agent then reports the digest, in a pull.
+static void resolve(struct world *w, size_t known_count, const char *digit)
+{
+    w->holds_tasks = true;
+    world_turn(w, 10);
+    world_crash(w);
+    world_turn(w, 10);
+    assert_int_equal(w->task_count, known_count + 1);
+    struct world_task *first = &w->tasks[known_count];
+    assert_string_equal(image_of(first)->docker->name, "pg:16");
+    assert_false(image_of(first)->cached);
+    first->digest = digest_of(w, digit);
+    first->message = "1 of 9 MB";
+    world_send_state(w, first, TASK(STAGING));
+    first->message = NULL;
+    world_turn(w, 5);
+    assert_true(w->task_count > known_count + 1);
+}
+
+// Lets the tasks start. All from `first` on must have been launched with that digest.
+static void expect_pinned(struct world *w, size_t first, const char *digit)
+{
+    w->holds_tasks = false;
+    world_pass(w, 10);
+    assert_true(w->task_count > first);
+    for (size_t i = first; i < w->task_count; i++) {
+        assert_string_equal(image_of(&w->tasks[i])->docker->name,
+                            FORMAT(w, "pg:16@%s", digest_of(w, digit)));
+        assert_true(image_of(&w->tasks[i])->cached);
+    }
+}
+
+static void test_a_deploy_has_one_digest(void **state)
+{
+    static const char app[] = "{'id':'a','cpus':0.1,'instances':3,'container':{" OCI "}}";
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    expect_answer(w, "POST", "/v2/apps", app, 201, "");
+    const char *version = json_tree_text(w->json, "version");
+    resolve(w, 0, "a");
+    expect_answer(w, "GET", "/v2/apps/a", "", 200, "\"pull\":\"1 of 9 MB\"");
+    expect_pinned(w, 1, "a");
+    world_get(w, "/v2/apps/a");
+    assert_null(strstr(w->answer.body.data, "\"pull\""));
+    world_crash(w);
+    world_end_task(w, &w->tasks[0], TASK(FAILED));
+    expect_pinned(w, 3, "a");
+    expect_answer(w, "PUT", "/v2/apps/a?partialUpdate=false", app, 200, "mesos app restart /a");
+    expect_answer(w, "PUT", "/v2/apps/a", "{'instances':4}", 200, "");
+    expect_pinned(w, 4, "a");
+
+    expect_answer(w, "POST", "/v2/apps/a/restart", "", 200, "");
+    resolve(w, 5, "b");
+    expect_pinned(w, 6, "b");
+    expect_at(w, "/v2/apps/a",
+              FORMAT(w, "{'app':{'versionInfo':{'imageDigest':'%s'}}}", digest_of(w, "b")));
+    world_crash(w);
+    const char *back = FORMAT(w, "{'version':'%s'}", version);
+    expect_answer(w, "PUT", "/v2/apps/a?restart=false", back, 422, "without a restart");
+    expect_answer(w, "PUT", "/v2/apps/a", back, 200, "");
+    expect_pinned(w, 9, "a");
+    assert_int_equal(w->task_count, 13);
+
+    expect_answer(w, "DELETE", "/v2/apps/a", "", 200, "");
+    world_pass(w, 2);
+    assert_false(map_has(&w->stored, "digests/a"));
+    world_close(w);
+}
+
+static void test_an_array_has_one_digest(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    expect_answer(w, "POST", "/v1/runs",
+                  "{'array':'0-3','maxRunning':2,'run':{'container':{" OCI "}}}", 201, "");
+    resolve(w, 0, "a");
+    expect_at(w, "/v1/runs/1?embed=elements&limit=1",
+              "{'pull':'1 of 9 MB','elements':[{'message':'1 of 9 MB'}]}");
+    expect_pinned(w, 1, "a");
+    world_end_task(w, &w->tasks[0], TASK(FINISHED));
+    world_end_task(w, &w->tasks[1], TASK(FINISHED));
+    world_store(w);
+    world_crash(w);
+    expect_pinned(w, 2, "a");
+    world_close(w);
+}
+
+static void test_ranks_with_different_digests_start_again(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    w->holds_tasks = true;
+    expect_answer(w, "POST", "/v1/runs", "{'nodes':2,'run':{'container':{" OCI "}}}", 201, "");
+    world_turn(w, 5);
+    assert_int_equal(w->task_count, 2);
+    w->tasks[0].digest = digest_of(w, "a");
+    w->tasks[1].digest = digest_of(w, "b");
+    world_send_state(w, &w->tasks[0], TASK(STAGING));
+    world_send_state(w, &w->tasks[1], TASK(STAGING));
+    world_turn(w, 2);
+    expect_pinned(w, 2, "a");
+    assert_int_equal(world_count(w, NULL), 2);
+    world_close(w);
+}
+
+// ---- the image's health check ----
+
+static void test_an_update_waits_for_the_images_check(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    expect_answer(w, "POST", "/v2/apps", "{'id':'a','container':{" OCI "}}", 201, "");
+    world_pass(w, 5);
+    assert_null(world_variable(&w->tasks[0], "MESOS_IMAGE_HEALTHCHECK"));
+    w->holds_tasks = true;
+    expect_answer(w, "POST", "/v2/apps/a/restart", "", 200, "");
+    struct world_task *task = last_task(w);
+    task->digest = digest_of(w, "a");
+    task->has_image_check = true;
+    w->holds_tasks = false;
+    world_pass(w, 10);
+    world_crash(w);
+    world_pass(w, 10);
+    assert_false(w->tasks[0].is_killed);
+    world_set_health(w, task, true);
+    world_pass(w, 10);
+    assert_true(w->tasks[0].is_killed);
+    expect_at(w, "/v2/apps/a",
+              "{'app':{'tasksHealthy':1,'deployments':[],'tasks':[{'imageHealthCheck':true}]}}");
+    expect_answer(w, "PUT", "/v2/apps/a", "{'healthChecks':[{'protocol':'TCP'}]}", 200, "");
+    assert_string_equal(world_variable(last_task(w), "MESOS_IMAGE_HEALTHCHECK"), "none");
+    world_close(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +343,11 @@ int main(void)
         cmocka_unit_test(test_bad_containers_are_refused),
         cmocka_unit_test(test_a_run_is_its_owners_and_a_job_is_not),
         cmocka_unit_test(test_an_earlier_release_finds_no_valid_image),
+        cmocka_unit_test(test_the_default_is_for_new_definitions),
+        cmocka_unit_test(test_a_deploy_has_one_digest),
+        cmocka_unit_test(test_an_array_has_one_digest),
+        cmocka_unit_test(test_ranks_with_different_digests_start_again),
+        cmocka_unit_test(test_an_update_waits_for_the_images_check),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

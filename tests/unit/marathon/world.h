@@ -37,6 +37,8 @@ struct world_task {
     int reason;                // likewise; 0: none
     float cpu_seconds, mem_mb; // that it has used; 0: not measured
     const char *order;         // the last message to its executor; NULL: none
+    const char *digest;        // of its image, which its agent reports; NULL: none
+    bool has_image_check;      // likewise
     bool is_sick;              // never healthy, by its executor
     const char *bad_path;      // health checks of the service fail there; "" stands for TCP
 };

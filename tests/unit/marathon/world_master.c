@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "model/attributes.h"
+#include "model/image_report.h"
 #include "model/operation.h"
 #include "model/task_state.h"
 #include "model/validate.h"
@@ -135,6 +136,19 @@ static void send_status(struct world *w, const struct world_task *task, const ch
         update.used_cpu_seconds = task->cpu_seconds;
         update.used_mem_mb = task->mem_mb;
     }
+    Mesos__V1__Label digest = MESOS__V1__LABEL__INIT, check = MESOS__V1__LABEL__INIT;
+    Mesos__V1__Label *both[] = {&digest, &check};
+    Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;
+    if (task != NULL && task->digest != NULL) {
+        digest.key = (char *)(uintptr_t)IMAGE_DIGEST_LABEL;
+        digest.value = (char *)(uintptr_t)task->digest;
+        check.key = check.value = (char *)(uintptr_t)IMAGE_CHECK_LABEL;
+        labels.labels = both;
+        labels.n_labels = 1U + task->has_image_check;
+        status.labels = &labels;
+    }
+    if (task != NULL && task->message != NULL && state == TASK(STAGING) && !w->is_answering)
+        status.source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_AGENT;
     update.status = &status;
     event.update = &update;
     send(w, &event, EVENT(UPDATE));

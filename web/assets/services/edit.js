@@ -26,7 +26,8 @@ function Rest({ error, shown }) {
     ${rest.length > 0 && html`<ul class="problems">${rest.map((one) => html`<li key=${one.path}><code>${one.path}</code> ${wrong(one.errors)}</li>`)}</ul>`}`;
 }
 
-function Editor({ id, opened, first, isChanging }) {
+/** `restored`: the version that `first` is from, if it has the digest of an image. */
+function Editor({ id, opened, first, isChanging, restored }) {
   const isNew = id === null;
   const [original] = useState(opened);
   const [before, setBefore] = useState(opened); // the definition that the preview compares with
@@ -69,7 +70,8 @@ function Editor({ id, opened, first, isChanging }) {
       const present = isNew ? before : definitionOf((await getJson(pathOf(id))).app);
       const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again
       const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
-      const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, text);
+      const body = restored && text === pretty(first) ? JSON.stringify({ version: restored }) : text; // the version returns to its image
+      const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, body);
       draft.current &&= isPlan;
       setBefore(present);
       if (isPlan) setPlan({ ...answer, text });
@@ -120,7 +122,8 @@ function Change({ id, version }) {
   if (error) return html`${head}<${error.status === 404 ? Empty : Failure} error=${error} title=${t('There is no such app')} />`;
   if (!now.data || (version && !former.data)) return html`${head}<${Skeleton} lines=${8} />`;
   const before = definitionOf(now.data.app);
-  return html`${head}<${Editor} id=${id} isChanging=${now.data.app.deployments.length > 0} opened=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
+  return html`${head}<${Editor} id=${id} isChanging=${now.data.app.deployments.length > 0} restored=${former.data?.versionInfo?.imageDigest && version}
+    opened=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
 }
 
 export default function Edit({ params, query }) {

@@ -161,20 +161,35 @@ function HealthCheck({ form }) {
 
 const OPERATORS = ['UNIQUE', 'CLUSTER', 'GROUP_BY', 'LIKE', 'UNLIKE', 'MAX_PER', 'IS'].map((one) => [one, one]);
 
+const OCI_FIELDS = ['user', 'workingDir', 'entrypoint'];
+const without = (object, keys) => Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)));
+
+/** `runner` is a runtime of the agent, or 'engine' for the Docker engine. */
+function withRunner(container, runner) {
+  const rest = without(container, ['runtime', ...(runner === 'oci' ? [] : OCI_FIELDS)]);
+  return runner === 'engine' ? { ...rest, type: 'DOCKER' } : { ...rest, type: 'MESOS', runtime: runner };
+}
+
 function Image({ form }) {
   const image = ['container', 'docker', 'image'];
-  const set = (path, value) => {
+  const { container } = form.value;
+  const hasImage = get(form.value, image) !== undefined;
+  const runner = container?.runtime ?? (container?.type === 'MESOS' ? 'mesos' : 'engine');
+  const lastRunner = useRef('oci'); // it survives while the name is typed anew
+  if (hasImage) lastRunner.current = runner;
+  const setImage = (path, value) => {
     const next = put(form.value, path, value);
-    // An image needs to be told who runs it.
-    if (get(next, image) !== undefined && !next.container.type) next.container = { ...next.container, type: 'MESOS' };
-    if (get(next, image) === undefined && next.container?.docker) delete (next.container = { ...next.container }).docker;
-    const rest = Object.keys(next.container ?? {});
-    if (rest.length === 0 || (rest.length === 1 && rest[0] === 'type')) delete next.container;
+    if (value === undefined) next.container = without(next.container ?? {}, ['docker', 'runtime', ...OCI_FIELDS]);
+    else if (!hasImage) next.container = withRunner(next.container, lastRunner.current);
+    if (Object.keys(next.container).every((key) => key === 'type')) delete next.container;
     form.replace(next);
   };
-  return html`<${Field} form=${{ ...form, set }} path=${image} label=${t('Image')} hint=${t('none: the agent’s own files')} placeholder="nginx:1.27" />
-    ${get(form.value, image) !== undefined && html`<${Field} form=${form} path=${['container', 'type']} label=${t('Run by')}
-      options=${[['MESOS', t('The agent')], ['DOCKER', t('Docker')]]} />`}`;
+  const setRunner = (path, value) => form.replace({ ...form.value, container: withRunner(container, value) });
+  return html`<${Field} form=${{ ...form, set: setImage }} path=${image} label=${t('Image')} hint=${t('none: the agent’s own files')} placeholder="nginx:1.27" />
+    ${hasImage && html`<div class="columns"><${Field} form=${{ ...form, set: setRunner }} path=${['container', 'runtime']} fallback=${runner} label=${t('Run by')}
+      options=${[['oci', t('The agent, by Docker’s rules')], ['mesos', t('The agent, by Mesos’ rules')], ['engine', t('Docker')]]} />
+      ${runner === 'oci' && html`<${Field} form=${form} path=${['container', 'user']} label=${t('User in the image')} />
+        <${Field} form=${form} path=${['container', 'workingDir']} label=${t('Working directory')} />`}</div>`}`;
 }
 
 export const Form = ({ form, isNew }) => html`<div class="form">

@@ -29,7 +29,7 @@ const coversJob = (shown, present) => isSame(shown.definition, present.definitio
 
 const hasRun = (shown, present) => !hasAll(shown.runs, present.runs) || !isSame(shown.history, present.history);
 
-const Program = ({ of: { cmd, args, docker } }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? docker?.image}<//></p>`;
+const Program = ({ of: { cmd, args, docker, container } }) => html`<p><${Code}>${cmd ?? args?.join(' ') ?? (docker ?? container?.docker)?.image}<//></p>`;
 
 /** @type {(id: string) => import('../parts/ask.js').Subject} */
 export const deletionOfJob = (id) => ({

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One app: its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
-import { html, useLayoutEffect, useMemo, useState, useStore } from '../lib.js';
+import { html, useEffect, useLayoutEffect, useMemo, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { amount, date, megabytes, number } from '../format.js';
@@ -46,6 +46,9 @@ const columns = (app) => [
   { key: 'sandbox', title: t('Sandbox'), width: '12rem', hide: 'phone', cell: (task) => !isAppOutline(app) && html`<${SandboxLinks} agent=${task.slaveId} task=${task.id} />` },
 ];
 
+const PULL_EVERY_MS = 2000;
+const digestOf = ({ versionInfo }) => versionInfo?.imageDigest && html`<code title=${versionInfo.imageDigest}>${versionInfo.imageDigest.slice(0, 19)}</code>`;
+
 /** The definition now, and a former one beside it. */
 function Versions({ app }) {
   const [chosen, choose] = useState('');
@@ -60,6 +63,7 @@ function Versions({ app }) {
     <div class="card">${chosen === '' ? html`<${Definition} of=${definition} isOutline=${isAppOutline(app)} />`
     : former.error ? html`<${Failure} error=${former.error} />` : !former.data ? html`<${Skeleton} />`
       : html`<p>${t('What has changed since {0}:', date(seconds(chosen)))}</p><${Changes} before=${definitionOf(former.data)} after=${definition} />
+        ${digestOf(former.data) && html`<p>${t('Digest')}: ${digestOf(former.data)}</p>`}
         ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Roll back to that one')}</a></p>`}`}</div><//>`;
 }
 
@@ -69,6 +73,7 @@ function App({ app, warnings }) {
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
   const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const pulling = app.tasks.find((task) => task.pull);
   const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
@@ -77,7 +82,8 @@ function App({ app, warnings }) {
     <${Warnings} of=${warnings} />
     <${Facts} of=${[
       ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
-      [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
+      [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Digest'), digestOf(app)],
+      [t('Pull'), pulling && `${pulling.pull} (${pulling.nodeName ?? pulling.host})`], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
       [t('Volumes'), mounts.length > 0 ? html`<${Mounts} of=${mounts} />` : null],
     ]} />
@@ -102,6 +108,11 @@ function NoApp({ id }) {
 export default function OneApp({ params }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
+  const isPulling = data?.app.tasks.some((task) => task.pull);
+  useEffect(() => { // no event tells of a pull's progress
+    const timer = isPulling ? setInterval(reload, PULL_EVERY_MS) : 0;
+    return () => clearInterval(timer);
+  }, [isPulling]);
   if (error?.status === 404) return html`<${NoApp} id=${id} />`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
   return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;

@@ -171,7 +171,7 @@ function LiveRun({ first, query, trail }) {
     <${Facts} of=${[
       [t('State'), html`<${State} of=${run} />`], [t('User'), run.user], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
       [t('Each task'), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('Time limit'), run.timeLimit ? duration(run.timeLimit) : null],
-      [t('Directory'), run.workDir], [t('Output'), run.stdout], ...factsOfUse(run),
+      [t('Directory'), run.workDir], [t('Output'), run.stdout], [t('Digest'), run.imageDigest?.slice(0, 19)], [t('Pull'), run.pull], ...factsOfUse(run),
     ]} />
     <${Waits} run=${run} />
     ${first.definition && html`<${Command} definition=${first.definition} />`}

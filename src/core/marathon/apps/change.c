@@ -13,6 +13,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/state/rest.h"
@@ -274,6 +275,8 @@ static void define(struct marathon *m, const struct deployment *d, struct change
     if (change->type != PLAN_SCALE)
         app->current.configured_at =
             change->configured_at != 0 ? change->configured_at : d->version;
+    if (change->digest != NULL && app_lacks_digest(app, &app->current))
+        app_set_digest(app, app->current.configured_at, change->digest);
     AUTO_FREE char *text = app_store(app);
     app_keep_version(app, text, !change->sets_definition);
     app_reset_delay(app);

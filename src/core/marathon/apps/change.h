@@ -9,9 +9,10 @@
 // ---- change.c ----
 struct change {
     const char *id;
-    Marathon__App *definition;            // normalized; NULL: remove the app
-    int64_t configured_at;                // tasks with this configuration stay; 0: none do
-    const struct json_tree *stored;       // for a deployment's rollback: the app as it was; or NULL
+    Marathon__App *definition;      // normalized; NULL: remove the app
+    int64_t configured_at;          // tasks with this configuration stay; 0: none do
+    const char *digest;             // that its tag had in the version that it restores; NULL: any
+    const struct json_tree *stored; // for a deployment's rollback: the app as it was; or NULL
     const struct json_tree *dependencies; // as the request has them; or NULL
     const struct json_tree *unknown;      // the request's unknown fields, as in struct problems
     bool is_written; // by a user; otherwise the definition came from the service
@@ -54,6 +55,8 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
 // Keeps the current `instances` of daemon apps. Autoscaled apps keep theirs as well, unless the
 // change sets nothing else.
 void plan_daemons(const struct marathon *m, struct change_set *set);
+// Whether tasks of that configuration have the image that the change asks for.
+bool plan_has_digest(const struct app *app, const struct change *change, int64_t configured_at);
 // Whether nothing but `instances` differs.
 bool plan_is_scaling_only(const Marathon__App *a, const Marathon__App *b);
 // Returns -EINVAL if all apps together would have too many instances.

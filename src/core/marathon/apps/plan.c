@@ -12,6 +12,7 @@
 #include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rollout.h"
+#include "marathon/instances/digests.h"
 #include "marathon/volumes/reservation.h"
 
 // ---- the order ----
@@ -301,6 +302,11 @@ void plan_daemons(const struct marathon *m, struct change_set *set)
 
 // ---- what is to be done ----
 
+bool plan_has_digest(const struct app *app, const struct change *change, int64_t configured_at)
+{
+    return change->digest == NULL || text_is_equal(change->digest, app_digest(app, configured_at));
+}
+
 int plan_keep_tasks(const struct marathon *m, const struct change_set *set, struct error *err)
 {
     for (size_t i = 0; i < set->count; i++) {
@@ -310,6 +316,9 @@ int plan_keep_tasks(const struct marathon *m, const struct change_set *set, stru
                                  ? shape_find_difference(&shape_app, app->current.definition,
                                                          change->definition, true)
                                  : NULL;
+        if (member == NULL && app != NULL &&
+            !plan_has_digest(app, change, app->current.configured_at))
+            member = "container";
         if (member != NULL)
             return error_tag(
                 err, CODE_NEEDS_RESTART,
@@ -374,7 +383,8 @@ void plan_set_number(Marathon__App *definition, int64_t count, struct arena *are
 static void plan_update(const struct app *app, struct change *change, bool keeps_tasks)
 {
     const struct deployed *own = deployed(app);
-    bool is_same = plan_is_scaling_only(app->current.definition, change->definition);
+    bool is_same = plan_is_scaling_only(app->current.definition, change->definition) &&
+                   plan_has_digest(app, change, app->current.configured_at);
     change->sets_number = change->definition->instances != app->current.spec.instances;
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))

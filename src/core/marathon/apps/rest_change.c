@@ -6,7 +6,9 @@
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
+#include "marathon/instances/digests.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
@@ -39,7 +41,7 @@ void rest_show_version(struct rest_call *c, const struct app *app)
     const Marathon__App *definition =
         definition_load(c->arena, json_tree_get(stored, "definition"));
     ASKER_SHOW(c, definition != NULL ? definition_user(definition) : NULL,
-               show_stored(stored, c->arena, &w));
+               show_stored(app, stored, c->arena, &w));
 }
 
 unsigned rest_embedded(const struct rest_call *c)
@@ -98,6 +100,7 @@ static bool read_old_version(struct rest_call *c, const struct app *app, const c
                               ret_change->id, time);
         return false;
     }
+    ret_change->digest = arena_strdup(c->arena, app_digest(app, version_read_configured(kept)));
     plan_set_number(ret_change->definition, app->current.spec.instances, c->arena);
     return true;
 }
@@ -257,6 +260,21 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
                   change->id, id, id);
 }
 
+// A user who has pushed an image expects it, but the same file must not restart anything.
+static void warn_of_kept_image(struct rest_call *c, const struct app *app,
+                               const struct change *change)
+{
+    const Marathon__Container *container = app->current.definition->container;
+    const char *digest = app_digest(app, app->current.configured_at);
+    if (change->type != PLAN_NONE || !change->is_written || digest == NULL ||
+        !runtime_has_tag(container))
+        return;
+    rest_warn(c,
+              "%s: its definition is unchanged, so it keeps the image that '%.200s' was at its "
+              "last deploy (%.19s). To run a newer push: mesos app restart %s",
+              app->id, container->docker->image, digest, app->id);
+}
+
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
@@ -287,6 +305,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
             continue;
         event_api_post(c->marathon, c->request, app);
         warnings_keep_unknown(app, &changes[i]);
+        warn_of_kept_image(c, app, &changes[i]);
         warn_of_app(c, app);
     }
     event_group_change(c->marathon);

@@ -120,7 +120,7 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
         if (is_pod && wants_pods)
             shape_put(w, &shape_pod, pod_show(c->arena, definition), SHAPE_SHOWN);
         else if (!is_pod && !wants_pods)
-            show_stored(doc_parse(c->arena, at->value), c->arena, w);
+            show_stored(NULL, doc_parse(c->arena, at->value), c->arena, w);
         asker_trim(c, definition_user(definition), start);
     }
     json_array_close(w);

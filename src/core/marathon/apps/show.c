@@ -10,6 +10,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/steps.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/queue.h"
 #include "marathon/state/rest.h"
@@ -57,6 +58,9 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "role", i->app->current.spec.role);
     if (i->is_silent)
         JSON_KEY_BOOL(w, "agentSilent", true);
+    DOC_KEY_OPTIONAL(w, "pull", i->pull);
+    if (i->has_image_check)
+        JSON_KEY_BOOL(w, "imageHealthCheck", true);
     if (!lacks_results(i)) {
         JSON_KEY(w, "healthCheckResults");
         show_health(i, w);
@@ -76,7 +80,8 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
 
 // ---- apps ----
 
-static void put_version(const struct version *version, int64_t scaled_at, struct json_writer *w)
+static void put_version(const struct app *app, const struct version *version, int64_t scaled_at,
+                        struct json_writer *w)
 {
     json_raw(w, version->shown, strlen(version->shown));
     show_time(w, "version", version->time);
@@ -85,17 +90,20 @@ static void put_version(const struct version *version, int64_t scaled_at, struct
     DOC_OPEN_OBJECT(w, "versionInfo");
     show_time(w, "lastScalingAt", scaled_at);
     show_time(w, "lastConfigChangeAt", version->configured_at);
+    const char *digest = app != NULL ? app_digest(app, version->configured_at) : NULL;
+    DOC_KEY_OPTIONAL(w, "imageDigest", digest);
     json_object_close(w);
 }
 
 void show_definition(const struct app *app, struct json_writer *w)
 {
     json_object_open(w);
-    put_version(&app->current, deployed(app)->scaled_at, w);
+    put_version(app, &app->current, deployed(app)->scaled_at, w);
     json_object_close(w);
 }
 
-void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w)
+void show_stored(const struct app *app, const struct json_tree *stored, struct arena *arena,
+                 struct json_writer *w)
 {
     const Marathon__App *definition = definition_load(arena, json_tree_get(stored, "definition"));
     if (definition == NULL) {
@@ -109,7 +117,7 @@ void show_stored(const struct json_tree *stored, struct arena *arena, struct jso
         .configured_at = json_tree_integer(stored, "configured"),
     };
     json_object_open(w);
-    put_version(&version, json_tree_integer(stored, "scaled"), w);
+    put_version(app, &version, json_tree_integer(stored, "scaled"), w);
     json_object_close(w);
 }
 
@@ -192,7 +200,7 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     const struct deployed *own = deployed(app);
     struct app_tally tally = app_count(app);
     json_object_open(w);
-    put_version(&app->current, own->scaled_at, w);
+    put_version(app, &app->current, own->scaled_at, w);
     JSON_KEY_U64(w, "tasksStaged", tally.staged);
     JSON_KEY_U64(w, "tasksRunning", tally.running);
     JSON_KEY_U64(w, "tasksHealthy", tally.healthy);

@@ -9,8 +9,10 @@
 // ---- show.c ----
 enum { SHOW_TASKS = 1, SHOW_FAILURE = 2, SHOW_READINESS = 4, SHOW_STATS = 8, SHOW_EARLIER = 16 };
 void show_definition(const struct app *app, struct json_writer *w); // of an app or a pod
-// Shows the definition of an app or pod, from the form that app_store writes.
-void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w);
+// Shows the definition of an app or pod, from the form that app_store writes. `app` has the digest
+// of its image, and may be NULL.
+void show_stored(const struct app *app, const struct json_tree *stored, struct arena *arena,
+                 struct json_writer *w);
 void show_app(const struct app *app, unsigned what, struct json_writer *w);
 // `skips_unfinished` leaves out the earlier releases that were given up.
 void show_app_versions(const struct app *app, bool skips_unfinished,

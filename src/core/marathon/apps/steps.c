@@ -25,7 +25,7 @@
 
 // Returns the configuration of outdated instances that have that definition, or 0. Releases that
 // were given up do not count.
-static int64_t find_running(const struct app *app, const Marathon__App *definition)
+static int64_t find_running(const struct app *app, const struct change *change)
 {
     int64_t seen = 0;
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
@@ -40,7 +40,8 @@ static int64_t find_running(const struct app *app, const Marathon__App *definiti
             if (json_tree_integer(doc_parse(arena, kept->text), "configured") != seen)
                 continue;
             const Marathon__App *had = app_parse(kept->text, arena);
-            if (had != NULL && plan_is_scaling_only(had, definition))
+            if (had != NULL && plan_is_scaling_only(had, change->definition) &&
+                plan_has_digest(app, change, seen))
                 return seen;
         }
     }
@@ -61,7 +62,7 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
     if (app->is_removed || change->configured_at != 0)
         return; // there is no former definition, or the same replacement goes on
     if (own->former == NULL && !change->is_restart)
-        change->configured_at = find_running(app, change->definition);
+        change->configured_at = find_running(app, change);
     if (change->configured_at != 0)
         return; // those instances stay, and the others need no steps to join them
     if (app->current.spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
@@ -74,6 +75,7 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
                                        .role = mem_strdup(app->current.spec.role)};
         marathon_keep(app->marathon, &stored_app, app->id);
     } else if (!change->is_restart &&
+               plan_has_digest(app, change, own->former->version.configured_at) &&
                plan_is_scaling_only(steps_former_version(app)->definition, change->definition)) {
         change->configured_at = own->former->version.configured_at; // most instances still have it
         steps_set_former(app, NULL, 0);

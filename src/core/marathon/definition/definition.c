@@ -279,12 +279,15 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
         return NULL; // further checks would repeat these problems
     // Only a given one is checked, so that a stored app can always be scaled.
     const Marathon__LinuxInfo *info = WIRE_GET(app->container, linux_info);
-    // A definition that a service has shown had its runtime chosen there.
+    // A definition that a service has shown had its runtime chosen there. A package's author has
+    // tested it by Mesos' rules, unless it names others.
+    bool is_package = definition_find_text(app->labels, app->n_labels, "MESOS_PACKAGE") != NULL;
     runtime_choose(app->container, WIRE_GET(order->stored, container),
-                   rules->prefers_oci && !json_tree_has(given, "version"));
+                   rules->prefers_oci && !is_package && !json_tree_has(given, "version"));
     if (order->former != NULL)
         merge(p->arena, app, order->former);
     definition_normalize(p, rules, app, at);
+    runtime_check_owner(p, app, at);
     definition_check_linux(p, info, PLACE(at, "container"));
     return p->details == NULL ? app : NULL;
 }

@@ -10,6 +10,12 @@ bool runtime_is_oci(const Marathon__Container *container)
     return text_is_equal(WIRE_GET(container, runtime), RUNTIME_OCI);
 }
 
+bool runtime_has_tag(const Marathon__Container *container)
+{
+    const char *image = runtime_is_oci(container) ? WIRE_GET(container->docker, image) : NULL;
+    return image != NULL && strchr(image, '@') == NULL;
+}
+
 static bool has_type(const Marathon__Container *container)
 {
     return container->type != marathon__container__type__default_value;
@@ -81,6 +87,15 @@ static void check_oci(struct problems *p, const Marathon__App *app, const struct
         problem_add_member(p, at, "entrypoint", "must begin with a program");
     else if (app->n_args == 0 && doc_filled(app->cmd) == NULL)
         problem_add_member(p, at, "entrypoint", "is empty, so 'args' or 'cmd' must name a program");
+}
+
+void runtime_check_owner(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    const char *user = runtime_is_oci(app->container) ? doc_filled(app->user) : NULL;
+    if (user != NULL && (user[strspn(user, "0123456789")] == '\0' || strchr(user, ':') != NULL))
+        problem_add_member(p, at, "user",
+                           "must name the owner's account on the nodes. The user inside the image "
+                           "is 'container.user'");
 }
 
 void runtime_check(struct problems *p, const Marathon__App *app, const struct place *at)

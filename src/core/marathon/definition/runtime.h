@@ -10,13 +10,16 @@
 
 #define RUNTIME_OCI "oci"
 
-bool runtime_is_oci(const Marathon__Container *container); // which may be NULL
+bool runtime_is_oci(const Marathon__Container *container);  // which may be NULL
+bool runtime_has_tag(const Marathon__Container *container); // it is oci, and names no digest
 // Sets the runtime of a `container` that has an image and names none. The runtime of `former`
 // stays, if that has an image. Both containers may be NULL.
 void runtime_choose(Marathon__Container *container, const Marathon__Container *former,
                     bool prefers_oci);
 // Sets the defaults that depend on the runtime.
 void runtime_fit(struct arena *arena, Marathon__Container *container);
+// Refuses a `user` of an app that can only be meant for the inside of its image.
+void runtime_check_owner(struct problems *p, const Marathon__App *app, const struct place *at);
 void runtime_check(struct problems *p, const Marathon__App *app, const struct place *at);
 
 // ---- jobs ----

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "marathon/definition/maker.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
@@ -48,6 +49,7 @@ void app_free(struct app *app)
         app->owner->free(app);
     versions_free(app);
     failures_free(app);
+    digests_free(app);
     keep_delay(app); // deletes its key
     list_remove(&app->waiting);
     list_remove(&app->touched);

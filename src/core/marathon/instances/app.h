@@ -63,7 +63,9 @@ struct app {
     size_t version_count;
     struct kept_version *versions;  // the oldest first
     struct health_plan *old_health; // caches the checks of one of them
-    struct list touched;            // in a list of the fleet: something has changed
+    size_t digest_count;
+    struct resolved_tag *digests; // of its configurations (digests.h)
+    struct list touched;          // in a list of the fleet: something has changed
     // The instances.
     struct list instances; // those that are SCHEDULED come first
     size_t instance_count;
@@ -128,6 +130,7 @@ void app_keep_version(struct app *app, const char *text, bool is_scaling);
 // up before its instances were replaced.
 void app_mark_unfinished(struct app *app, int64_t time);
 void app_mark_finished(struct app *app); // clears that mark for the current configuration
+int64_t version_read_configured(const struct kept_version *version); // its `configured_at`
 bool version_is_unfinished(const struct kept_version *version);
 const struct kept_version *app_version_find(const struct app *app, int64_t time); // or NULL
 // Returns the newest version that is not later than `time`, or NULL.

@@ -83,6 +83,8 @@ void health_begin(struct instance *i, const struct version *version); // for a n
 void health_recover(struct instance *i); // for a stored instance that has checks
 void health_clear(struct instance *i);
 void health_follow(struct marathon *m, struct instance *i); // call when its state has changed
+// Gives the instance a check if the status shows that its image has one.
+void health_note_image(struct instance *i, const Mesos__V1__TaskStatus *status);
 // Takes the executor's result.
 void health_take_status(struct marathon *m, struct instance *i,
                         const Mesos__V1__TaskStatus *status);

@@ -14,9 +14,11 @@
 
 #include "base/log.h"
 #include "marathon/definition/check.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/state/event.h"
+#include "model/image_report.h"
 
 // A probe's id is "<instance>#<incarnation>/<index of the check>".
 #define QUESTION_MARK '#'
@@ -133,6 +135,17 @@ static void take_plan(struct instance *i, struct health_plan *plan)
     }
 }
 
+// Only the task's agent knows that its image has a HEALTHCHECK. The executor runs that.
+static void take_image_plan(struct instance *i)
+{
+    struct health_plan *plan = mem_zalloc(sizeof(*plan));
+    plan->arena = arena_new(sizeof(*plan->checks), 0);
+    plan->checks = arena_zalloc(plan->arena, sizeof(*plan->checks));
+    plan->count = 1;
+    take_plan(i, plan);
+    i->has_image_check = true;
+}
+
 void health_begin(struct instance *i, const struct version *version)
 {
     health_clear(i);
@@ -161,7 +174,10 @@ static struct health_plan *find_plan(const struct instance *i)
 
 void health_recover(struct instance *i)
 {
-    take_plan(i, find_plan(i));
+    if (i->has_image_check)
+        take_image_plan(i);
+    else
+        take_plan(i, find_plan(i));
     i->is_unheard = i->has_check;
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++)
         i->checks[at].is_unheard = i->checks[at].is_proven = true;
@@ -177,7 +193,7 @@ void health_clear(struct instance *i)
     i->checks = NULL;
     i->plan = health_plan_drop(i->plan);
     i->health = HEALTH_UNKNOWN;
-    i->has_check = i->is_condemned = i->is_unheard = false;
+    i->has_check = i->has_image_check = i->is_condemned = i->is_unheard = false;
 }
 
 static enum health find_health(const struct instance *i)
@@ -268,6 +284,18 @@ void health_set_result(struct instance *i, size_t at, const struct check_result 
 }
 
 // ---- checks that the executor runs ----
+
+// An agent that has restarted no longer sends the label, but a result tells the same.
+void health_note_image(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->plan != NULL)
+        return;
+    if (image_report_label(status, IMAGE_CHECK_LABEL) == NULL &&
+        !(status->has_healthy && runtime_is_oci(i->app->current.definition->container)))
+        return;
+    take_image_plan(i);
+    instance_keep(i);
+}
 
 void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {

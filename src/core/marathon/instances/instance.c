@@ -111,6 +111,7 @@ void instance_clear_task(struct instance *i)
     mem_free(i->probe_type);
     mem_free(i->probe_body);
     mem_free(i->check_result);
+    mem_free(TAKE_PTR(i->pull));
     i->probe_type = i->probe_body = i->check_result = NULL;
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;

@@ -66,10 +66,11 @@ struct instance {
     bool is_loaded;     // it is from the stored state, which may be an older copy
     bool is_unanswered; // the master has not answered its reconciliation yet
     bool is_silent;     // its agent has fallen silent, and nothing is known since (silent.h)
-    bool has_check;     // its task's definition has health checks
+    bool has_check;     // its task has health checks
     bool is_unheard;    // some check has had no result since our start
     struct health_plan *plan;   // the checks of that definition; NULL: none
     struct check_state *checks; // one for each of them
+    bool has_image_check;       // its only check is the HEALTHCHECK of its image
     enum readiness readiness;
     int probe_status;              // of the last readiness response; 0: none
     char *probe_type, *probe_body; // of that response, with `preserveLastResponse`
@@ -94,6 +95,7 @@ struct instance {
     char **values;        // the agent's values at the launch; NULL: none
     size_t address_count; // of the container
     char **addresses;
+    char *pull;                      // the progress of its image's pull; NULL: none. Not stored
     char *check_result;              // `checkResult` as JSON; NULL: none yet
     struct reservation *reservation; // with its persistent volumes; NULL: none yet
     size_t task_count;               // a pod's containers; 0 for an app, or if SCHEDULED

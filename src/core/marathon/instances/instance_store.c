@@ -55,6 +55,8 @@ static char *store_instance(const struct instance *i)
         if (i->is_reclaimed)
             JSON_KEY_BOOL(&w, "reclaimed", true);
         JSON_KEY_BOOL(&w, "check", i->has_check);
+        if (i->has_image_check)
+            JSON_KEY_BOOL(&w, "imageCheck", true);
         if (i->readiness == READINESS_PENDING)
             JSON_KEY_BOOL(&w, "pending", true);
         if (i->readiness == READINESS_SHOWN)
@@ -121,6 +123,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_reclaimed = json_tree_is_true(json, "reclaimed");
     i->is_silent = json_tree_is_true(json, "silent");
     i->has_check = json_tree_is_true(json, "check");
+    i->has_image_check = json_tree_is_true(json, "imageCheck");
     if (json_tree_is_true(json, "pending"))
         i->readiness = READINESS_PENDING;
     else if (json_tree_is_true(json, "ready"))

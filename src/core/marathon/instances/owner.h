@@ -46,6 +46,10 @@ struct owner {
     // Required: the task has ended. Calls status_note_end, unless it waits for a better status or
     // takes the launch back. May free the instance.
     void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
+    // Stores the digest of its image (digests.h), for an owner that has no `find`.
+    void (*keep_digest)(struct app *app, const char *digest);
+    // Ends a task that has just been launched, and launches another. NULL: a kill does that.
+    void (*repeat_launch)(struct instance *i);
     // Required for apps with volumes: the agent of the instance's volumes was marked as gone.
     void (*leave_volumes)(struct instance *i);
     // For an owner whose tasks finish, and have few attempts. Returns a name that the app shares

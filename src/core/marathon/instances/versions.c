@@ -132,7 +132,7 @@ bool version_is_unfinished(const struct kept_version *version)
     return text_starts_with(version->text, UNFINISHED_MARK);
 }
 
-static int64_t read_configured(const struct kept_version *version)
+int64_t version_read_configured(const struct kept_version *version)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *stored = doc_parse(arena, version->text);
@@ -150,10 +150,11 @@ static void rewrite(struct app *app, struct kept_version *version, char *text)
 void app_mark_unfinished(struct app *app, int64_t time)
 {
     const struct kept_version *first = app_version_find(app, time);
-    int64_t configured = first != NULL ? read_configured(first) : 0;
+    int64_t configured = first != NULL ? version_read_configured(first) : 0;
     for (size_t at = 0; configured != 0 && at < app->version_count; at++) {
         struct kept_version *one = &app->versions[at];
-        if (one->time >= time && !version_is_unfinished(one) && read_configured(one) == configured)
+        if (one->time >= time && !version_is_unfinished(one) &&
+            version_read_configured(one) == configured)
             rewrite(app, one, mem_printf(UNFINISHED_MARK "%s", one->text + 1));
     }
 }
@@ -162,7 +163,8 @@ void app_mark_finished(struct app *app)
 {
     for (size_t at = 0; at < app->version_count; at++) {
         struct kept_version *one = &app->versions[at];
-        if (version_is_unfinished(one) && read_configured(one) == app->current.configured_at)
+        if (version_is_unfinished(one) &&
+            version_read_configured(one) == app->current.configured_at)
             rewrite(app, one, mem_printf("{%s", one->text + strlen(UNFINISHED_MARK)));
     }
 }

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/instances/digests.h"
 #include "marathon/jobs/job.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
@@ -71,6 +72,9 @@ bool job_run_lacks_room(const struct job_run *run)
 
 const char *job_run_tell(struct job_run *run, size_t *looks)
 {
+    const struct instance *pulling = run->app != NULL ? app_find_pulling(run->app) : NULL;
+    if (run->message == NULL && pulling != NULL)
+        return pulling->pull;
     if (run->message != NULL || run->app == NULL || run->app->scheduled_count == 0)
         return run->message;
     if (volumes_hinder(run->job->marathon, &run->app->current))

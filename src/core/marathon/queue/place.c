@@ -6,6 +6,7 @@
 // of what it needs. Offers may arrive one by one, so the service keeps those that fit for a moment.
 // They belong to no run meanwhile, and therefore two such runs cannot block each other.
 
+#include "marathon/instances/digests.h"
 #include "marathon/instances/queue.h"
 #include "marathon/queue/round.h"
 #include "marathon/recovery/inherit.h"
@@ -201,7 +202,7 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
     *ret_has_refused = false;
     if (!may_launch(run) || !round_open_offers(r, run->line))
         return 0;
-    if (inherit_room(run_app(run)) == 0) {
+    if (inherit_room(run_app(run)) == 0 || app_awaits_digest(run->app, &run->app->current)) {
         *ret_has_refused = true;
         return 0;
     }
@@ -218,7 +219,7 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
         offers_count_launches(run->marathon, run->nodes);
         if (r->plan_count > 0)
             round_open_offers(r, run->line); // the launch may have used up what a plan can spare
-    } while (++count < most && may_launch(run));
+    } while (++count < most && may_launch(run) && !app_awaits_digest(run->app, &run->app->current));
     *ret_has_refused = p.has_refused;
     run->meets_rest |= p.has_met_rest && p.has_refused;
     placing_end(&p);

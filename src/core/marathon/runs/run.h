@@ -125,6 +125,7 @@ struct run {
     char *kind;                             // equal for runs that fit the same offers
     int64_t cpus, mem, gpus;                // of a task, in thousandths
     char *account, *reservation, *gpu_type; // NULL: none
+    char *digest;                           // of its image (instances/digests.h); NULL: none
     int32_t priority;                       // higher first
     int32_t priority_max;                   // that its user may set: 0, or what an admin has set
     int64_t begin_at;                       // ms: no element starts earlier; 0: at any time
@@ -389,8 +390,10 @@ struct run_origin {
     const char *user, *owner;
     int32_t priority_max;
     int64_t limit_changed_at;
+    const char *digest;
 };
 // Returns the record, which the caller frees.
 char *run_store(const struct run_origin *origin, const Marathon__Submission *given);
+void run_keep_digest(struct app *app, const char *digest);
 void run_keep(const struct run *run);
 void run_keep_page(const struct run *run, uint32_t page);

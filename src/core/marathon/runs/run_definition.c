@@ -7,6 +7,7 @@
 #include "marathon/agents/node_list.h"
 #include "marathon/definition/job_app.h"
 #include "marathon/definition/runtime.h"
+#include "marathon/instances/digests.h"
 #include "marathon/runs/run.h"
 #include "marathon/scheduler/status.h"
 #include "model/gpu_variables.h"
@@ -447,6 +448,7 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .mem = scalar_from_double(given->run->mem),
         .gpus = scalar_from_double((double)given->run->gpus),
         .gpu_type = mem_strdup(given->gpu_type),
+        .digest = mem_strdup(doc_filled(json_tree_text(json, "digest"))),
         .indices = indices,
         .nodes = (uint32_t)given->nodes,
         .delay_ms = (restart->has_delay_seconds ? restart->delay_seconds : 1) * 1000,
@@ -492,6 +494,7 @@ struct app *run_app(struct run *run)
     AUTO_FREE char *id = run_app_id(run);
     run->app = app_new(run->marathon, id, &runs_owner, run);
     run->app->current.time = run->app->current.configured_at = run->submitted_at;
+    app_load_digest(run->app, run->submitted_at, run->digest);
     define_app(run);
     return run->app;
 }

@@ -93,6 +93,11 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     run_take_end(i, status);
 }
 
+static void repeat_launch(struct instance *i)
+{
+    run_requeue(run_of(i->app), i->position, HOLD_NONE);
+}
+
 // The master offers what a task has freed, and that is enough for most runs. Returns whether a
 // waiting run needs to see the other agents, too.
 static bool needs_all_offers(const struct marathon *m)
@@ -112,6 +117,8 @@ const struct owner runs_owner = {
     .complete_task = run_complete_task,
     .take_state = run_note_state,
     .take_end = take_end,
+    .keep_digest = run_keep_digest,
+    .repeat_launch = repeat_launch,
     .name_program = name_program,
     .lose_task = instance_set_inactive, // run_examine takes it from there
     .needs_all_offers = needs_all_offers,

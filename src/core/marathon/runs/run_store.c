@@ -96,6 +96,7 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
         JSON_KEY_I64(&w, "priorityMax", origin->priority_max);
     if (origin->limit_changed_at != 0)
         JSON_KEY_I64(&w, "limitChanged", origin->limit_changed_at);
+    DOC_KEY_OPTIONAL(&w, "digest", origin->digest);
     JSON_KEY(&w, "definition");
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Marathon__Submission guarded = *given;
@@ -103,6 +104,24 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
     shape_put(&w, &shape_submission, &guarded, SHAPE_STORED);
     json_object_close(&w);
     return buf_take(&text);
+}
+
+void run_keep_digest(struct app *app, const char *digest)
+{
+    struct run *run = run_of(app);
+    const struct run_origin origin = {
+        .submitted_at = run->submitted_at,
+        .user = run->user,
+        .owner = run->owner,
+        .priority_max = run->priority_max,
+        .limit_changed_at = run->limit_changed_at,
+        .digest = digest,
+    };
+    mem_free(run->digest);
+    run->digest = mem_strdup(digest);
+    mem_free(run->stored);
+    run->stored = run_store(&origin, run->given);
+    run_keep(run);
 }
 
 struct notes {

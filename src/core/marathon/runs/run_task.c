@@ -10,6 +10,7 @@
 #include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/definition/runtime.h"
+#include "marathon/instances/digests.h"
 #include "marathon/runs/run.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/state/state.h"
@@ -551,6 +552,9 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
     Mesos__V1__OciInfo *oci = WIRE_GET(task->container, oci);
     if (oci != NULL && oci->user == NULL)
         WIRE_SET(oci, as_owner, true);
+    // One request to the registry serves all its tasks.
+    if ((run->indices.count > 1 || run->nodes > 1) && app_lacks_digest(i->app, launch->version))
+        task->container->mesos->image->cached = false;
     if (oci == NULL && WIRE_GET(task->container, mesos) != NULL && t.command->value == NULL) {
         WIRE_RESERVE(arena, t.command->environment, variables, 1);
         set(&t, IMAGE_CMD_VARIABLE, IMAGE_CMD_REPLACE);

@@ -3,6 +3,8 @@
 // Runs and their elements as the API shows them.
 
 #include "marathon/agents/nodes.h"
+#include "marathon/definition/runtime.h"
+#include "marathon/instances/digests.h"
 #include "marathon/runs_api/run_views.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/state/former.h"
@@ -38,6 +40,12 @@ void show_run(const struct run *run, bool with_definition, struct json_writer *w
         JSON_KEY_I64(w, "started", run->started_at);
     if (run->in_ended.is_in)
         JSON_KEY_I64(w, "ended", run->ended_at);
+    DOC_KEY_OPTIONAL(w, "imageDigest", run->digest);
+    const struct instance *pulling = run->app != NULL && runtime_is_oci(run->given->run->container)
+                                         ? app_find_pulling(run->app)
+                                         : NULL;
+    if (pulling != NULL)
+        JSON_KEY_STRING(w, "pull", pulling->pull);
     if (with_definition) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         struct json_tree *definition = json_tree_find(doc_parse(arena, run->stored), "definition");
@@ -82,12 +90,16 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     JSON_KEY_I64(w, "started", e->started_at);
 }
 
-static void show_absence(const struct run *run, uint32_t position, struct json_writer *w)
+static void show_delay(const struct run *run, uint32_t position, struct json_writer *w)
 {
     struct instance *first = run_instance(run, position);
     RANKS_FOREACH (first, i) {
         bool is_unreachable = i->state >= INSTANCE_UNREACHABLE;
         bool is_silent = i->agent_id != NULL && silent_has_agent(run->marathon, i->agent_id);
+        if (!is_unreachable && !is_silent && i->pull != NULL) {
+            JSON_KEY_STRING(w, "message", i->pull);
+            return;
+        }
         if (!is_unreachable && !is_silent)
             continue;
         AUTO_FREE char *why = mem_printf("Its node %s %s", instance_node_name(i),
@@ -131,7 +143,7 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
         show_message(e->message->text, e->message->code, w);
     else if (e->state == ELEMENT_RUNNING || e->state == ELEMENT_COMPLETING)
-        show_absence(run, position, w);
+        show_delay(run, position, w);
     if (e->place != NULL)
         show_place(run, position, w);
     if (element_has_ended(e)) {

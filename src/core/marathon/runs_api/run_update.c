@@ -322,6 +322,7 @@ void run_update(struct rest_call *c, struct run *run)
         .owner = run->owner,
         .priority_max = find_priority_max(c, run, update),
         .limit_changed_at = has_new_limit ? run_find_limit_time(run) : run->limit_changed_at,
+        .digest = run->digest,
     };
     AUTO_FREE char *record = run_store(&origin, given);
     bool grows = update->name != NULL || update->labels != NULL || update->after != NULL;

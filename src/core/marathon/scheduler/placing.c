@@ -4,6 +4,7 @@
 
 #include "marathon/scheduler/placing.h"
 
+#include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/recovery/stamp.h"
@@ -380,7 +381,8 @@ static void note_reasons(struct placing *p, bool waits_for_home)
 
 bool placing_has_room(const struct placing *p, size_t room)
 {
-    return room > 0 && !p->is_refused && !refusal_is_round_full(p->marathon);
+    return room > 0 && !p->is_refused && !refusal_is_round_full(p->marathon) &&
+           !app_awaits_digest(p->app, p->version);
 }
 
 static void count_use(struct placing *p, size_t *room)

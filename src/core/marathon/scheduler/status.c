@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
@@ -258,6 +259,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         take_agent(i, status);
         take_addresses(i, status);
         take_start(i, status);
+        health_note_image(i, status); // before it could count as ready
         move(m, i, INSTANCE_RUNNING);
         health_take_status(m, i, status);
         task_check_take(i, status);
@@ -304,13 +306,17 @@ void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
         bool is_answer = status_has_reason(status, REASON(RECONCILIATION));
         note_answer(i, task, status);
         silent_note_status(i, status);
-        if (!is_answer || (status->state != known && !i->is_silent))
+        bool is_progress = !is_answer && status->state == TASK(STAGING) && i->pull != NULL;
+        if (is_answer ? status->state != known && !i->is_silent : !is_progress)
             event_status(m, i, status);
         if (task != NULL) {
             Mesos__V1__TaskStatus whole = pod_take_status(m, i, task, status);
             take(m, i, &whole);
         } else {
+            bool has_other_image = instance_take_image(i, status);
             take(m, i, status);
+            if (has_other_image)
+                instance_repeat_launch(i);
         }
     }
     acknowledge(m, status);

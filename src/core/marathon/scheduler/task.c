@@ -10,8 +10,10 @@
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/owner.h"
+#include "model/image_report.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
@@ -286,6 +288,29 @@ Mesos__V1__Image *task_image(const Marathon__App *app, const char *name,
     return image;
 }
 
+static bool is_latest(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+    const char *tag = strchr(slash != NULL ? slash : name, ':');
+    return tag == NULL || strcmp(tag, ":latest") == 0;
+}
+
+// Each deploy asks the registry. Short jobs would soon exceed a registry's limit on requests, so
+// they take a node's copy of any tag but `latest`.
+static Mesos__V1__Image *make_image(const struct launch *l, struct arena *arena)
+{
+    const struct app *app = l->instance->app;
+    const Marathon__Container *container = l->version->definition->container;
+    const char *name = container->docker->image;
+    bool is_pulled = container->docker->force_pull_image;
+    if (app_lacks_digest(app, l->version))
+        is_pulled |= app->owner->is_lasting || is_latest(name);
+    else if (runtime_has_tag(container))
+        name = arena_printf(arena, "%s@%s", name, app_digest(app, l->version->configured_at));
+    return task_image(l->version->definition, name, container->docker->pull_config, is_pulled,
+                      arena);
+}
+
 // Returns NULL if the app needs no ContainerInfo.
 static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const char *task_id,
                                                 struct arena *arena)
@@ -305,8 +330,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const ch
     } else if (docker != NULL) {
         container->mesos = WIRE_NEW(arena, Mesos__V1__ContainerInfo__MesosInfo,
                                     mesos__v1__container_info__mesos_info);
-        container->mesos->image =
-            task_image(app, docker->image, docker->pull_config, docker->force_pull_image, arena);
+        container->mesos->image = make_image(l, arena);
     }
     if (runtime_is_oci(app->container)) {
         container->oci = WIRE_NEW(arena, Mesos__V1__OciInfo, mesos__v1__oci_info);
@@ -347,6 +371,22 @@ void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds, struct arena *a
     task->max_completion_time->nanoseconds = time_from_s(seconds);
 }
 
+// An app's own checks replace the image's. A job would be killed for not being the image's server.
+static void leave_image_check_out(const struct launch *l, Mesos__V1__Environment *environment,
+                                  struct arena *arena)
+{
+    const Marathon__App *app = l->version->definition;
+    if (!runtime_is_oci(app->container) ||
+        (l->instance->app->owner->is_lasting && app->n_health_checks == 0))
+        return;
+    Mesos__V1__Environment__Variable *variable =
+        WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
+    variable->name = TEXT(IMAGE_CHECK_VARIABLE);
+    variable->value = TEXT(IMAGE_CHECK_NONE);
+    WIRE_RESERVE(arena, environment, variables, 1);
+    WIRE_PUSH(environment, variables, variable);
+}
+
 Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
                                struct arena *arena)
 {
@@ -360,6 +400,7 @@ Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID 
     task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
     task->command = make_command(app, arena);
     task->command->environment = task_environment(l, task->task_id->value, arena);
+    leave_image_check_out(l, task->command->environment, arena);
     task->container = make_container(l, task->task_id->value, arena);
     task->health_check = app_health_make(l, arena);
     task->check = task_check_make(l, arena);

@@ -24,7 +24,7 @@ static const char fields[] =
     "tasks appId slaveId host ports servicePorts ipAddresses ipAddress protocol stagedAt startedAt "
     "nodeName nodeNames "
     "endsBy region zone healthCheckResults alive consecutiveFailures firstSuccess lastSuccess "
-    "lastFailure instanceId "
+    "lastFailure instanceId imageHealthCheck "
     // Apps.
     "version versionInfo lastScalingAt lastConfigChangeAt tasksStaged tasksRunning tasksHealthy "
     "tasksUnhealthy deployments lastTaskFailure timestamp portDefinitions port networks mode "

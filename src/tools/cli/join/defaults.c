@@ -36,6 +36,9 @@ const struct cluster_default cluster_defaults[] = {
      .effect = "Apps can have persistent volumes. Running apps and submitted jobs keep their role. "
                "An app restarts once, when it is next deployed from a file without `role`. A "
                "member must do that before she can scale her app up."},
+    {"marathon", "default_runtime", "oci",
+     .effect = "New apps and jobs run their images by Docker's rules, and root in the image is not "
+               "the node's root. Existing ones, their updates and packages keep their rules."},
     {"marathon", "app_log_size", "10MB",
      .effect = "New instances of apps and pods keep only the last 50MB of stdout, and of stderr."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,

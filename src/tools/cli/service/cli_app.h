@@ -82,6 +82,9 @@ struct app_view {
 
 // Asks the service. Everything is in the arena.
 int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
+// These two take an app with its tasks. The first returns NULL unless a node pulls its image.
+const char *cli_app_tell_pull(struct cli *cli, const struct json_tree *app);
+bool cli_app_has_checks(const struct json_tree *app); // its own, or the HEALTHCHECK of its image
 // Reads an answer that has `app`, or the status of a pod. Without the embedded `rollout`, only the
 // times of versions tell what is current, and they mislead after a rollback.
 struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer);

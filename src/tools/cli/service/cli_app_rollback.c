@@ -25,6 +25,12 @@ static int read_version(struct cli *cli, const struct subject *s, const char *ve
     return cli_app_ask(cli, "GET", path.data, NULL, ret_json, err);
 }
 
+static const char *digest_of(const struct json_tree *version)
+{
+    return json_tree_text(json_tree_get(version, "versionInfo"), "imageDigest");
+}
+
+// `b` is the earlier version. If its tag was never resolved, there is no image to return to.
 static bool is_equal_without(struct cli *cli, const struct json_tree *a, const struct json_tree *b,
                              size_t count)
 {
@@ -42,6 +48,8 @@ static bool is_equal_without(struct cli *cli, const struct json_tree *a, const s
                                           "backoffSeconds",
                                           "backoffFactor",
                                           "maxLaunchDelaySeconds"};
+    if (digest_of(b)[0] != '\0' && strcmp(digest_of(a), digest_of(b)) != 0)
+        return false;
     struct json_tree *x = json_tree_copy(cli->arena, a), *y = json_tree_copy(cli->arena, b);
     for (size_t i = 0; i < ARRAY_COUNT(ignored) && i < count; i++) {
         json_tree_remove(x, ignored[i]);

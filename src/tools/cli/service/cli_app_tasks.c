@@ -56,6 +56,30 @@ static bool is_current(const struct app_view *view, const struct map *outdated, 
 
 // ---- apps ----
 
+const char *cli_app_tell_pull(struct cli *cli, const struct json_tree *app)
+{
+    JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task)
+        if (json_tree_has(task, "pull"))
+            return cli_clean(cli->arena,
+                             arena_printf(cli->arena, "%s (on %s)", json_tree_text(task, "pull"),
+                                          cli_app_node_name(task, "host")));
+    return NULL;
+}
+
+bool cli_app_has_checks(const struct json_tree *app)
+{
+    JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task)
+        if (json_tree_is_true(task, "imageHealthCheck"))
+            return true;
+    return json_tree_get(app, "healthChecks")->count > 0;
+}
+
+static size_t count_checks(const struct json_tree *app, const struct json_tree *task)
+{
+    return json_tree_is_true(task, "imageHealthCheck") ? 1
+                                                       : json_tree_get(app, "healthChecks")->count;
+}
+
 static bool is_healthy(const struct json_tree *app, const struct json_tree *task)
 {
     size_t passed = 0;
@@ -63,7 +87,7 @@ static bool is_healthy(const struct json_tree *app, const struct json_tree *task
         return false;
     JSON_TREE_FOREACH (json_tree_get(task, "healthCheckResults"), result)
         passed += json_tree_is_true(result, "alive");
-    return passed >= json_tree_get(app, "healthChecks")->count;
+    return passed >= count_checks(app, task);
 }
 
 // An outline lacks the checks, but has their results. The app's checks are those of its current
@@ -72,7 +96,7 @@ static const char *name_health(const struct json_tree *app, const struct json_tr
                                bool has_current_checks)
 {
     const struct json_tree *results = json_tree_get(task, "healthCheckResults");
-    size_t wanted = has_current_checks ? json_tree_get(app, "healthChecks")->count : 0;
+    size_t wanted = has_current_checks ? count_checks(app, task) : 0;
     if (json_tree_is_true(task, "agentSilent"))
         return "agent silent";
     if (results->count == 0 && wanted == 0)

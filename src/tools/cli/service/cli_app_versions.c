@@ -103,11 +103,23 @@ static const char *sum_up(const struct history *h, const struct json_tree *row)
     return arena_strdup(h->cli->arena, text.data);
 }
 
+// Returns the first digits of its image's digest, or "".
+static const char *name_image(const struct history *h, const struct json_tree *row)
+{
+    const struct json_tree *info = json_tree_get(json_tree_get(row, "definition"), "versionInfo");
+    return arena_printf(h->cli->arena, "%.19s", json_tree_text(info, "imageDigest"));
+}
+
 static void print_table(const struct history *h, const struct json_tree *rows)
 {
-    static const struct cli_column columns[] = {
-        {"VERSION", CLI_COLUMN_TEXT}, {"STATE", CLI_COLUMN_STATE}, {"CHANGED", CLI_COLUMN_TEXT}};
-    struct cli_table *table = cli_table_new(h->cli, columns, ARRAY_COUNT(columns));
+    static const struct cli_column columns[] = {{"VERSION", CLI_COLUMN_TEXT},
+                                                {"STATE", CLI_COLUMN_STATE},
+                                                {"CHANGED", CLI_COLUMN_TEXT},
+                                                {"DIGEST", CLI_COLUMN_TEXT}};
+    bool has_digests = false;
+    JSON_TREE_FOREACH (rows, row)
+        has_digests |= name_image(h, row)[0] != '\0';
+    struct cli_table *table = cli_table_new(h->cli, columns, ARRAY_COUNT(columns) - !has_digests);
     JSON_TREE_FOREACH (rows, row) {
         cli_table_add(table, json_tree_text(row, "version"));
         if (json_tree_is_true(row, "current"))
@@ -115,6 +127,8 @@ static void print_table(const struct history *h, const struct json_tree *rows)
         else
             cli_table_add(table, json_tree_is_true(row, "givenUp") ? "given up" : "earlier");
         cli_table_add(table, sum_up(h, row));
+        if (has_digests)
+            cli_table_add(table, name_image(h, row));
     }
     cli_table_print(table);
 }

@@ -180,10 +180,14 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
     struct buf *out = next_part(why);
     double staged = json_tree_number(app, "tasksStaged");
     double running = json_tree_number(app, "tasksRunning");
-    bool is_checked = json_tree_get(app, "healthChecks")->count > 0;
+    bool is_checked = cli_app_has_checks(app);
+    const char *pull = cli_app_tell_pull(cli, app);
     bool has_only_surplus = waiting == NULL && staged == 0 && is_ending(view, running);
     buf_printf(out, "%s: ", view->id);
-    if (waiting != NULL && json_tree_number(json_tree_get(waiting, "delay"), "timeLeftSeconds") > 0)
+    if (pull != NULL)
+        buf_puts(out, pull);
+    else if (waiting != NULL &&
+             json_tree_number(json_tree_get(waiting, "delay"), "timeLeftSeconds") > 0)
         put_count(json_tree_number(waiting, "count"), "waits before it starts again",
                   "wait before they start again", out);
     else if (waiting != NULL)
@@ -200,7 +204,7 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
     JSON_TREE_FOREACH (view->warnings, one)
         if (cli_warning_code(one) == CODE_HEALTH_CHECKS_FAIL)
             buf_printf(out, "; %s", one->text);
-    why->is_held = why->is_held || waiting != NULL || out->size > plain;
+    why->is_held = why->is_held || waiting != NULL || pull != NULL || out->size > plain;
     put_ending_tasks(cli, view, has_only_surplus, why);
 }
 

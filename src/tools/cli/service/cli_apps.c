@@ -237,6 +237,17 @@ static const struct json_tree *volumes_of(const struct json_tree *app)
     return json_tree_get(json_tree_get(app, "container"), "volumes");
 }
 
+static void put_image(struct cli *cli, const struct json_tree *app)
+{
+    const struct json_tree *container = json_tree_get(app, "container");
+    if (!text_is_equal(json_tree_text(container, "runtime"), "oci"))
+        return;
+    cli_field(cli, "Image", json_tree_text(json_tree_get(container, "docker"), "image"));
+    cli_field(cli, "Digest", json_tree_text(json_tree_get(app, "versionInfo"), "imageDigest"));
+    if (json_tree_get(app, "deployments")->count == 0) // otherwise the change tells it
+        cli_field(cli, "Pull", cli_app_tell_pull(cli, app));
+}
+
 static int run_app_info(struct cli *cli, struct error *err)
 {
     struct json_tree *json, *pod;
@@ -264,6 +275,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (view.outdated > 0)
         cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_app_first_line(cli, cmd) : NULL);
+    put_image(cli, app);
     const char *user = json_tree_text(app, "user");
     cli_field(cli, "User", user[0] != '\0' ? cli_clean(cli->arena, user) : NULL);
     JSON_TREE_FOREACH (volumes_of(app), one)

@@ -77,7 +77,7 @@ static void show_array(struct cli *cli, struct awaited *a, const struct json_tre
     const struct json_tree *waiting = json_tree_get(run, "firstWaiting");
     int64_t count = json_tree_integer(run, "count"), left = cli_run_count_active(run);
     a->is_idle = left == json_tree_integer(json_tree_get(run, "counts"), "PENDING");
-    const char *why = a->is_idle ? cli_run_why(cli, run, waiting) : "";
+    const char *why = a->is_idle ? cli_run_why(cli, run, waiting) : cli_run_text(cli, run, "pull");
     warn_of_obstacle(cli, a, waiting);
     cli_progress_bar(cli, (uint64_t)(count - left), (uint64_t)count, "%s%s%s%s%s", a->title,
                      estimate(cli, a, count - left, left), cli_run_counts(cli, run),

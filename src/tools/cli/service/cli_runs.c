@@ -83,11 +83,11 @@ static int get_pages(struct cli *cli, const char *target, const char *list,
 
 // ---- looking ----
 
-// Says why the run waits, unless an element of it runs.
+// Says why the run waits, or how far a node has pulled its image.
 static const char *tell_wait(struct cli *cli, const struct json_tree *run)
 {
     if (strcmp(json_tree_text(run, "state"), "PENDING") != 0)
-        return "";
+        return cli_run_text(cli, run, "pull");
     return cli_run_why(cli, run, json_tree_get(run, "firstWaiting"));
 }
 
@@ -292,6 +292,10 @@ static void put_command(struct cli *cli, const struct json_tree *run)
         cli_field(cli, "Command", cli_run_text(cli, command, "cmd"));
     else
         cli_field(cli, "Command", args);
+    const struct json_tree *docker = json_tree_get(json_tree_get(command, "container"), "docker");
+    cli_field(cli, "Image", cli_run_text(cli, docker, "image"));
+    cli_field(cli, "Digest", cli_run_text(cli, run, "imageDigest"));
+    cli_field(cli, "Pull", cli_run_text(cli, run, "pull"));
 }
 
 // Asks the executors of the running elements. Only who may change the run may do that.

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form is a list of {"configured", "digest"}, the oldest first.
+
+#include "marathon/instances/digests.h"
+
+#include "base/log.h"
+#include "base/utf8.h"
+#include "marathon/definition/runtime.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/queue.h"
+#include "model/image_report.h"
+
+enum { PROGRESS_SIZE_MAX = 400 };
+
+struct resolved_tag {
+    int64_t configured_at;
+    char digest[IMAGE_DIGEST_SIZE];
+};
+
+// ---- an app's digests ----
+
+const char *app_digest(const struct app *app, int64_t configured_at)
+{
+    for (size_t at = app->digest_count; at-- > 0;)
+        if (app->digests[at].configured_at == configured_at)
+            return app->digests[at].digest;
+    return NULL;
+}
+
+void app_load_digest(struct app *app, int64_t configured_at, const char *digest)
+{
+    if (!image_is_digest(digest))
+        return;
+    app->digests = mem_realloc_array(app->digests, app->digest_count + 1, sizeof(*app->digests));
+    struct resolved_tag *added = &app->digests[app->digest_count++];
+    added->configured_at = configured_at;
+    memcpy(added->digest, digest, IMAGE_DIGEST_SIZE);
+}
+
+static bool is_in_use(const struct app *app, int64_t configured_at)
+{
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->state != INSTANCE_SCHEDULED && i->configured_at == configured_at)
+            return true;
+    for (size_t at = 0; at < app->version_count; at++)
+        if (version_read_configured(&app->versions[at]) == configured_at)
+            return true;
+    return app->current.configured_at == configured_at;
+}
+
+// Drops the oldest digest that no task and no kept version has.
+static void drop_unused(struct app *app)
+{
+    for (size_t at = 0; at < app->digest_count; at++) {
+        if (is_in_use(app, app->digests[at].configured_at))
+            continue;
+        memmove(app->digests + at, app->digests + at + 1,
+                (--app->digest_count - at) * sizeof(*app->digests));
+        return;
+    }
+}
+
+void app_set_digest(struct app *app, int64_t configured_at, const char *digest)
+{
+    if (app->digest_count > app->marathon->options.versions_max)
+        drop_unused(app);
+    app_load_digest(app, configured_at, digest);
+    if (app->owner->keep_digest != NULL)
+        app->owner->keep_digest(app, digest);
+    else
+        marathon_keep(app->marathon, &stored_digests, app->id);
+}
+
+void digests_free(struct app *app)
+{
+    if (app->digest_count > 0 && app->owner->keep_digest == NULL)
+        marathon_keep(app->marathon, &stored_digests, app->id); // deletes its key
+    mem_free(app->digests);
+}
+
+// ---- resolving ----
+
+bool app_lacks_digest(const struct app *app, const struct version *version)
+{
+    return runtime_has_tag(version->definition->container) &&
+           app_digest(app, version->configured_at) == NULL;
+}
+
+static bool is_staging(const struct instance *i)
+{
+    bool is_heard = !i->is_killing && !i->is_silent;
+    return is_heard && (i->state == INSTANCE_PROVISIONED || i->state == INSTANCE_STAGING);
+}
+
+bool app_awaits_digest(const struct app *app, const struct version *version)
+{
+    if (!app_lacks_digest(app, version))
+        return false;
+    // The last ones in the list were launched last, and the SCHEDULED ones come first.
+    for (struct list *at = app->instances.previous; at != &app->instances; at = at->previous) {
+        const struct instance *i = LIST_ENTRY(at, struct instance, in_app);
+        if (i->state == INSTANCE_SCHEDULED)
+            break;
+        if (i->configured_at == version->configured_at && is_staging(i))
+            return true;
+    }
+    return false;
+}
+
+// A pull that advances may take longer than --task_launch_timeout. The agent limits it.
+static void take_progress(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    bool is_staged = status->state == TASK(STAGING);
+    if (is_staged && status->source != MESOS__V1__TASK_STATUS__SOURCE__SOURCE_AGENT)
+        return;
+    const char *text = is_staged && is_staging(i) ? doc_filled(status->message) : NULL;
+    if (text == NULL && i->pull == NULL)
+        return;
+    mem_free(TAKE_PTR(i->pull));
+    if (text != NULL)
+        i->pull = mem_strndup(text, utf8_whole_size(text, strnlen(text, PROGRESS_SIZE_MAX)));
+    if (is_staging(i))
+        instance_set_timer(i->marathon, i);
+}
+
+bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct app *app = i->app;
+    const char *told = image_report_label(status, IMAGE_DIGEST_LABEL);
+    const char *known = app_digest(app, i->configured_at);
+    take_progress(i, status);
+    if (is_staging(i) && app_lacks_digest(app, &app->current) && status->state != TASK(STAGING))
+        queue_want_offers(i->marathon); // the others need not wait for it any more
+    if (!image_is_digest(told) || i->is_reclaimed)
+        return false;
+    if (known == NULL) {
+        app_set_digest(app, i->configured_at, told);
+        queue_want_offers(i->marathon);
+        return false;
+    }
+    bool is_launching = status->state == TASK(STAGING) || status->state == TASK(STARTING) ||
+                        status->state == TASK(RUNNING);
+    return is_launching && i->started_at == 0 && !i->is_killing && strcmp(told, known) != 0;
+}
+
+// That takes a push, while the ranks of one job resolve the tag, or an agent that was cut off.
+void instance_repeat_launch(struct instance *i)
+{
+    log_info("Launching instance %s again: %s has resolved its tag to another digest", i->id,
+             i->host);
+    if (i->app->owner->repeat_launch != NULL)
+        i->app->owner->repeat_launch(i);
+    else
+        instance_kill(i->marathon, i, false);
+}
+
+const struct instance *app_find_pulling(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->pull != NULL && is_staging(i))
+            return i;
+    return NULL;
+}
+
+// ---- storage ----
+
+static char *write_digests(const struct marathon *m, const char *id)
+{
+    const struct app *app = fleet_find_app(m, id);
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    if (app == NULL || app->digest_count == 0)
+        return NULL;
+    json_begin(&w, &text);
+    json_array_open(&w);
+    for (size_t at = 0; at < app->digest_count; at++) {
+        json_object_open(&w);
+        JSON_KEY_I64(&w, "configured", app->digests[at].configured_at);
+        JSON_KEY_STRING(&w, "digest", app->digests[at].digest);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    return buf_take(&text);
+}
+
+// An earlier release may have deleted the app, and left this record.
+static int read_digests(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    struct app *app = fleet_find_app(m, record->id);
+    if (app == NULL)
+        return 0;
+    JSON_TREE_FOREACH (record->json, one)
+        app_load_digest(app, json_tree_integer(one, "configured"), json_tree_text(one, "digest"));
+    return 0;
+}
+
+const struct stored_kind stored_digests = {
+    .prefix = "digests",
+    .id = STORED_BY_PATH,
+    .write = write_digests,
+    .read = read_digests,
+};
