@@ -67,7 +67,7 @@ def save(folder, name, layers, tags=None, **runtime):
         file.write(make_layer([*zip(names, layers), ("config.json", config), ("manifest.json", manifest)], bytes))
 
 
-@functools.lru_cache(maxsize=2)
+@functools.lru_cache(maxsize=4)
 def unpacked_digest(layer):
     """As configurations name it; of what is packed by others than gzip that of the whole."""
     return digest(gzip.decompress(layer) if layer.startswith(b"\x1f\x8b") else layer)

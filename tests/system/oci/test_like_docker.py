@@ -26,12 +26,15 @@ from secure import run_secure
 pytestmark = [pytest.mark.root, pytest.mark.cgroups, new_cluster.NEEDS_NAMESPACES,
               pytest.mark.skipif(not docker_engine.Docker.is_there(), reason="needs the Docker engine")]
 
+CPUS, MEGABYTES, GRACE_SECONDS = 0.5, 64, 60
 NO_START = "does not start"
 
 # Each row has a case that differs, a pattern for what Meseta shows, and the words with which the manual lists the difference.
 DIFFERENCES = {
     "user-above-65535": (NO_START + ".*65535.*", "only the ids 0 to 65535"),
     "owner-above-65535": ("65534:65534\nexit 0", "Files with larger ids belong to 65534"),
+    "memory-limit": (f"{(MEGABYTES + 32) << 20}\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
+    "cpu-limit": (r"60000\s100000\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
     "io-uring": ("io_uring_setup: EPERM\nexit 0", "io_uring"),
     "root-edits-hosts": ("0\nexit 1", "`/etc/hosts` is read-only"),
     "mknod": ("1\n0\nexit 0", "`mknod` creates no devices"),
@@ -41,8 +44,6 @@ DIFFERENCES = {
     "variables-of-an-app": ("task app\nexit 0", "variables such as `MESOS_TASK_ID`"),
 }
 MANUAL = "docs/services/images.md"
-
-CPUS, MEGABYTES, GRACE_SECONDS = 0.5, 64, 60
 ENDS = ("TASK_FINISHED", "TASK_FAILED", "TASK_KILLED", "TASK_ERROR")
 
 hub = pytest.fixture(scope="module")(new_cluster.run_hub)
