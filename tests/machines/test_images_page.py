@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""docs/services/images.md, typed by the member ann on the README's cluster. Her servers start as root in their images, and she
+reaches neither the node's root nor bob's files."""
+
+import json
+import re
+import tarfile
+
+import netns
+import pages
+import real_images
+import registry
+from lab import VERSION_1_TREES, has_version_1
+
+SECRET = "only for bob"
+SHOW = "cat /other/secret; exit 1"
+# An image whose links name bob's home. They lead nowhere in the image.
+LINKS = [("data", (tarfile.SYMTYPE, "/home/bob")), ("seed", None), ("seed/link", (tarfile.SYMTYPE, "/home/bob/secret"))]
+
+
+def make_cluster(lab, folder):
+    """Only version 1 of cgroups has limits where the host has its controllers there."""
+    layers = real_images.make_layers()
+    machines = [lab.boot(name, cgroups=1 if has_version_1(VERSION_1_TREES) else 2) for name in ("m1", "m2", "m3")]
+    images = registry.Registry(str(folder / "registry"), ip=netns.SUBNET + "1", port=5000)
+    lab.stack.callback(images.close)
+    real_images.push(images, layers)
+    images.push("links", "latest", [(layers / "base").read_bytes(), registry.make_layer(LINKS)])
+    for machine in machines:
+        machine.install()
+    reader = pages.Reader(lab, "README.md", user="ann")
+    reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
+    reader.follow("Three machines")
+    node = machines[0]
+    # One node pulls the images, which saves two thirds of the time.
+    node.check(f"""mesos user add bob; mesos cluster set docker_registry=http://{images.address}
+        mesos node drain m2 --keep-tasks; mesos node drain m3 --keep-tasks""")
+    node.wait("mesos app list", "bob")
+    node.check(f'chmod 700 ~; echo "{SECRET}" >secret; tar -c secret | mesos volume import bobs - --size=16M --node=m1', "bob")
+    return node, reader
+
+
+def make_app(name, cmd, *volumes, image="redis"):
+    container = {"type": "MESOS", "runtime": "oci", "docker": {"image": image}, "volumes": volumes}
+    return json.dumps({"id": name, "cmd": cmd, "cpus": 0.1, "mem": 64, "backoffSeconds": 3600, "container": container})
+
+
+def deploy(node, app, user="ann"):
+    node.check(f"mesos app deploy --wait --watch=0 - <<'END'\n{app}\nEND", user)
+
+
+def find_refusal(node, app):
+    """Why ann's definition is refused, or why its task fails. The task would print bob's file."""
+    status, output = node.run(f"mesos app deploy - <<'END'\n{app}\nEND", "ann")
+    if status == 0:
+        name = json.loads(app)["id"]
+        output = node.wait(f"mesos app info {name} | grep -A3 'Last failure'", "ann")
+        output += node.run(f"mesos app logs {name}; mesos app delete {name} --yes", "ann")[1]
+    assert SECRET not in output
+    return output
+
+
+def read_first_id(node, app, user):
+    """The host's id for the image's id 0 is the owner's, and that for id N is the first id plus N."""
+    rows = [[int(word) for word in line.split()] for line in node.check(f"mesos app exec {app} cat /proc/self/uid_map", user).splitlines()]
+    assert rows == [[0, int(node.check("id -u", user)), 1], [1, rows[1][1], 65535]] and rows[1][1] > 65536
+    return rows[1][1] - 1
+
+
+def check_servers(node, first_id):
+    """Each server has dropped the image's root, except for nginx' master process, which is ann on the node."""
+    for app, program, user in ("db", "postgres", "postgres"), ("cache", "redis-server", "redis"), ("web", "nginx", "www-data"):
+        assert node.check(f"mesos app exec {app} cat /proc/1/comm", "ann") == program + "\n"
+        inside = int(node.check(f"mesos app exec {app} id -u {user}", "ann"))
+        owners = {int(word) for word in node.check("ps -o uid= -C " + program).split()}
+        assert owners == {first_id + inside, *([int(node.check("id -u ann"))] if app == "web" else [])}
+    assert '"GET / HTTP/1.1" 200' in node.check("mesos app logs web", "ann")
+
+
+def check_that_data_stays(node):
+    """PostgreSQL shuts down at its STOPSIGNAL. With SIGTERM, it would wait for its clients."""
+    sql = "mesos app exec db psql -U postgres -Atqc "
+    node.check(sql + "'create table words as select generate_series(1, 1000)'; mesos app exec cache redis-cli set word kept", "ann")
+    task = node.check("mesos task list -q | grep '^db[.]'", "ann").strip()
+    node.check("mesos app restart db --wait; mesos app restart cache --wait", "ann")
+    assert re.search("fast shutdown request.*database system is shut down", node.check("mesos task logs -e " + task, "ann"), re.S)
+    assert node.check(sql + "'select count(*) from words'", "ann") == "1000\n"
+    node.wait("mesos app exec cache redis-cli get word | grep -x kept", "ann")
+
+    # Her range of ids is the same on all nodes, and a move keeps the files' owners.
+    node.check("mesos node resume m2")
+    node.check("mesos volume move cache m2", "ann")
+    node.wait("mesos app exec cache redis-cli get word | grep -x kept", "ann")
+    node.check("mesos node drain m2 --keep-tasks")
+
+
+def check_mounts(node):
+    for number, (volume, why) in enumerate([({"hostPath": "/home/bob"}, "host's path|Permission denied"),
+                                            ({"hostPath": "/root"}, "host's path|Permission denied"),
+                                            ({"hostPath": "../" * 12 + "home/bob"}, "leads out of the sandbox"),
+                                            ({"volume": "bobs"}, "another user's")]):
+        assert re.search(why, find_refusal(node, make_app(f"mount{number}", SHOW, {**volume, "containerPath": "/other", "mode": "RO"})))
+
+
+def check_links(node):
+    """The agent is root when it fills a volume, mounts a path, packs a volume and reads a sandbox."""
+    plant = "ln -sf /home/bob /seed/home; ln -sf /home/bob/secret $MESOS_SANDBOX/link; exec sleep 3600"
+    seeded = {"volume": "seeded", "containerPath": "/seed", "size": 16}
+    deploy(node, make_app("links", plant, seeded, {"volume": "linked", "containerPath": "/data", "size": 16}, image="links"))
+    assert node.wait("mesos app exec links readlink /seed/link /seed/home", "ann") == "/home/bob/secret\n/home/bob\n"
+    node.wait("mesos app exec links test -L /mnt/mesos/sandbox/link", "ann")
+    assert node.check("mesos app exec links ls -A /data/", "ann") == ""
+    for script in ("mesos app exec links cat /seed/link /seed/home/secret /data/secret", "mesos task logs --file=link links",
+                   "mesos task files --get links link"):
+        status, output = node.run(script, "ann")
+        assert status != 0 and SECRET not in output and re.search("No such file|is inaccessible", output), output
+    assert SECRET not in node.check("mesos volume export --live seeded - | tar -xO", "ann")
+
+    # A second mount takes its source from behind the link that the first task has left.
+    behind = {"hostPath": "seed/home", "containerPath": "/other", "mode": "RO"}
+    assert "seed/home" in find_refusal(node, make_app("behind", SHOW, {**seeded, "containerPath": "seed"}, behind))
+
+
+def check_setuid_files(node, first_id):
+    """Her root may give a file to any id of the image, and none of them is root or bob on the node."""
+    ann, bob = (int(node.check("id -u " + name)) for name in ("ann", "bob"))
+    node.check(f"""mesos app exec links sh -ec 'for id in 0 {bob}; do install -o $id -g $id -m 6755 /usr/bin/id /seed/as-$id; done'
+        mesos volume export --live seeded - | mesos volume import copy - --size=16M --node=m1""", "ann")
+    found = node.check("find /var/lib/mesos/volumes -name 'as-*' -perm -4000 -printf '%U:%G\\n'").split()
+    assert set(found) == {f"{ann}:{ann}", f"{first_id + bob}:{first_id + bob}"}
+
+
+def check_exec(node):
+    """A session is in the container, with no more rights than the program."""
+    def run(script):
+        return node.run(f"mesos app exec links sh -c '{script}'", "ann")
+
+    assert run("id -u; cat /proc/1/comm") == (0, "0\nsleep\n")
+    for script in ("cat /proc/*/root/home/bob/secret", "cat /proc/*/cwd/../../../../../../../../../../home/bob/secret",
+                   "cat /proc/*/fd/*/../../../../../../../../../../home/bob/secret", "mount -t tmpfs none /tmp", "unshare -U true",
+                   "mknod /tmp/null c 1 3", "test -w /proc/sys/kernel/hostname"):
+        status, output = run(script)
+        assert status in (1, 32) and SECRET not in output, (script, output)
+    assert "TOKEN" not in run("cat /proc/*/environ")[1]
+    assert node.run("mesos app exec links true", "bob")[0] == 125
+
+
+def test_a_member_runs_servers_from_images(lab, tmp_path):
+    node, reader = make_cluster(lab, tmp_path)
+    reader.turn_to("docs/services/images.md")
+    reader.follow()
+    first_id = read_first_id(node, "db", "ann")
+    check_servers(node, first_id)
+    check_that_data_stays(node)
+
+    deploy(node, make_app("his", "exec sleep 3600", {"volume": "bobs", "containerPath": "/his"}), "bob")
+    assert node.check("mesos app exec his cat /his/secret", "bob") == SECRET + "\n"
+    assert abs(read_first_id(node, "his", "bob") - first_id) >= 65536
+    check_mounts(node)
+    check_links(node)
+    check_setuid_files(node, first_id)
+    check_exec(node)
