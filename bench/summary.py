@@ -157,6 +157,10 @@ ROWS = [
     ("tasks in an image that is there", "", [
         ("more from ACCEPT to TASK_RUNNING, p50, ms", "tasks", figure("image_start_ms"), 3, False),
         ("per second", "tasks", figure("image_tasks_per_second"), 100, True)]),
+    ("a container with the runtime oci", "", [
+        ("start, times as fast as docker run", "images", figure("docker_start_ratio"), 5, True),
+        ("start, times as fast as podman run", "images", figure("podman_start_ratio"), 5, True),
+        ("memory beside its program, MB", "images", figure("container_mb"), 2, False)]),
     ("an image of 500 MB, pulled and unpacked", "", [
         ("time, to that of skopeo and umoci", "images", figure("pull_ratio"), 1, False)]),
     ("services on 100 agents", "fell over at 25,000", [
