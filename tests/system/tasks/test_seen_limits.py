@@ -101,6 +101,9 @@ def test_a_monitor_keeps_the_hosts_cgroups(cluster, agent, scheduler):
 @pytest.mark.skipif(shutil.which("java") is None, reason="Java is not installed")
 @pytest.mark.parametrize("kind", CONTAINERS)
 def test_a_jvm_sizes_itself(cluster, agent, scheduler, kind):
+    with open("/proc/cgroups", encoding="ascii") as file:
+        if "cpuset" not in file.read():
+            pytest.skip("Java 17 ignores all limits if /proc/cgroups lacks cpuset")
     java = os.path.realpath(shutil.which("java"))
     volumes = host_volumes("/usr/lib", "/lib", "/lib64", "/etc/" + os.path.basename(java.rsplit("/", 2)[0]).rsplit("-", 1)[0])
     container = {**CONTAINERS[kind], "volumes": volumes if kind != "host" else []}
