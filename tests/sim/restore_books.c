@@ -222,7 +222,7 @@ static bool is_released_since(const struct restores *r, const struct launch *lau
 
 static void check_element(struct restores *r, const struct launch *launch)
 {
-    const struct launch *last = NULL;
+    struct launch *last = NULL;
     LIST_FOREACH (&r->launches, struct launch, link, one) {
         if (!text_is_equal(one->element, launch->element))
             continue;
@@ -239,6 +239,9 @@ static void check_element(struct restores *r, const struct launch *launch)
     }
     REQUIRE(r->sim, is_blind(r) || (last->is_told_away && !last->is_told_finished),
             "an element runs twice without a release: as %s, and now as %s", last->id, launch->id);
+    const struct master_host *master = &r->sim->masters[r->all->hosts[0].stream_master];
+    last->is_superseded |=
+        is_blind(r) && !master_lists_task(master, r->all->framework_id, last->id);
 }
 
 static void note_launch(struct restores *r, const Mesos__V1__TaskInfo *info)
@@ -295,7 +298,7 @@ static void check_kill(struct restores *r, const char *task_id)
     if (launch == NULL || launch->is_killed)
         return;
     bool is_judged = !launch->is_known && launch->namesake == NULL && launch->has_begun &&
-                     !launch->is_told_away && is_live(r, launch);
+                     !launch->is_told_away && !launch->is_superseded && is_live(r, launch);
     if (is_judged) {
         mark(r->sim, MARK_NEWER_TASK_REPLACED);
         REQUIRE(r->sim,

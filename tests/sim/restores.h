@@ -46,6 +46,7 @@ struct launch {
     bool has_begun, is_killed;
     bool is_from_plain_copy; // or from a state that may descend from such a copy
     bool is_told_away;       // unreachable, lost or unknown, so the service may give it up
+    bool is_superseded;      // a plain copy has launched its element again while no master knew it
     bool is_told_finished;   // by its agent
 };
 

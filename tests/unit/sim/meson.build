@@ -17,7 +17,7 @@ foreach seed : [159, 1093, 2827, 3811]
   test('sim-services-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--services', '--seed=@0@'.format(seed)])
 endforeach
-foreach seed : [5, 171, 204, 207, 446, 1367, 2248, 2863, 4718, 4987, 5912, 6671, 8440, 8704, 9631]
+foreach seed : [5, 171, 204, 207, 446, 1367, 2248, 2863, 4718, 4987, 5912, 6671, 8440, 8704, 9631, 12463]
   test('sim-restores-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--restores', '--seed=@0@'.format(seed)])
 endforeach

@@ -297,10 +297,13 @@ uint32_t run_pass_lost_launches(const struct run *run, uint32_t position)
     uint32_t launches = run_element(run, position)->launches;
     if (run->number > m->epochs->restored_number || !is_some_agent_away(m))
         return launches;
+    if (!m->epochs->has_restored && m->listing->answered_count == 0)
+        return launches; // the state may be a plain copy, and only the refusal would tell
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (uint32_t rank = 0; rank < run->nodes; rank++) {
         const char *id = run_instance_id(run, position, rank, arena);
-        if (map_has(&m->runs->twins, arena_printf(arena, "%s._app.%u", id, launches + 1)))
+        id = arena_printf(arena, "%s._app.%u", id, launches + 1);
+        if (map_has(&m->runs->twins, id) || inherit_is_unlisted(m, id))
             return launches;
     }
     return stamp_skip_ids(m, launches) - 1;
