@@ -45,7 +45,8 @@ uid_t contain_host_uid(uid_t uid);
 gid_t contain_host_gid(gid_t gid);
 // Whether the container's root may do anything with this file.
 bool contain_oci_owns(const struct stat *file);
-// Gives a new entry of a directory to the container's root. Only with `is_outside`.
+// Gives an entry of a directory that no user can reach to the container's root. Only with
+// `is_outside`.
 void contain_give_to_root(int directory, const char *name);
 
 // Resolves USER with the files in the directory `root`.

@@ -122,10 +122,12 @@ void contain_add_image_volumes(void)
 void contain_claim_volume(int tree)
 {
     struct stat top;
-    // Some network file systems refuse it. The volume may still be open to all.
-    if (fstat(tree, &top) == 0 && S_ISDIR(top.st_mode) && top.st_uid == contain_oci.owner &&
-        !contain_oci_owns(&top))
-        (void)!fchownat(tree, "", contain_oci.root_uid, contain_oci.root_gid, AT_EMPTY_PATH);
+    if (fstat(tree, &top) < 0 || !S_ISDIR(top.st_mode) || top.st_uid != contain_oci.owner ||
+        (top.st_uid != 0 && top.st_gid != 0))
+        return;
+    // A shared volume keeps its group. Some network file systems refuse the change.
+    gid_t gid = top.st_gid == 0 ? contain_oci.root_gid : top.st_gid;
+    (void)!fchownat(tree, "", contain_oci.root_uid, gid, AT_EMPTY_PATH);
 }
 
 // A volume is filled in steps, so that the next start can go on after a crash:

@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
+#include <linux/securebits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/fsuid.h>
@@ -55,24 +56,23 @@ static int place_behind_link(int root, int parent_fd, const char *parent, const 
 }
 
 // In an OCI container the entry belongs to its root, and is made only where that user could make
-// it.
+// it. No chown follows, since the owner could put another's file at that name meanwhile.
 static bool make_entry(int parent, const char *name, bool is_directory)
 {
     struct stat outer;
-    bool is_foreign =
-        contain_oci.is_outside && (fstat(parent, &outer) < 0 || !contain_oci_owns(&outer));
-    if (is_foreign) {
+    if (contain_oci.is_outside) {
+        if (fstat(parent, &outer) == 0 && contain_oci_owns(&outer)) // then capabilities stay
+            (void)prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP + 0UL);
         (void)setfsgid(contain_oci.root_gid);
         (void)setfsuid(contain_oci.root_uid);
     }
     int made =
         is_directory ? mkdirat(parent, name, 0755) : mknodat(parent, name, S_IFREG | 0644, 0);
     int code = errno;
-    if (is_foreign) {
+    if (contain_oci.is_outside) {
         (void)setfsuid(0);
         (void)setfsgid(0);
-    } else if (made == 0) {
-        contain_give_to_root(parent, name);
+        (void)prctl(PR_SET_SECUREBITS, 0UL);
     }
     errno = code;
     return made == 0;

@@ -30,13 +30,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/archive/volume_archive.h"
+#include "container/oci/ranges.h"
 #include "container/volume_staging.h"
 
 enum { WORDS_AT = 7, SYNC_INTERVAL_MS = 500 };
 
 struct order {
     struct volume_place place; // with the words "mount" and "copy"
-    struct volume_owner owner;
+    struct volume_owner owner; // with the word "ids=FIRST_ID"
     uint64_t size, length;
     bool is_move;
     bool is_users;     // the owner is not root, though this node may not know her
@@ -68,16 +69,14 @@ static int find_owner(const char *name, struct order *o, struct error *err)
     return 0;
 }
 
-static int become_owner(const struct order *o, struct error *err)
+static int become_owner(const struct order *o, bool is_root, struct error *err)
 {
     pid_t parent = getppid();
     if (!o->is_members || geteuid() == o->owner.uid)
         return 0;
-    if (setgroups(0, NULL) < 0 || setgid(o->owner.gid) < 0 || setuid(o->owner.uid) < 0 ||
-        prctl(PR_SET_DUMPABLE, 0) < 0)
-        return error_errno(err, -errno, "Failed to become the user '%s'", o->owner.user);
+    int r = volume_become_owner(&o->owner, is_root, err);
     end_with(parent);
-    return 0;
+    return r;
 }
 
 // ---- packing ----
@@ -114,7 +113,11 @@ static int pack(struct order *o, struct error *err)
     AUTO_CLOSE int fd = open(o->place.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open '%s'", o->place.path);
-    if ((r = become_owner(o, err)) < 0)
+    // After a move, the node knows her range only from the volume. That is enough to read it.
+    struct stat top;
+    if (o->owner.first_id == 0 && fstat(fd, &top) == 0)
+        o->owner.first_id = oci_find_default_range(top.st_uid);
+    if ((r = become_owner(o, false, err)) < 0)
         return r;
     r = volume_pack(fd, STDOUT_FILENO, &options, err);
     bool may_pass = r == -EBUSY || r == -ENOMEM || r == -ENFILE;
@@ -134,12 +137,13 @@ static int unpack_here(const struct order *o, const struct volume_staging *stagi
         .is_mount_point = staging->is_inside,
         .needs_checksum = o->is_move,
         .is_untrusted = o->is_users && !o->is_move,
+        .is_as_owner = o->is_members && geteuid() == 0,
     };
     bool gives = o->owner.user != NULL && geteuid() == 0;
     if (fchdir(staging->new_fd) < 0 ||
         (gives && fchown(staging->new_fd, o->owner.uid, o->owner.gid) < 0))
         return error_errno(err, -errno, "Failed to enter the staging directory");
-    int r = become_owner(o, err);
+    int r = become_owner(o, true, err);
     return r < 0 ? r : volume_unpack(STDIN_FILENO, &options, err);
 }
 
@@ -237,6 +241,15 @@ static bool has_word(char **words, const char *word)
     return *words != NULL;
 }
 
+static uint32_t find_first_id(char **words)
+{
+    uint64_t id = 0;
+    for (; *words != NULL; words++)
+        if (text_starts_with(*words, "ids="))
+            (void)text_parse_u64(*words + strlen("ids="), &id, NULL);
+    return id_range_is_valid((uint32_t)id) ? (uint32_t)id : 0;
+}
+
 static int exit_status_of(int code, bool is_move)
 {
     switch (-code) {
@@ -283,6 +296,8 @@ int main(int argc, char **argv)
         (void)setlocale(LC_CTYPE, "en_US.UTF-8");
     struct error err;
     int r = find_owner(argv[4], &o, &err);
+    if (o.owner.user != NULL && !o.is_move)
+        o.owner.first_id = find_first_id(words);
     if (r == 0)
         r = unpacks ? unpack(&o, &err) : pack(&o, &err);
     if (r == 0)

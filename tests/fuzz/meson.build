@@ -39,6 +39,7 @@ fuzz_targets = {
   'master_list': [election_dep],
   'member_names': [replica_dep],
   'member_texts': [api_dep, door_dep],
+  'oci': [model_dep, order_dep],
   'old_agent': [libprocess_dep],
   'old_registry': [masterd_dep],
   'mesos_files': [agentd_dep],

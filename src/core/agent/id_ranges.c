@@ -58,3 +58,11 @@ size_t agent_ids_list(const struct agent *agent, struct arena *arena,
     *ret_ranges = ranges;
     return agent->id_range_count;
 }
+
+uint32_t agent_find_first_id(const struct agent *agent, const char *owner)
+{
+    for (size_t i = agent->id_range_count; owner != NULL && i-- > 0;)
+        if (strcmp(agent->id_ranges[i].owner, owner) == 0)
+            return agent->id_ranges[i].first_id;
+    return 0;
+}

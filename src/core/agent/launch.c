@@ -124,6 +124,7 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->volumes = volumes;
     spec->sandbox = arena_strdup(spec->arena, executor->directory);
     spec->user = arena_strdup(spec->arena, executor->user);
+    spec->first_id = agent_find_first_id(executor->framework->agent, executor->user);
     spec->limits = agent_executor_limits(executor);
     spec->outlives_agent = agent_framework_is_durable(executor->framework);
     spec->is_command_task = executor->is_generated;

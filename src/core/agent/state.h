@@ -356,6 +356,8 @@ size_t agent_list_volumes(const struct agent *agent, const char *id, struct aren
 bool agent_volume_is_used(const struct agent *agent, const char *path);
 // Whether the directory is that of a named volume, unless that is a MOUNT disk.
 bool agent_path_is_named(const char *path);
+// Returns the first id of the owner's newest range on this node, or 0. `owner` may be NULL.
+uint32_t agent_find_first_id(const struct agent *agent, const char *owner);
 // Fills in `spec->named` for a container of `user`. `executor` is that of the outermost container,
 // or NULL.
 int agent_resolve_named(const struct agent *agent, const struct agent_executor *executor,

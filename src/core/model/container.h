@@ -65,6 +65,7 @@ struct container_spec {
     const char *sandbox; // absolute; is created and chowned to the user
     bool has_latest;     // point a `latest` symlink beside the sandbox at it
     const char *user;    // to run as; NULL: the agent's own, or a parent's
+    uint32_t first_id;   // of that user's range of ids (id_range.h); 0: the node knows none
     const Mesos__V1__CommandInfo *command;
     const Mesos__V1__ContainerInfo *info; // settings for the isolators; or NULL
     char **environment;                   // "NAME=value", NULL-terminated; or NULL

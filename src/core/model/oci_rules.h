@@ -10,6 +10,9 @@
 #include "proto/image.pb-c.h"
 #include "proto/mesos.pb-c.h"
 
+// In the sandbox of a group's task: a part of its image's configuration as JSON, for the executor.
+#define OCI_HEALTH_CHECK_FILE ".mesos-health-check"
+
 // Returns the command to execute, in the arena; its first argument is the program's name. A shell
 // command replaces the entry point and Cmd. Otherwise `value` replaces both, as `--entrypoint`
 // does, and `arguments` replace Cmd. Returns -EINVAL if nothing names a program.

@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -19,7 +20,9 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/isolators/isolator.h"
+#include "container/oci/ranges.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
 #include "container/volume_staging.h"
@@ -28,7 +31,15 @@
 
 // ---- changing the owner, on a thread ----
 
-enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT, DETAIL_IS_CLOSED, DETAIL_IS_COPY, DETAIL_CLOSES_NEW };
+enum {
+    DETAIL_WORK_DIR,
+    DETAIL_IS_MOUNT,
+    DETAIL_IS_CLOSED,
+    DETAIL_IS_COPY,
+    DETAIL_CLOSES_NEW,
+    DETAIL_FIRST_ID,
+    DETAIL_IS_NAMED
+};
 
 static int check_usable(const char *path, struct error *err)
 {
@@ -49,6 +60,16 @@ static bool is_new(const char *path, const struct stat *there)
            !has_content;
 }
 
+// A container of the same owner may have given the volume to one of its users, who still needs it.
+// A named volume never has another owner, so its range need not be known, as after a move.
+static bool is_of_container(const char *path, uid_t uid)
+{
+    uint64_t first_id = 0;
+    (void)text_parse_u64(lookup_detail(path, DETAIL_FIRST_ID), &first_id, NULL);
+    return (first_id != 0 && uid > first_id && uid - first_id < ID_RANGE_SIZE) ||
+           (*lookup_detail(path, DETAIL_IS_NAMED) != '\0' && oci_find_default_range(uid) != 0);
+}
+
 static int give(const char *path, uint64_t how, bool is_shared, struct error *err)
 {
     int code = check_usable(path, err);
@@ -60,6 +81,8 @@ static int give(const char *path, uint64_t how, bool is_shared, struct error *er
     struct stat now;
     if (fd < 0 || fstat(fd, &now) < 0)
         return error_errno(err, -errno, "Failed to open the persistent volume at '%s'", path);
+    if (is_of_container(path, now.st_uid))
+        return is_shared ? volume_gids_give(fd, path, gid, err) : 0;
     bool is_owned = uid == (uid_t)-1 || (now.st_uid == uid && (is_shared || now.st_gid == gid));
     if (!is_owned && fchown(fd, uid, gid) < 0) {
         return error_errno(err, -errno,
@@ -131,11 +154,15 @@ static int begin_giving(struct container *container, const struct container_volu
     bool closes_new =
         is_closed && container->spec->is_command_task && container_wants_image(container) == NULL;
     bool is_copy = volume_find_label(volume->resource, VOLUME_LABEL_COPY) != NULL;
+    bool is_named = volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL;
+    AUTO_FREE char *first_id = mem_printf("%" PRIu32, container->spec->first_id);
     const char *const details[] = {container->owner->options.work_dir,
                                    is_mount_disk(volume->resource) ? "yes" : "",
                                    is_closed ? "yes" : "",
                                    is_copy ? "yes" : "",
                                    closes_new ? "yes" : "",
+                                   first_id,
+                                   is_named ? "yes" : "",
                                    NULL};
     lookup_begin_with(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
                       volume->source, details, (uint64_t)uid << 32 | (group != 0 ? group : gid),

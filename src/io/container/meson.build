@@ -117,7 +117,7 @@ fetch_dep = declare_dependency(link_with: [fetch_lib, order_lib], include_direct
 
 # mesos-volume-archive's.
 volume_archive_deps = [container_dep, archive_dep, dependency('zlib')]
-volume_archive_lib = static_library('meseta-volume-archive', files('archive/pack.c', 'archive/unpack.c'),
+volume_archive_lib = static_library('meseta-volume-archive', files('archive/owner.c', 'archive/pack.c', 'archive/unpack.c'),
   include_directories: inc, dependencies: volume_archive_deps)
 volume_archive_dep = declare_dependency(link_with: volume_archive_lib, include_directories: inc, dependencies: volume_archive_deps)
 

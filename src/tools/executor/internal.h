@@ -99,6 +99,8 @@ int64_t pod_grace_of(const struct pod_task *task,
 
 // ---- pod_check.c ----
 void pod_check_new(struct pod_task *task); // task_checks_start starts the checks
+// Gives an OCI task its image's health check, unless it has its own. `sandbox` is the task's.
+void pod_check_take_of_image(struct pod_task *task, const char *sandbox);
 void pod_check_free(struct pod_task *task);
 
 // ---- pod_launch.c ----

@@ -5,13 +5,18 @@
 // afterwards.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "executor/internal.h"
+#include "model/container.h"
+#include "model/oci_rules.h"
 #include "wire/wire.h"
 
 // One run of a command check, including its cleanup.
@@ -183,6 +188,32 @@ void pod_check_new(struct pod_task *task)
     list_init(&task->probes);
     task->checks =
         task_checks_new(task->pod->env, task->info, task->pod->launcher_dir, &callbacks, task);
+}
+
+// The container can write to its sandbox. But whatever the file says, the check runs inside.
+void pod_check_take_of_image(struct pod_task *task, const char *sandbox)
+{
+    enum { FILE_SIZE_MAX = 64 * 1024 };
+    if (container_oci_of(task->info->container) == NULL)
+        return;
+    AUTO_FREE char *path = mem_printf("%s/" OCI_HEALTH_CHECK_FILE, sandbox);
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    (void)unlink(path);
+    AUTO_FREE char *text = mem_alloc(FILE_SIZE_MAX);
+    ssize_t size = read(fd, text, FILE_SIZE_MAX);
+    ProtobufCMessage *runtime;
+    if (task->info->health_check != NULL)
+        return;
+    if (size <= 0 || wire_json_decode(&meseta__image_runtime__descriptor, task->arena, text,
+                                      (size_t)size, &runtime, NULL) < 0) {
+        log_warning("The health check of the image of task '%s' cannot be read", task->id);
+        return;
+    }
+    task->info->health_check = oci_health_check((const void *)runtime, task->arena);
+    if (task->checks == NULL)
+        pod_check_new(task);
 }
 
 void pod_check_free(struct pod_task *task)

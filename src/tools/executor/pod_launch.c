@@ -114,7 +114,7 @@ static Mesos__V1__Agent__Call *make_launch(const struct pod_task *task, struct a
 
 // Links tasks/TASK_ID to the container's sandbox. Users look for files by task id, and the agent
 // does not know which container a task has.
-static void link_sandbox(const struct pod_task *task)
+static void use_sandbox(struct pod_task *task)
 {
     const struct pod *pod = task->pod;
     const char *sandbox =
@@ -126,13 +126,14 @@ static void link_sandbox(const struct pod_task *task)
     AUTO_FREE char *target = mem_printf("%s/containers/%s", sandbox, task->container_name);
     if ((mkdir(folder, 0755) < 0 && errno != EEXIST) || symlink(target, link) < 0)
         log_warning("Unable to create the link '%s': %s", link, strerror(errno));
+    pod_check_take_of_image(task, target);
 }
 
 static void all_answered(struct pod_group *group)
 {
     LIST_FOREACH (&group->tasks, struct pod_task, member, task) {
         if (task->is_launched) {
-            link_sandbox(task);
+            use_sandbox(task);
             pod_report(task, &(struct pod_report){.state = MESOS__V1__TASK_STATE__TASK_RUNNING});
             pod_arm_completion(task);
             if (!task->is_killing)

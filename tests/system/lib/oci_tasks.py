@@ -32,7 +32,7 @@ def save_images(folder, **configurations):
 
 
 def oci(name="plain", volumes=(), **settings):
-    return image(name, oci={"first_id": 1 << 30, **settings}, volumes=list(volumes))
+    return image(name, oci=settings, volumes=list(volumes))
 
 
 def shell(text, user=OWNER, **more):

@@ -5,7 +5,7 @@ import pytest
 
 import pods
 from cli import Cli
-from harness import make_task
+from harness import make_task, wait_for
 from imaged import run, start_agent, wait_gone
 from lib.oci_tasks import needs_root, oci, read_output, save_images, shell, start
 
@@ -30,9 +30,10 @@ def agent(cluster, master, images):
 
 def test_the_program_is_process_1_and_the_images_user(cluster, agent, scheduler):
     for user in "root", "daemon":
-        command = shell(WHO + "; touch $MESOS_SANDBOX/file && su app -c 'echo reopened >/dev/stdout'", user)
+        command = shell(WHO + "; touch $MESOS_SANDBOX/file && su app -c 'echo reopened >/dev/stdout; echo too >/dev/stderr'", user)
         end, text = run(cluster, agent, scheduler, command, oci())
         assert text == "1 0 0 /root /\nreopened\n", end
+        assert "too" in read_output(cluster, agent, scheduler, end, "stderr").splitlines()
         end, text = run(cluster, agent, scheduler, shell(WHO + "; touch $MESOS_SANDBOX/file", user), oci("app"))
         assert text == "1 1000 1001 50 /home/app /new/place image\n", end
     wait_gone(agent)
@@ -69,12 +70,28 @@ def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
 
 def test_a_task_of_a_group(cluster, master, agent):
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=1000.0)
-    task = make_task(shell(WHO + "; " + WAITS, "root"), container=oci("app"), kill_policy={"grace_period": {"nanoseconds": 100 * SECOND}})
+    task = make_task(shell(WHO + "; " + WAITS, "root"), container=oci("checked"), kill_policy={"grace_period": {"nanoseconds": 100 * SECOND}})
     executor = pods.launch(scheduler, [task])
-    scheduler.wait_update(pods.id_of(task), "TASK_RUNNING")
+    scheduler.wait("UPDATE", lambda e: e["update"]["status"].get("healthy"))
     agent.kill()
     cluster.wait_registered(agent.restart(), master)
     assert Cli(cluster, master)(["task", "exec", pods.id_of(task), "id", "-u"]).strip() == "1000"
     scheduler.kill(pods.id_of(task))
     assert scheduler.wait_end(pods.id_of(task))["state"] == "TASK_KILLED"
     assert pods.task_file(agent, executor, task) == "1 1000 1001 50 /home/app /new/place image\nready\nstopped\n"
+
+
+def test_a_terminal(cluster, agent, scheduler):
+    end, text = run(cluster, agent, scheduler, shell("[ -t 0 ] && echo $TERM >/dev/stdout && echo own >/dev/tty; sleep 0.2"),
+                    {**oci("app"), "tty_info": {}})
+    assert end["state"] == "TASK_FINISHED", end
+    wait_for(lambda: read_output(cluster, agent, scheduler, end).split() == ["xterm", "own"], what="the terminal's output, after " + repr(text))
+
+
+def test_a_check_that_hangs_is_killed(cluster, agent, scheduler):
+    check = {"type": "COMMAND", "command": {"value": "sleep 1000"}, "delay_seconds": 0, "interval_seconds": 0.1, "timeout_seconds": 0.2,
+             "grace_period_seconds": 0, "consecutive_failures": 3}
+    end, _ = run(cluster, agent, scheduler, shell("sleep 1000"), oci("checked"), health_check=check,
+                 kill_policy={"grace_period": {"nanoseconds": SECOND // 10}})
+    assert (end["state"], end["healthy"], end["message"]) == ("TASK_KILLED", False, "Command terminated with signal Killed")
+    wait_gone(agent)

@@ -460,6 +460,7 @@ static void launch(struct api_v1_request *q)
     if (r == 0) {
         const char *user = spec->user != NULL ? spec->user : agent_v1_user(d, id_of(q));
         spec->is_of_member = agent_is_members_user(d->agent, user);
+        spec->first_id = agent_find_first_id(d->agent, user);
         r = check_range(d, user, spec, &err);
         if (r == 0)
             r = resolve_named(d, user, spec, &err);

@@ -192,6 +192,7 @@ static int start_helper(struct transfer *t, const struct transfer_order *order, 
         order->replaces ? "replace" : "",
         closes ? "close" : "",
         is_exposed ? "stay-closed" : "",
+        arena_printf(arena, "ids=%" PRIu32, agent_find_first_id(d->agent, volume->user)),
         NULL,
     };
     const struct program_order program = {

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/archive/volume_archive.h"
+#include "container/oci/ranges.h"
 #include "container/volume_record.h"
 
 enum {
@@ -189,11 +190,12 @@ static int put_content(struct unpacking *u, const char *path)
 // A file capability works for whoever runs the file, so the owner's files lose those too.
 static void drop_privileges(struct archive_entry *entry, const struct volume_owner *owner)
 {
-    bool is_owners = owner->user != NULL && archive_entry_uid(entry) == owner->uid;
+    int64_t uid = archive_entry_uid(entry), gid = archive_entry_gid(entry);
+    bool is_owners = owner->user != NULL && (uid == owner->uid || volume_owner_has_id(owner, uid));
     mode_t mode = archive_entry_perm(entry);
     if (!is_owners)
         mode &= ~(mode_t)S_ISUID;
-    if (!is_owners || archive_entry_gid(entry) != owner->gid)
+    if (!is_owners || (gid != owner->gid && !volume_owner_has_id(owner, gid)))
         mode &= ~(mode_t)S_ISGID;
     archive_entry_set_perm(entry, mode);
     if (archive_entry_xattr_count(entry) == 0)
@@ -211,9 +213,41 @@ static void drop_privileges(struct archive_entry *entry, const struct volume_own
     archive_entry_free(all);
 }
 
-static int put_entry(struct unpacking *u, struct archive_entry *entry)
+// Returns the id that a file gets. `own` is the owner's uid or gid.
+static int64_t translate_id(const struct volume_owner *owner, int64_t id, const char *name,
+                            int64_t own)
+{
+    uint32_t range = oci_find_default_range(id);
+    if (is_named(name) || (range != 0 && owner->first_id != 0 && id == range))
+        return own;
+    return range != 0 && owner->first_id != 0 ? owner->first_id + (id - range) : id;
+}
+
+static int set_owner(const struct unpacking *u, struct archive_entry *entry)
 {
     const struct volume_owner *owner = &u->options->owner;
+    int64_t uid = archive_entry_uid(entry), gid = archive_entry_gid(entry);
+    if (owner->user != NULL) {
+        uid = translate_id(owner, uid, archive_entry_uname(entry), owner->uid);
+        gid = translate_id(owner, gid, archive_entry_gname(entry), owner->gid);
+    }
+    if (u->options->is_as_owner && owner->first_id == 0 && oci_find_default_range(uid) != 0)
+        return error_set(u->err, -EACCES,
+                         "The archive has files of a container, and this node does not know your "
+                         "range of ids yet. Start the app once, or ask an admin for this import");
+    archive_entry_set_uid(entry, uid);
+    archive_entry_set_gid(entry, gid);
+    if (u->options->is_untrusted)
+        drop_privileges(entry, owner);
+    if (u->options->is_as_owner && owner->first_id != 0) { // she is 0 in her user namespace
+        archive_entry_set_uid(entry, volume_owner_has_id(owner, uid) ? uid : 0);
+        archive_entry_set_gid(entry, volume_owner_has_id(owner, gid) ? gid : 0);
+    }
+    return 0;
+}
+
+static int put_entry(struct unpacking *u, struct archive_entry *entry)
+{
     const char *path = archive_entry_pathname(entry), *target = archive_entry_hardlink(entry);
     if (path == NULL)
         return error_set(u->err, -EBADMSG, "The archive has an entry without a readable name");
@@ -235,12 +269,8 @@ static int put_entry(struct unpacking *u, struct archive_entry *entry)
     int r = count(u, ENTRY_COST);
     if (r < 0 || (u->options->is_mount_point && is_foreign(path)))
         return r;
-    if (owner->user != NULL && is_named(archive_entry_uname(entry)))
-        archive_entry_set_uid(entry, owner->uid);
-    if (owner->user != NULL && is_named(archive_entry_gname(entry)))
-        archive_entry_set_gid(entry, owner->gid);
-    if (u->options->is_untrusted)
-        drop_privileges(entry, owner);
+    if ((r = set_owner(u, entry)) < 0)
+        return r;
     if (archive_write_header(u->writer, entry) < ARCHIVE_WARN)
         return fail_to_write(u, path);
     if ((r = put_content(u, path)) < 0)

@@ -7,6 +7,8 @@
 // An archive has the numbers of all users and groups, but only the names of the volume's owner and
 // of her group. In the volume of an ordinary user, entries with a name become hers. So her files
 // stay hers on a node where she has another uid, and so do those of an archive from her laptop.
+// Files of her containers have ids of her range. Those of another range of the default area, as
+// from another cluster, get the same place in her range.
 
 #pragma once
 
@@ -31,7 +33,16 @@ struct volume_owner {
     const char *user, *group; // NULL: the volume has no ordinary user as its owner
     uid_t uid;
     gid_t gid;
+    uint32_t first_id; // of her range of ids (model/id_range.h); 0: the node knows none
 };
+
+// ---- owner.c ----
+// Whether the id is in the owner's range.
+bool volume_owner_has_id(const struct volume_owner *owner, int64_t id);
+// Gives up root for the owner's rights. With a range, those include the files of her containers:
+// the process is then in a user namespace, where her range keeps its numbers. With `is_root`, her
+// own ids are 0 there, since libarchive restores owners only as root.
+int volume_become_owner(const struct volume_owner *owner, bool is_root, struct error *err);
 
 struct volume_pack_options {
     struct volume_owner owner;
@@ -53,6 +64,7 @@ struct volume_unpack_options {
     // The archive may be a user's work, so it must give her no rights: devices are refused, and
     // others' set-id bits and privileged extended attributes are dropped.
     bool is_untrusted;
+    bool is_as_owner; // the process has only her rights, so all other ids become hers
 };
 // Unpacks tar or tar.gz into the current directory, which no other process may change. Only root
 // restores owners and devices. -EBADMSG: the archive is cut, damaged, of another format, or leads

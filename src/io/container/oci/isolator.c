@@ -4,21 +4,26 @@
 // comes from isolators/docker_runtime.c, whose `enter` runs after this one's.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/isolators/isolator.h"
 #include "container/oci/accounts.h"
 #include "container/oci/oci.h"
 #include "container/order_write.h"
+#include "model/id_range.h"
 #include "model/image_runtime.h"
 #include "model/oci_rules.h"
 #include "model/volume_path.h"
 #include "wire/wire.h"
 
 enum { SHM_SIZE_DEFAULT = 64 << 20 };
+_Static_assert((int)OCI_ID_COUNT == ID_RANGE_SIZE, "a container has one range of ids");
 
 // The filter that was compiled last. Nearly all containers have the same capabilities.
 struct oci_filter {
@@ -33,7 +38,13 @@ static const Mesos__V1__LinuxInfo *linux_info_of(const struct container *contain
     return info->linux_info != NULL ? info->linux_info : &none;
 }
 
-struct oci_root oci_root_of(const struct container *container)
+// The host's ids of a container's root user.
+struct oci_root {
+    uid_t uid;
+    gid_t gid;
+};
+
+static struct oci_root find_root(const struct container *container)
 {
     const struct user *user = container->user;
     uint32_t first_id = container->spec->info->oci->first_id;
@@ -60,7 +71,7 @@ static int check(struct container *container, struct error *err)
         return error_set(err, -EINVAL,
                          "The runtime 'oci' is for tasks, not for executors or standalone "
                          "containers");
-    if (oci->first_id < OCI_ID_COUNT || oci->first_id >= UINT32_MAX - OCI_ID_COUNT)
+    if (!id_range_is_valid(oci->first_id))
         return error_set(err, -EINVAL,
                          "The runtime 'oci' needs a range of ids, and the master has given none. "
                          "Upgrade the masters");
@@ -77,6 +88,51 @@ static int check(struct container *container, struct error *err)
     return containerizer_isolates(container->owner, "namespaces/ipc")
                ? 0
                : isolator_namespaces_ipc.check(container, err);
+}
+
+// ---- files that the agent writes ----
+
+// The default executor does not know a task's image, so it finds the health check in the sandbox.
+static int put_health_check(const struct container *container, int sandbox_fd, struct error *err)
+{
+    const Meseta__ImageRuntime *runtime = container->image->runtime;
+    if (container->parent == NULL || runtime->healthcheck == NULL)
+        return 0;
+    AUTO_BUF struct buf text = BUF_INIT;
+    Meseta__ImageRuntime part = MESETA__IMAGE_RUNTIME__INIT;
+    part.healthcheck = runtime->healthcheck;
+    part.shell = runtime->shell;
+    part.n_shell = runtime->n_shell;
+    wire_json_encode(&part.base, &text);
+    (void)unlinkat(sandbox_fd, OCI_HEALTH_CHECK_FILE, 0);
+    AUTO_CLOSE int fd =
+        openat(sandbox_fd, OCI_HEALTH_CHECK_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444);
+    ssize_t size = fd >= 0 && fchmod(fd, 0444) == 0 ? write(fd, text.data, text.size) : -1;
+    if (size != (ssize_t)text.size)
+        return error_errno(err, size < 0 ? -errno : -ENOSPC,
+                           "Failed to write the image's health check to the sandbox");
+    return 0;
+}
+
+// The container's root may edit these files, unless other containers share them.
+static int give_names(const struct container *container, struct error *err)
+{
+    static const char *const names[] = {"hosts", "hostname", "resolv.conf"};
+    struct oci_root root = find_root(container);
+    for (size_t i = 0; container->network != NULL && i < ARRAY_COUNT(names); i++) {
+        AUTO_FREE char *path = mem_printf("%s/%s", container->network->folder, names[i]);
+        if (lchown(path, root.uid, root.gid) < 0)
+            return error_errno(err, -errno, "Failed to change the owner of '%s'", path);
+    }
+    return 0;
+}
+
+static int prepare(struct container *container, int sandbox_fd, struct error *err)
+{
+    if (!container->is_oci || container->spec->is_session)
+        return 0;
+    int code = put_health_check(container, sandbox_fd, err);
+    return code < 0 ? code : give_names(container, err);
 }
 
 // ---- the environment ----
@@ -103,10 +159,21 @@ static bool is_of_host(const char *variable)
     return false;
 }
 
-// Of two variables with one name, the helper takes the later one.
-void oci_put_variables(const struct container *container, struct buf *order)
+// The task's variables are meant for the image. On the host, one such as LD_LIBRARY_PATH could lead
+// to a file that the container has put into the sandbox.
+static void keep_for_executor(struct container_spec *spec)
 {
-    const struct container_spec *spec = container->spec;
+    size_t kept = 0;
+    for (char **at = spec->environment; *at != NULL; at++)
+        if (is_of_host(*at) || !is_given(spec->command, *at))
+            spec->environment[kept++] = *at;
+    spec->environment[kept] = NULL;
+}
+
+// Of two variables with one name, the helper takes the later one.
+void oci_put_variables(struct container *container, struct buf *order)
+{
+    struct container_spec *spec = container->spec;
     if (!spec->is_session) {
         const Meseta__ImageRuntime *runtime = container->image->runtime;
         for (size_t i = 0; i < runtime->n_env; i++)
@@ -119,6 +186,8 @@ void oci_put_variables(const struct container *container, struct buf *order)
     AUTO_FREE char *sandbox =
         mem_printf("MESOS_SANDBOX=%s", container->owner->options.sandbox_directory);
     order_put_text(order, ORDER_OCI_VARIABLE, sandbox);
+    if (spec->is_command_task)
+        keep_for_executor(spec);
 }
 
 // ---- the order ----
@@ -217,7 +286,7 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
         if (code < 0)
             return code;
     }
-    struct oci_root root = oci_root_of(container);
+    struct oci_root root = find_root(container);
     uid_t owner = container->user != NULL ? container->user->uid : 0;
     if (owner >= oci->first_id && owner - oci->first_id < OCI_ID_COUNT)
         return error_set(err, -EINVAL, "The user '%s' has the id %u, which is in her range of ids",
@@ -272,5 +341,6 @@ const struct isolator isolator_oci_runtime = {
     .is_given = true,
     .stop = stop,
     .check = check,
+    .prepare = prepare,
     .enter = enter,
 };

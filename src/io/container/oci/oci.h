@@ -10,15 +10,9 @@
 // Docker's default capabilities, one bit each. They count only in the container's user namespace.
 #define OCI_CAPABILITIES UINT64_C(0xa80425fb)
 
-// The host's ids of a container's root user. The container's user must be known.
-struct oci_root {
-    uid_t uid;
-    gid_t gid;
-};
-struct oci_root oci_root_of(const struct container *container);
-
-// Adds the program's environment to the order. Call it after the isolators, which set variables.
-void oci_put_variables(const struct container *container, struct buf *order);
+// Adds the program's environment to the order, and takes the task's variables from an executor.
+// Call it after the isolators, which set variables.
+void oci_put_variables(struct container *container, struct buf *order);
 
 // ---- filter.c ----
 // Appends the built-in seccomp filter (struct sock_filter) for a container with these capabilities.
