@@ -148,7 +148,7 @@ static pid_t fork_with_socket(int ends[2])
 char *contain_split_executor(void)
 {
     static char argument[64];
-    int first_ends[2], spawner_ends[2];
+    int first_ends[2], spawner_ends[2] = {-1, -1};
     int own = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
     if (own < 0 || unshare(CLONE_NEWPID) < 0)
         contain_fail("Failed to make a namespace of process numbers", NULL);
@@ -158,9 +158,11 @@ char *contain_split_executor(void)
     if (setns(own, CLONE_NEWPID) < 0)
         contain_fail("Failed to return to the host's process numbers", NULL);
     await_child(first_ends[0]);
-    if (fork_with_socket(spawner_ends) == 0)
-        be_spawner(first);
-    await_child(spawner_ends[0]);
+    if (contain_oci.has_checks) {
+        if (fork_with_socket(spawner_ends) == 0)
+            be_spawner(first);
+        await_child(spawner_ends[0]);
+    }
     if (dprintf(ORDER_RUN_FD, "%c%d\n", ORDER_RUN_FIRST, (int)first) < 0)
         contain_fail("Failed to start under supervision", NULL);
     snprintf(argument, sizeof(argument), OCI_EXECUTOR_FORMAT, (int)first, first_ends[0],

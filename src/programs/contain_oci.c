@@ -19,7 +19,6 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { NOBODY = 65534, TTY_GROUP = 5, ACCOUNTS_SIZE_MAX = 8 << 20 };
@@ -86,6 +85,7 @@ static void take_numbers(const struct order_record *record)
     if (c->is_session)
         return;
     c->has_executor = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_EXECUTOR) != 0;
+    c->has_checks = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_LACKS_CHECKS) == 0;
     c->has_terminal = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_TERMINAL) != 0;
 }
 
@@ -201,8 +201,7 @@ static int make_users(void)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", path);
-    kill(pid, SIGKILL);
-    (void)waitpid(pid, NULL, 0);
+    kill(pid, SIGKILL); // the supervisor reaps it
     return fd;
 }
 

@@ -38,7 +38,7 @@ int oci_task_read(int *argc, char **argv, struct arena *arena, struct oci_task *
         return 0;
     const char *text = getenv(IMAGE_RUNTIME_VARIABLE);
     if (own.pid <= 0 || text == NULL || fcntl(own.first, F_SETFD, FD_CLOEXEC) < 0 ||
-        fcntl(own.spawner, F_SETFD, FD_CLOEXEC) < 0)
+        (own.spawner >= 0 && fcntl(own.spawner, F_SETFD, FD_CLOEXEC) < 0))
         return error_set(err, -EINVAL, "'%s' names no container", argv[*argc - 1]);
     ProtobufCMessage *runtime;
     int r = wire_json_decode(&meseta__image_runtime__descriptor, arena, text, strlen(text),

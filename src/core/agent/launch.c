@@ -157,6 +157,8 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     if (info->container != NULL)
         spec->info = WIRE_COPY(spec->arena, Mesos__V1__ContainerInfo, info->container);
     spec->environment = agent_environment_make(executor, spec->arena);
+    LIST_FOREACH (&executor->queued, struct agent_task, link, task)
+        spec->has_checks |= task->info->check != NULL || task->info->health_check != NULL;
     agent_early_ask(executor, spec);
     struct error err;
     agent_executor_arm_registration(executor, run->now);

@@ -80,6 +80,7 @@ struct container_spec {
     // The process is the executor of one command task. The terminal and the limits apply to that
     // task.
     bool is_command_task;
+    bool has_checks;       // that task has a check or a health check of its own
     bool has_grace_at_oom; // see task_start.h
     bool has_own_output;   // see task_output.h
     // The helper may start this task before the executor (task_start.h); or NULL.

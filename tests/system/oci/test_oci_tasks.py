@@ -91,7 +91,8 @@ def test_a_terminal(cluster, agent, scheduler):
 def test_a_check_that_hangs_is_killed(cluster, agent, scheduler):
     check = {"type": "COMMAND", "command": {"value": "sleep 1000"}, "delay_seconds": 0, "interval_seconds": 0.1, "timeout_seconds": 0.2,
              "grace_period_seconds": 0, "consecutive_failures": 3}
-    end, _ = run(cluster, agent, scheduler, shell("sleep 1000"), oci("checked"), health_check=check,
+    end, _ = run(cluster, agent, scheduler, shell("sleep 1000"), oci(), health_check=check,
                  kill_policy={"grace_period": {"nanoseconds": SECOND // 10}})
     assert (end["state"], end["healthy"], end["message"]) == ("TASK_KILLED", False, "Command terminated with signal Killed")
+    assert "timed out" in read_output(cluster, agent, scheduler, end, "stderr")
     wait_gone(agent)

@@ -291,6 +291,7 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
     if (owner >= oci->first_id && owner - oci->first_id < OCI_ID_COUNT)
         return error_set(err, -EINVAL, "The user '%s' has the id %u, which is in her range of ids",
                          container->spec->user, owner);
+    bool has_checks = container->spec->has_checks || container->image->runtime->healthcheck != NULL;
     const int64_t numbers[ORDER_OCI_NUMBER_COUNT] = {
         [ORDER_OCI_FIRST_ID] = oci->first_id,
         [ORDER_OCI_ROOT_UID] = root.uid,
@@ -299,7 +300,8 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
         [ORDER_OCI_CAPABILITIES] = (int64_t)capabilities,
         [ORDER_OCI_SHM_SIZE] = SHM_SIZE_DEFAULT,
         [ORDER_OCI_OPTIONS] = (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
-                              (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0),
+                              (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0) |
+                              (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS),
     };
     order_put_numbers(order, ORDER_OCI, numbers, ARRAY_COUNT(numbers));
     return 0;
