@@ -16,6 +16,7 @@
 #include "base/uuid.h"
 #include "executor/internal.h"
 #include "model/container.h"
+#include "model/image_report.h"
 #include "model/oci_rules.h"
 #include "wire/wire.h"
 
@@ -204,7 +205,7 @@ void pod_check_take_of_image(struct pod_task *task, const char *sandbox)
     AUTO_FREE char *text = mem_alloc(FILE_SIZE_MAX);
     ssize_t size = read(fd, text, FILE_SIZE_MAX);
     ProtobufCMessage *runtime;
-    if (task->info->health_check != NULL)
+    if (!image_check_is_wanted(task->info))
         return;
     if (size <= 0 || wire_json_decode(&meseta__image_runtime__descriptor, task->arena, text,
                                       (size_t)size, &runtime, NULL) < 0) {

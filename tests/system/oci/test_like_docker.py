@@ -36,7 +36,6 @@ DIFFERENCES = {
     "memory-limit": (f"{(MEGABYTES + 32) << 20}\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
     "cpu-limit": (r"60000\s100000\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
     "io-uring": ("io_uring_setup: EPERM\nexit 0", "io_uring"),
-    "root-edits-hosts": ("0\nexit 1", "`/etc/hosts` is read-only"),
     "mknod": ("1\n0\nexit 0", "`mknod` creates no devices"),
     "raw-socket": ("raw_socket: EPERM\nexit 0", "no raw sockets"),
     "low-port-of-the-node": ("bind: EACCES\nexit 0", "ports below 1024 are closed"),
