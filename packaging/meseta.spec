@@ -19,6 +19,7 @@ Recommends: containernetworking-plugins
 Recommends: /usr/bin/curl
 Recommends: dnsmasq
 Recommends: iptables
+Recommends: squashfuse
 Provides: mesos = 1.11.0
 Conflicts: mesos
 

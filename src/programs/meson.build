@@ -91,6 +91,7 @@ programs += {
 # Slurm's commands are links to the first of these (bin/slurm).
 programs += {
   'mesos-slurm': {'sources': files('mesos_slurm.c'), 'dependencies': [slurm_dep], 'install_dir': helper_dir},
+  'mesos-slurm-container': {'sources': files('mesos_slurm_container.c'), 'dependencies': [slurm_container_dep], 'install_dir': helper_dir},
   'mesos-slurm-node': slurm_node_row + {'install_dir': helper_dir},
 }
 programs += {

@@ -2,7 +2,7 @@
 //
 // mesos-gpus lists this machine's NVIDIA GPUs and the driver's files for the agent, as lines "gpu
 // INDEX MINOR", "lost INDEX WHY" and "file NAME PATH". It asks the driver's library; without that
-// it prints why and fails.
+// it prints why and fails. With the argument "files" it lists only the files, for a job's step.
 
 #include <dirent.h>
 #include <dlfcn.h>
@@ -92,7 +92,7 @@ static void list_files(const char *library)
         print_file("bin", "/usr/bin", programs[i]);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     void *library = dlopen("libnvidia-ml.so.1", RTLD_NOW);
     if (library == NULL) {
@@ -107,7 +107,7 @@ int main(void)
         .error = (const char *(*)(int))load(library, "nvmlErrorString"),
     };
     Dl_info place;
-    int status = list_gpus(&nvml);
+    int status = argc > 1 && strcmp(argv[1], "files") == 0 ? 0 : list_gpus(&nvml);
     if (dladdr((void *)nvml.init, &place) != 0 && strchr(place.dli_fname, '/') != NULL)
         list_files(place.dli_fname);
     return status;

@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "container/image/pull.h"
 #include "container/image_use.h"
+#include "container/user_stores.h"
 #include "wire/wire.h"
 
 struct options {
@@ -26,6 +27,7 @@ struct options {
     char *docker_config;
     char *image_config;
     char *places;
+    char *user_stores;
     int64_t stall_timeout;
     bool cached;
     bool for_member;
@@ -45,6 +47,8 @@ static const struct flag rows[] = {
              "The same for these images alone; its logins count first."),
     FLAG_ROW(struct options, places, "places", NULL, FLAG_TEXT, NULL, 0,
              "Where an agent notes which images its containers have: they are not removed."),
+    FLAG_ROW(struct options, user_stores, "user_stores", NULL, FLAG_TEXT, NULL, 0,
+             "An agent's work directory. A prune also removes its users' stores that no job uses."),
     FLAG_ROW(struct options, stall_timeout, "stall_timeout", NULL, FLAG_DURATION, "1mins", 0,
              "A pull in which nothing moves for so long fails."),
     FLAG_ROW(struct options, cached, "cached", NULL, FLAG_BOOL, "false", 0,
@@ -183,7 +187,8 @@ static int prune(const struct options *options, char *const *names, size_t count
         return r;
     r = image_store_prune(&store, (const char *const *)names, count, err);
     image_store_close(&store);
-    return r;
+    return r == 0 && options->user_stores != NULL ? user_stores_prune(options->user_stores, err)
+                                                  : r;
 }
 
 static const struct {

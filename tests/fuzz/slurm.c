@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "env/program.h"
 #include "mpirun/mpirun.h"
+#include "slurm/container.h"
 #include "slurm/pmi.h"
 #include "slurm/submit.h"
 #include "slurm/views.h"
@@ -48,6 +49,24 @@ static void try_step(struct arena *arena, const char *text)
     if (slurm_parse_programs(arena, text, 5, &script, &program, &err) < 0)
         CHECK(err.text[0] != '\0');
     slurm_is_limit_list(arena, text);
+}
+
+static void try_container(struct slurm_options *o, const char *text, const struct words *parts)
+{
+    struct arena *arena = parts->arena;
+    struct words request = {.arena = arena}, config = {.arena = arena};
+    struct container_source source;
+    struct container_mount mount;
+    (void)slurm_container_read_options(o, parts, &request, NULL);
+    if (container_parse_image(arena, text, &source, NULL) == 0)
+        CHECK(source.path != NULL || (source.reference[0] != '\0' && source.reference[0] != '-'));
+    if (container_parse_mount(arena, text, &mount, NULL) == 0)
+        CHECK(mount.target[0] == '/' && mount.target[1] != '\0');
+    container_parse_config(text, text, &config);
+    container_parse_credentials(arena, text, NULL);
+    CHECK(strstr(container_put_account(arena, text, "ann:x:7:"), "ann:x:7:\n") != NULL);
+    struct words variables = container_make_environment(&request, &config, parts);
+    CHECK(words_get(&variables, "PATH") != NULL);
 }
 
 static void try_hosts(struct arena *arena, const char *text)
@@ -147,6 +166,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     slurm_options_parse(&o, parts.items, NULL);
     try_script(arena, text);
     try_step(arena, text);
+    try_container(&o, text, &parts);
     try_hosts(arena, text);
     try_columns(arena, text, SLURM_LETTERS);
     try_columns(arena, text, SLURM_NAMES);

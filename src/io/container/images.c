@@ -20,6 +20,7 @@
 #include "container/image/pull.h"
 #include "container/image_tally.h"
 #include "container/inherited.h"
+#include "container/user_stores.h"
 #include "env/program.h"
 #include "model/contact.h"
 #include "model/image_report.h"
@@ -154,6 +155,8 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     (void)path_make_private_directory(places, NULL);
     images->base = mem_printf("%s/image_base", options->work_dir);
     make_base(images->base, options->sandbox_directory);
+    if (options->has_images)
+        user_stores_offer(options->work_dir, options->docker_registry);
     return images;
 }
 
@@ -592,13 +595,14 @@ static void ask(struct images *images, const char *command, const char *const *n
                 images_answer_fn *on_done, void *ctx)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char **words = arena_calloc(arena, count + 5, sizeof(*words));
+    const char **words = arena_calloc(arena, count + 6, sizeof(*words));
     size_t word_count = 0;
     words[word_count++] = "mesos-image";
     words[word_count++] = command;
     words[word_count++] = "--show";
     words[word_count++] =
         arena_printf(arena, "--docker_store_dir=%s", images->options->docker_store_dir);
+    words[word_count++] = arena_printf(arena, "--user_stores=%s", images->options->work_dir);
     for (size_t i = 0; i < count; i++)
         if (names[i][0] != '-') // it would be taken for a flag
             words[word_count++] = names[i];

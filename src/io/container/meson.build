@@ -44,6 +44,7 @@ container_lib = static_library('meseta-container', files(
     'fetcher.c',
     'image_tally.c',
     'image_use.c',
+    'user_stores.c',
     'images.c',
     'inherited.c',
     'isolation.c',
@@ -139,6 +140,7 @@ image_lib = static_library('meseta-image', files(
     'image/transfer.c',
     'image_tally.c',
     'image_use.c',
+    'user_stores.c',
   ), include_directories: inc, dependencies: [check_dep, wire_dep, fetch_dep, image_crypto_dep])
 image_dep = declare_dependency(link_with: image_lib, include_directories: inc,
   dependencies: [check_dep, wire_dep, fetch_dep, image_crypto_dep])

@@ -7,12 +7,18 @@ slurm_node_lib = static_library('meseta-slurm-node',
   include_directories: inc, dependencies: slurm_node_deps)
 slurm_node_dep = declare_dependency(link_with: slurm_node_lib, include_directories: inc, dependencies: slurm_node_deps)
 
-slurm_deps = [slurm_node_dep, command_dep, mpirun_dep]
+slurm_container_deps = [slurm_node_dep, order_dep, wire_dep]
+slurm_container_lib = static_library('meseta-slurm-container',
+  files('container_image.c', 'container_root.c', 'container_task.c', 'container_texts.c'),
+  include_directories: inc, dependencies: slurm_container_deps)
+slurm_container_dep = declare_dependency(link_with: slurm_container_lib, include_directories: inc, dependencies: slurm_container_deps)
+
+slurm_deps = [slurm_container_dep, command_dep, mpirun_dep]
 slurm_lib = static_library('meseta-slurm',
   files('filters.c', 'job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
     'srun.c', 'srun_tasks.c', 'submit.c'),
   files('callback.c', 'foreign_lines.c', 'job_needs.c', 'job_size.c', 'salloc.c', 'srun_command.c', 'srun_mpi.c', 'srun_room.c', 'submit_trial.c'),
-  files('cluster.c', 'pmi_server.c'),
+  files('cluster.c', 'container_options.c', 'pmi_server.c'),
   files('job_values.c', 'sacctmgr.c', 'scontrol_reservation.c', 'scontrol_update.c', 'seff.c', 'settings.c', 'sprio.c', 'sshare.c', 'sstat.c', 'tables.c'),
   include_directories: inc, dependencies: slurm_deps)
 slurm_dep = declare_dependency(link_with: slurm_lib, include_directories: inc, dependencies: slurm_deps)

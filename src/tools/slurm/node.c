@@ -29,6 +29,7 @@
 #include "env/task_process.h"
 #include "model/task_message.h"
 #include "model/task_start.h"
+#include "slurm/container.h"
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
 enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
@@ -292,7 +293,9 @@ static int open_stream(struct node *node, const char *name, int flags, struct er
     words_addf(&values, "N=%s", node->host);
     words_add(&values, "n=0");
     words_add(&values, "t=0");
-    const char *path = slurm_expand(&values, words_get(&node->spec, name));
+    const char *pattern = strcmp(name, "in") == 0 ? words_get(&node->spec, "container_in") : NULL;
+    const char *path =
+        slurm_expand(&values, pattern != NULL ? pattern : words_get(&node->spec, name));
     const char *folder = words_get(&node->spec, "cwd");
     // A missing work directory is no folder to make: a file system may be away.
     bool is_lost = path[0] != '/' && access(folder, F_OK) < 0;
@@ -300,6 +303,24 @@ static int open_stream(struct node *node, const char *name, int flags, struct er
         path = arena_printf(node->arena, "%s/%s", folder, path);
     int fd = is_lost ? -errno : slurm_open(path, flags | O_CLOEXEC | O_NOCTTY);
     return fd >= 0 ? fd : error_errno(err, fd, "Could not open std%s file %s", name, path);
+}
+
+// Executes the script at `path`, in its container if it has one.
+static _Noreturn void execute_script(const struct node *node, const char *path)
+{
+    struct words request = words_select(&node->spec, "container"), spec = {.arena = node->arena};
+    if (request.count == 0)
+        node_execute(node, path, &node->spec, &node->environment);
+    AUTO_FREE char *directory = path_own_directory();
+    words_add(&request, "step=batch");
+    words_add(&request, "--");
+    words_add(&request, path);
+    WORDS_FOREACH (&request, word)
+        words_addf(&spec, "arg=%s", word);
+    WORDS_FOREACH (&node->spec, pair)
+        words_add(&spec, pair);
+    node_execute(node, arena_printf(node->arena, "%s/" SLURM_CONTAINER_PROGRAM, directory), &spec,
+                 &node->environment);
 }
 
 static int start_script(struct node *node, struct error *err)
@@ -327,7 +348,7 @@ static int start_script(struct node *node, struct error *err)
     if (node->script == 0) {
         node_enter_child(node, &node->spec, (int[]){in, out, notes});
         words_putf(&node->environment, "SLURM_TASK_PID=%d", (int)getpid());
-        node_execute(node, path, &node->spec, &node->environment);
+        execute_script(node, path);
     }
     return node->script > 0 ? 0 : error_errno(err, -errno, "Cannot start the script");
 }

@@ -19,6 +19,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "slurm/container.h"
 #include "slurm/submit.h"
 
 #define NAME "interactive"
@@ -160,6 +161,9 @@ static int use(struct allocation *a, struct error *err)
     if (r != 0)
         return r;
     slurm_put_script_ports(slurm_launch_ports(a->s), &environment); // mpiexec may run here
+    struct words of_container = slurm_container_variables(&a->s->options);
+    WORDS_FOREACH (&of_container, pair)
+        words_put(&environment, pair);
     tell(a->s, "Granted", a->number);
     sigset_t set;
     sigemptyset(&set);
@@ -216,6 +220,8 @@ static int run(struct slurm *s, struct error *err)
         return error_errno(err, -errno, "chdir(%s)", folder);
     if (slurm_has(o, "no-shell") && o->words.count > 0)
         return error_set(err, -EINVAL, "--no-shell takes no command");
+    if (slurm_has(o, "no-shell") && slurm_container_variables(o).count > 0)
+        return error_set(err, -EINVAL, "With --no-shell, give the options --container-* to srun");
     if (slurm_has(o, "no-shell"))
         return leave_running(s, &needs, err);
     r = slurm_allocate(s, &needs, NAME, o->words.count > 0 ? o->words.items[0] : NULL, &a.link,

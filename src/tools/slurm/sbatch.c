@@ -13,6 +13,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "slurm/container.h"
 #include "slurm/submit.h"
 
 enum { SCRIPT_SIZE_MAX = 4 << 20, WAIT_FIRST_US = 50000, WAIT_MAX_US = 2000000 };
@@ -115,6 +116,24 @@ static struct words make_spec(struct slurm *s, const char *script, bool appends)
     return spec;
 }
 
+// Without an image, the script runs on the node, and the options are the defaults of its sruns.
+static void put_container(struct slurm *s, const struct words *request, struct words *spec)
+{
+    if (request->count == 0) {
+        struct words variables = slurm_container_variables(&s->options);
+        WORDS_FOREACH (&variables, pair) {
+            words_addf(spec, "env=%s", pair);
+            words_remove(&s->environment, arena_strndup(s->arena, pair, strcspn(pair, "=")));
+        }
+        return;
+    }
+    WORDS_FOREACH (request, pair)
+        words_addf(spec, "container=%s", pair);
+    // An earlier node would run the script outside the image. It refuses a job without its input.
+    words_addf(spec, "container_in=%s", words_get(spec, "in"));
+    words_put(spec, "in=/dev/null/(upgrade this node for --container-image)");
+}
+
 // Returns SLURM_BAD_OPTION after saying what is wrong.
 static int read_options(struct slurm *s, const char *script, struct slurm_needs *ret_needs)
 {
@@ -161,6 +180,7 @@ static int submit(struct slurm *s, int64_t *ret_number, struct error *err)
     if (r != 0)
         return r;
     struct words spec = make_spec(s, script, needs.appends);
+    put_container(s, &needs.container, &spec);
     r = slurm_submit(s, &needs,
                      path != NULL      ? basename(path)
                      : wrapped != NULL ? "wrap"

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "mpirun/mpirun.h"
+#include "slurm/container.h"
 #include "slurm/pmi.h"
 #include "slurm/submit.h"
 
@@ -179,7 +180,7 @@ static int run_step(struct slurm_step *step, struct error *err)
     const char *program = NULL;
     int r = slurm_step_make_command(step, &program, err);
     if (r == 0)
-        r = slurm_find_mpi(step->s, program, &mpi, err);
+        r = slurm_find_mpi(step, program, &mpi, err);
     AUTO_FREE char *mpiexec = mpi.mpiexec;
     if (r < 0)
         return r;
@@ -226,6 +227,9 @@ static int relay(struct slurm *s, const char *job, struct slurm_part *part,
     AUTO_FREE char *folder = path_own_directory();
     struct words args = {.arena = s->arena};
     words_addf(&args, "%s/slurm/srun", folder);
+    struct words defaults = slurm_container_defaults(&s->options); // --export may drop them
+    WORDS_FOREACH (&defaults, option)
+        words_add(&args, option);
     for (const char *const *at = s->args; *at != NULL; at++)
         words_add(&args, *at);
     struct words spec = slurm_task_spec(s, args.items);

@@ -13,6 +13,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "slurm/container.h"
 #include "slurm/submit.h"
 
 enum { PROGRAMS_SIZE_MAX = 60000, SCRIPT_SIZE_MAX = 120000 }; // Linux limits each argument
@@ -131,6 +132,20 @@ static const char *find_hook(const struct slurm *s, const char *option)
     return program != NULL && program[0] != '\0' && strcmp(program, "none") != 0 ? program : NULL;
 }
 
+static void enter_container(struct slurm_step *step)
+{
+    AUTO_FREE char *directory = path_own_directory();
+    struct words whole = {.arena = step->s->arena};
+    words_addf(&whole, "%s/" SLURM_CONTAINER_PROGRAM, directory);
+    words_addf(&whole, "step=%s", step->number);
+    WORDS_FOREACH (&step->needs.container, pair)
+        words_add(&whole, pair);
+    words_add(&whole, "--");
+    WORDS_FOREACH (&step->command, word)
+        words_add(&whole, word);
+    step->command = whole;
+}
+
 int slurm_step_make_command(struct slurm_step *step, const char **ret_program, struct error *err)
 {
     static const char before[] = "srun_lines=$(\"$0\" </dev/null) || { echo \"srun: error: "
@@ -162,6 +177,8 @@ int slurm_step_make_command(struct slurm_step *step, const char **ret_program, s
             return error_wrap(err, r, "--multi-prog %s", given->items[0]);
         wrap(&step->command, script, "srun");
     }
+    if (step->needs.container.count > 0)
+        enter_container(step);
     if (find_hook(s, "task-epilog") != NULL)
         wrap(&step->command, after, find_hook(s, "task-epilog"));
     if (find_hook(s, "task-prolog") != NULL)

@@ -24,7 +24,9 @@ static const char *find_type(const struct slurm *s)
 
 bool slurm_step_has_pmi(const struct slurm_step *step)
 {
-    return step->tasks > 1 && find_type(step->s) == NULL &&
+    const char *type = find_type(step->s);
+    bool is_in_image = step->needs.container.count > 0;
+    return step->tasks > 1 && (type == NULL || (is_in_image && strcmp(type, "pmi2") == 0)) &&
            !slurm_is_mpi_daemon(step->s->options.words.items[0]);
 }
 
@@ -52,9 +54,10 @@ static int find_mpiexec(const struct slurm *s, enum mpirun_kind kind, struct mpi
     return r < 0 ? r : 1;
 }
 
-int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
+int slurm_find_mpi(const struct slurm_step *step, const char *program, struct mpirun_mpi *ret_mpi,
                    struct error *err)
 {
+    const struct slurm *s = step->s;
     const char *type = find_type(s);
     if (text_is_equal(type, "none"))
         return 0;
@@ -63,6 +66,11 @@ int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi
     // The daemons of both MPIs are no MPI programs, whatever the user has set.
     if (slurm_is_mpi_daemon(program))
         return 0;
+    // The program is in the image, so only the option can tell its MPI.
+    if (step->needs.container.count > 0)
+        return type != NULL && strcmp(type, "pmi2") != 0
+                   ? find_mpiexec(s, MPIRUN_OPENMPI, ret_mpi, err)
+                   : 0;
     enum mpirun_kind kind = text_is_equal(type, "pmi2") ? MPIRUN_MPICH : MPIRUN_OPENMPI;
     bool is_named = mpirun_find_kind(program, &kind);
     bool is_loaded = !is_named && mpirun_find_loaded_kind(program, &kind);

@@ -23,6 +23,7 @@
 #include "model/gpu_variables.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
+#include "slurm/container.h"
 #include "slurm/pmi.h"
 #include "slurm/submit.h"
 
@@ -91,6 +92,10 @@ int slurm_take_options(struct slurm *s, bool is_silent, struct slurm_needs *ret_
     int r = read_host_files(s, &err);
     if (r == 0)
         r = slurm_read_needs(&s->options, s->now, ret_needs, &err);
+    // The daemons of an mpiexec run on the nodes themselves, whatever the variables say.
+    const struct words *command = &s->options.words;
+    if (r == 0 && (command->count == 0 || !slurm_is_mpi_daemon(command->items[0])))
+        r = slurm_container_read_options(&s->options, &s->environment, &ret_needs->container, &err);
     if (r == 0 && !is_silent)
         r = slurm_check_options(s, &err);
     if (r != 0) {

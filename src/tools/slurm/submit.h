@@ -34,7 +34,8 @@ struct slurm_needs {
     int64_t signal_before; // seconds
     struct words hosts, excluded;
     bool appends, requeues, never_requeues;
-    struct words hints; // the names of options that have no effect with these values
+    struct words container; // the request for mesos-slurm-container (container.h), or empty
+    struct words hints;     // the names of options that have no effect with these values
 };
 int slurm_read_needs(const struct slurm_options *o, int64_t now, struct slurm_needs *ret_needs,
                      struct error *err);
@@ -151,7 +152,7 @@ struct mpirun_mpi;
 // Returns whether the step's tasks get a PMI server, if srun starts them by itself.
 bool slurm_step_has_pmi(const struct slurm_step *step);
 // Returns 1 if an mpiexec has to start `program`.
-int slurm_find_mpi(const struct slurm *s, const char *program, struct mpirun_mpi *ret_mpi,
+int slurm_find_mpi(const struct slurm_step *step, const char *program, struct mpirun_mpi *ret_mpi,
                    struct error *err);
 // Replaces this process. The connection that holds the step's room stays open.
 int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err);
