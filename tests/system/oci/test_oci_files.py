@@ -46,7 +46,8 @@ def test_owners_without_idmapped_layers(cluster, master, images, way):
         script = os.path.join(os.path.dirname(__file__), "hide_idmapping.py")
         flags = {"prefix": ["unshare", "--mount", sys.executable, script, cluster.path("store")]}
     agent = start_agent(cluster, master, images, **flags)
-    command = f"{LIST} / /bin/busybox /data /data/seed /setuid /linked; echo more >>/data/seed; cat /data/seed; grep -c metacopy=on /proc/mounts; true"
+    command = (f"{LIST} / /bin/busybox /data /data/seed /setuid /linked; echo more >>/data/seed; cat /data/seed; "
+               "grep -c metacopy=on /proc/mounts; true")
     end, text = run(cluster, agent, cluster.scheduler(master), shell(command), oci("app"))
     assert text == ("/ 0:0 755\n/bin/busybox 0:0 755\n/data 1000:1001 750\n/data/seed 1000:1001 600\n/setuid 1000:1001 4755\n"
                     f"/linked 1000:1001 4755\nseed\nmore\n{int(way == 'metacopy')}\n"), end
@@ -66,8 +67,8 @@ def test_root_is_not_the_hosts(cluster, master, agent, scheduler, user):
                 "unshare -U true", "echo 1 >/proc/sys/kernel/sysrq", "env | grep TOKEN", "ls /proc/1/fd/3", "ls /mnt/mesos/agent",
                 f"cat /proc/1/root/../..{secret}"]
     script = "".join(f"({one}) >/dev/null 2>&1 && echo '{one}'; " for one in attempts) + (
-        f"for place in /host/open $MESOS_SANDBOX; do cp /bin/busybox $place/tool; chmod 6755 $place/tool; ln -s {secret} $place/link; done; "
-        "trap exit TERM; echo ready; sleep 1000 & wait")
+        f"for place in /host/open $MESOS_SANDBOX; do cp /bin/busybox $place/tool; chmod 6755 $place/tool; ln -s {secret} $place/link; "
+        "done; trap exit TERM; echo ready; sleep 1000 & wait")
     task = start(cluster, agent, scheduler, shell(script, user, environment={"variables": [{"name": "LD_LIBRARY_PATH", "value": "."}]}),
                  oci(volumes=[of_host(host)]))
     task_id = task["task_id"]["value"]
@@ -83,7 +84,7 @@ def test_root_is_not_the_hosts(cluster, master, agent, scheduler, user):
     # A session has no more, whatever the container has done to its own files.
     cli = Cli(cluster, master)
     cli(["task", "exec", task_id, "sh", "-c", "rm /etc/passwd; ln -s /host/closed/inner/secret /etc/passwd"])
-    assert cli(["task", "exec", task_id, "sh", "-c", "cat /etc/passwd 2>&1; ls /proc/$$/fd; true"]).split("\n", 1)[1].split() == ["0", "1", "2"]
+    assert cli(["task", "exec", task_id, "sh", "-c", "ls /proc/$$/fd; true"]).split() == ["0", "1", "2"]
     assert "denied" in cli(["task", "exec", task_id, "sh", "-c", "cat /etc/passwd 2>&1; true"])
 
     # Nor does a launch through the agent's API get a range of its own choice.
@@ -133,8 +134,8 @@ def test_a_volume_keeps_the_containers_ids(cluster, master, images):
 
     # A member's transfers have only her rights. Ids of another range become those of hers, and all others her own.
     def transfer(verb, path, data=None, words=(f"ids={first_id}",)):
-        return subprocess.run([os.path.join(BIN, "mesos-volume-archive"), verb, agent.flags["work_dir"], path, OWNER, "0", "0", "member", "replace",
-                               *words], input=data, capture_output=True, check=False)
+        return subprocess.run([os.path.join(BIN, "mesos-volume-archive"), verb, agent.flags["work_dir"], path, OWNER, "0", "0",
+                               "member", "replace", *words], input=data, capture_output=True, check=False)
     assert transfer("import", of_member, transfer("export", imported).stdout).stderr == b"" and list_owners(of_member) == owners
     with tarfile.open(fileobj=io.BytesIO(transfer("export", imported, words=()).stdout)) as without_range:
         assert without_range.getmember("./seed").uid == first_id + 1000

@@ -70,7 +70,8 @@ def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
 
 def test_a_task_of_a_group(cluster, master, agent):
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=1000.0)
-    task = make_task(shell(WHO + "; " + WAITS, "root"), container=oci("checked"), kill_policy={"grace_period": {"nanoseconds": 100 * SECOND}})
+    task = make_task(shell(WHO + "; " + WAITS, "root"), container=oci("checked"),
+                     kill_policy={"grace_period": {"nanoseconds": 100 * SECOND}})
     executor = pods.launch(scheduler, [task])
     scheduler.wait("UPDATE", lambda e: e["update"]["status"].get("healthy"))
     agent.kill()
@@ -82,10 +83,10 @@ def test_a_task_of_a_group(cluster, master, agent):
 
 
 def test_a_terminal(cluster, agent, scheduler):
-    end, text = run(cluster, agent, scheduler, shell("[ -t 0 ] && echo $TERM >/dev/stdout && echo own >/dev/tty; sleep 0.2"),
-                    {**oci("app"), "tty_info": {}})
+    end, _ = run(cluster, agent, scheduler, shell("[ -t 0 ] && echo $TERM >/dev/stdout && echo own >/dev/tty; sleep 0.2"),
+                 {**oci("app"), "tty_info": {}})
     assert end["state"] == "TASK_FINISHED", end
-    wait_for(lambda: read_output(cluster, agent, scheduler, end).split() == ["xterm", "own"], what="the terminal's output, after " + repr(text))
+    wait_for(lambda: read_output(cluster, agent, scheduler, end).split() == ["xterm", "own"], what="the terminal's output")
 
 
 def test_a_check_that_hangs_is_killed(cluster, agent, scheduler):
