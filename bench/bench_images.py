@@ -156,7 +156,7 @@ def start_by_docker(folder, root, runs):
 
 def read_proportional_bytes(pid):
     """A page that several processes share counts for each in part."""
-    return 1024 * int(re.search(r"^Pss: +(\d+)", leftovers.read_proc(pid, "smaps_rollup"), re.M)[1])
+    return 1024 * int(re.search(rb"^Pss: +(\d+)", leftovers.read_proc(pid, "smaps_rollup"), re.M)[1])
 
 
 def measure_memory(cluster, submit):
