@@ -167,6 +167,7 @@ struct contain_user {
     gid_t gid;
     gid_t *groups;
     size_t group_count;
+    bool keeps_groups; // the process has its groups already
     // The bounding and the effective capabilities, one bit each. The effective ones survive exec,
     // even for a user other than root.
     bool has_bounding, has_effective;

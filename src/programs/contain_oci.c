@@ -95,6 +95,8 @@ static void take_settings(struct order_reader order, bool is_of_session)
     struct contain_oci *c = &contain_oci;
     struct order_record record;
     while (order_next(&order, &record) > 0) {
+        if (!is_of_session)
+            contain_owner_take_record(&record);
         if (record.tag == ORDER_OCI_USER)
             c->user = record.data;
         if (record.tag == ORDER_OCI_DIRECTORY)
@@ -154,9 +156,11 @@ void contain_give_to_root(int directory, const char *name)
 // Takes other ids of the host, and keeps the capabilities.
 static bool take_ids(uid_t uid, gid_t gid)
 {
-    return prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP + 0UL) == 0 && setgroups(0, NULL) == 0 &&
-           setresgid(gid, gid, gid) == 0 && setresuid(uid, uid, uid) == 0 &&
-           prctl(PR_SET_DUMPABLE, 0UL) == 0;
+    // The owner's groups may be what opens her paths. They have no ids in the container.
+    size_t count = contain_oci.has_host_paths ? contain_oci.owner_group_count : 0;
+    return prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP + 0UL) == 0 &&
+           setgroups(count, contain_oci.owner_groups) == 0 && setresgid(gid, gid, gid) == 0 &&
+           setresuid(uid, uid, uid) == 0 && prctl(PR_SET_DUMPABLE, 0UL) == 0;
 }
 
 static void write_map(pid_t pid, const char *name, uint32_t root)
@@ -278,7 +282,7 @@ void contain_oci_join(int pidfd, int kinds)
 // ---- the user ----
 
 // A missing file is empty, and so is one that could block.
-static struct oci_text read_accounts(int root, const char *path)
+struct oci_text contain_oci_read_accounts(int root, const char *path)
 {
     struct open_how how = {
         .flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
@@ -300,8 +304,12 @@ void contain_oci_find_user(int root)
 {
     static struct oci_account account;
     struct contain_oci *c = &contain_oci;
-    struct oci_text passwd = read_accounts(root, "/etc/passwd");
-    struct oci_text group = read_accounts(root, "/etc/group");
+    if (c->account != NULL) { // the container's root is the owner
+        c->ids.has_user = true;
+        return;
+    }
+    struct oci_text passwd = contain_oci_read_accounts(root, "/etc/passwd");
+    struct oci_text group = contain_oci_read_accounts(root, "/etc/group");
     enum oci_account_result result = oci_account_find(c->user, passwd, group, &account);
     free((void *)passwd.data);
     free((void *)group.data);
@@ -320,6 +328,7 @@ void contain_oci_find_user(int root)
     c->ids.gid = account.gid;
     c->ids.groups = account.groups;
     c->ids.group_count = account.group_count;
+    c->ids.keeps_groups = c->has_host_paths && account.uid == 0;
     set_default("HOME", account.home);
 }
 
@@ -351,7 +360,8 @@ void contain_oci_become_user(void)
     struct contain_oci *c = &contain_oci;
     char name[HOST_NAME_MAX + 1] = "";
     open_streams();
-    contain_oci_enter_users();
+    if (c->account == NULL)
+        contain_oci_enter_users();
     // The path of a program could lead through a descriptor of the host's, in /proc/self/fd.
     close(ORDER_FD);
     if (syscall(SYS_close_range, ORDER_REPLY_FD + 1, ~0U, 0) < 0)
@@ -359,14 +369,20 @@ void contain_oci_become_user(void)
     if (!c->ids.has_user)
         contain_oci_find_user(open("/", O_PATH | O_DIRECTORY | O_CLOEXEC));
     if (c->has_terminal)
-        (void)!fchown(STDIN_FILENO, c->ids.uid, (gid_t)-1);
-    enter_directory();
+        (void)!fchown(STDIN_FILENO, contain_host_uid(c->ids.uid), (gid_t)-1);
+    if (c->account == NULL)
+        enter_directory();
     (void)gethostname(name, sizeof(name) - 1);
     set_default("HOSTNAME", name);
     if (c->has_terminal)
         set_default("TERM", "xterm");
     if (c->filter.data != NULL)
         contain_filter_calls(c->filter.data, c->filter.size);
-    contain_become_user(&c->ids);
+    if (c->account != NULL) {
+        contain_owner_become();
+        enter_directory();
+    } else {
+        contain_become_user(&c->ids);
+    }
     (void)prctl(PR_SET_DUMPABLE, 0UL);
 }

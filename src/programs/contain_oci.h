@@ -30,6 +30,10 @@ struct contain_oci {
     int users;                  // the user namespace
     int first;                  // of a session: a pidfd of the container's first process
     struct order_reader order;
+    gid_t *owner_groups; // on the host, her own first; none if the owner is root
+    size_t owner_group_count;
+    const char *account; // ORDER_OCI_ACCOUNT, or NULL
+    bool has_host_paths; // which were opened with her rights
 };
 extern struct contain_oci contain_oci;
 
@@ -49,6 +53,8 @@ bool contain_oci_owns(const struct stat *file);
 // `is_outside`.
 void contain_give_to_root(int directory, const char *name);
 
+// Reads a file of /etc in the directory `root`. The caller frees its data.
+struct oci_text contain_oci_read_accounts(int root, const char *path);
 // Resolves USER with the files in the directory `root`.
 void contain_oci_find_user(int root);
 // Gives up the host's root, and becomes the container's, with all capabilities there.
@@ -58,6 +64,18 @@ void contain_oci_join(int pidfd, int kinds);
 // The last step before a program is executed: the user namespace, the working directory, seccomp,
 // the user. It closes all descriptors above ORDER_REPLY_FD.
 void contain_oci_become_user(void);
+
+// ---- contain_oci_owner.c: the owner's paths and account ----
+
+// Takes what this record of the container's order says about its owner, if anything.
+void contain_owner_take_record(const struct order_record *record);
+// Returns a tree of a host's path, which is opened with the owner's rights. If she cannot open it,
+// it exits, or returns -1 if the path `is_optional`.
+int contain_owner_copy_mounts(const char *path, bool is_optional);
+// With `account`: writes the owner and her groups into the image, before anything is mounted there.
+void contain_owner_add_account(int root);
+// With `account`: takes the owner's ids, instead of entering the user namespace.
+void contain_owner_become(void);
 
 // ---- contain_oci_files.c: owners of files ----
 

@@ -60,7 +60,7 @@ void contain_become_user(const struct contain_user *user)
     if (user->has_effective && prctl(PR_SET_KEEPCAPS, 1UL) < 0)
         contain_fail("Failed to keep capabilities", NULL);
     if (user->has_user) {
-        if (setgroups(user->group_count, user->groups) < 0)
+        if (!user->keeps_groups && setgroups(user->group_count, user->groups) < 0)
             contain_fail("Failed to set the supplementary groups", NULL);
         if (setresgid(user->gid, user->gid, user->gid) < 0)
             contain_fail("Failed to set the group id", NULL);

@@ -258,6 +258,8 @@ static bool take_root_record(struct plan *plan, const struct order_record *recor
         plan->root.place = record->data;
         plan->root_fd = contain_make_root(&plan->root);
         if (contain_oci.is_on) {
+            if (contain_oci.account != NULL)
+                contain_owner_add_account(plan->root_fd);
             contain_oci_find_user(plan->root_fd);
             contain_share_sandbox(plan->mount.sandbox);
         }
@@ -271,6 +273,17 @@ static bool take_root_record(struct plan *plan, const struct order_record *recor
     default:
         return false;
     }
+}
+
+static void add_volume(const struct contain_mount *mount, int64_t options)
+{
+    if ((options & ORDER_MOUNT_OF_OWNER) == 0) {
+        contain_add_volume(mount, -1);
+        return;
+    }
+    int tree = contain_owner_copy_mounts(mount->source, (options & ORDER_MOUNT_OPTIONAL) != 0);
+    if (tree >= 0)
+        contain_add_volume(mount, tree);
 }
 
 static bool take_mount_record(struct plan *plan, const struct order_record *record)
@@ -302,7 +315,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         plan->mount.is_read_only = (number_of(record, 0) & ORDER_MOUNT_READ_ONLY) != 0;
         plan->mount.is_shared = (number_of(record, 0) & ORDER_MOUNT_SHARED) != 0;
         plan->mount.is_filled = (number_of(record, 0) & ORDER_MOUNT_FILLED) != 0;
-        contain_add_volume(&plan->mount, -1);
+        add_volume(&plan->mount, number_of(record, 0));
         return true;
     case ORDER_SECRET_OWNER:
         plan->mount.is_read_only = number_of(record, 0) != 0;
@@ -422,6 +435,8 @@ static bool take_oci_record(struct plan *plan, const struct order_record *record
     case ORDER_OCI_DIRECTORY:
     case ORDER_OCI_VARIABLE:
     case ORDER_OCI_VOLUME:
+    case ORDER_OCI_GROUPS:
+    case ORDER_OCI_ACCOUNT:
         return true; // contain_oci.c reads them
     default:
         return plan->is_outside_oci; // mounts are for the container, not for its executor

@@ -76,26 +76,29 @@ static const char *find_in_image(const Mesos__V1__Image *image)
     return find_in_secret(image->docker->config);
 }
 
-static const char *find_in_source(const Mesos__V1__Volume__Source *source)
+static const char *find_in_source(const Mesos__V1__Volume__Source *source, bool is_oci)
 {
     if (source == NULL)
         return NULL;
-    if (source->host_path != NULL || source->type == SOURCE(HOST_PATH))
+    if (!is_oci && (source->host_path != NULL || source->type == SOURCE(HOST_PATH)))
         return "a volume of a host's path";
+    if (source->host_path != NULL && source->host_path->mount_propagation != NULL)
+        return "mount propagation";
     if (source->docker_volume != NULL || source->csi_volume != NULL)
         return "an external volume";
-    if (source->type != SOURCE(SANDBOX_PATH) && source->type != SOURCE(SECRET) &&
-        source->type != SOURCE(NAMED_VOLUME))
+    if (source->type != SOURCE(HOST_PATH) && source->type != SOURCE(SANDBOX_PATH) &&
+        source->type != SOURCE(SECRET) && source->type != SOURCE(NAMED_VOLUME))
         return "an external volume";
     return find_in_secret(source->secret);
 }
 
-// Root opens a host's path, and so gets past the folders that are closed to the user.
-static const char *find_in_volume(const Mesos__V1__Volume *volume, bool has_image)
+// Root opens a host's path, and so gets past the folders that are closed to the user. Only with
+// the runtime `oci` is the path opened with her rights.
+static const char *find_in_volume(const Mesos__V1__Volume *volume, bool has_image, bool is_oci)
 {
-    if (volume->host_path != NULL && volume->host_path[0] == '/')
+    if (!is_oci && volume->host_path != NULL && volume->host_path[0] == '/')
         return "a volume of a host's path";
-    const char *found = find_in_source(volume->source);
+    const char *found = find_in_source(volume->source, is_oci);
     if (found == NULL)
         found = find_in_image(volume->image);
     if (found == NULL && !has_image && volume->container_path[0] == '/')
@@ -165,7 +168,8 @@ const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *contain
     const Mesos__V1__Image *image = container->mesos != NULL ? container->mesos->image : NULL;
     const char *found = find_in_image(image);
     for (size_t i = 0; found == NULL && i < container->n_volumes; i++)
-        found = find_in_volume(container->volumes[i], image != NULL);
+        found = find_in_volume(container->volumes[i], image != NULL,
+                               image != NULL && container->oci != NULL);
     for (size_t i = 0; found == NULL && i < container->n_network_infos; i++)
         found = find_in_network(container->network_infos[i]);
     if (found == NULL)

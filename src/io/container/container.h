@@ -74,6 +74,7 @@ struct container_mount {
     bool is_read_only;
     bool is_shared; // mounts made inside it also appear on the host
     bool is_link;   // a symbolic link instead of a mount
+    bool is_of_oci; // a host's path that a task of the runtime `oci` has named
 };
 
 // An image that a container uses, as its root or as a volume.
@@ -147,6 +148,7 @@ struct container {
     const struct image *image; // the root image once pulled; NULL: the host's root
     bool has_root;             // its root comes from an image
     bool is_oci;               // it runs by Docker's rules (oci/), or is a session in one that does
+    bool has_gpu_driver;       // its image gets the files of NVIDIA's driver
     int stop_signal;           // of an OCI container that is no session; else 0
     struct fetch *fetch;       // while FETCHING
     struct cgroup *cgroup;     // NULL without cgroups

@@ -101,6 +101,8 @@ enum order_tag {
     ORDER_OCI_DIRECTORY, // text: the program's working directory
     ORDER_OCI_VARIABLE,  // text, repeated: NAME=value for the program; the later one counts
     ORDER_OCI_VOLUME,    // text, repeated: a VOLUME of the image
+    ORDER_OCI_GROUPS,    // numbers: the owner's gid on the host, and then all her groups
+    ORDER_OCI_ACCOUNT,   // text: the owner's line for /etc/passwd; the program then has her ids
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 
@@ -150,9 +152,11 @@ enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINIS
 
 enum order_mount_option {
     ORDER_MOUNT_READ_ONLY = 1,
-    ORDER_MOUNT_SHARED = 2, // mounts in it appear at its source as well
-    ORDER_MOUNT_LINKED = 4, // only create the source: the agent has made a link to it
-    ORDER_MOUNT_FILLED = 8, // with ORDER_OCI: it is the container's, and filled from the image
+    ORDER_MOUNT_SHARED = 2,    // mounts in it appear at its source as well
+    ORDER_MOUNT_LINKED = 4,    // only create the source: the agent has made a link to it
+    ORDER_MOUNT_FILLED = 8,    // with ORDER_OCI: it is the container's, and filled from the image
+    ORDER_MOUNT_OF_OWNER = 16, // with ORDER_OCI: the source is opened with the owner's rights
+    ORDER_MOUNT_OPTIONAL = 32, // with that: it is left out if she cannot open it
 };
 
 enum order_uri_option {

@@ -16,6 +16,8 @@ enum {
     MOUNTINFO_SIZE_MAX = 16 << 20,
     PLACE_IS_MADE = 1, // create it as a directory if it is missing
     PLACE_IS_SHARED = 2,
+    // It only has to respond. Root may be denied on NFS, and must not tell a user what exists.
+    PLACE_IS_OF_OWNER = 4,
 };
 
 // ---- on a thread ----
@@ -73,6 +75,11 @@ static void *find(const char *path, uint64_t how, struct error *err)
 {
     struct stat *there = mem_zalloc(sizeof(*there));
     int code = 0;
+    if ((how & PLACE_IS_OF_OWNER) != 0) {
+        if (stat(path, there) < 0)
+            there->st_mode = S_IFDIR;
+        return there;
+    }
     if ((how & PLACE_IS_MADE) != 0 && access(path, F_OK) < 0)
         code = path_make_directories(path, 0755, err);
     if (code == 0 && (how & PLACE_IS_SHARED) != 0)
@@ -150,13 +157,19 @@ static void on_sandbox(struct lookup *lookup, const void *found, const struct er
         container->has_sandbox = true;
 }
 
+bool places_is_of_owner(const struct container *container, const struct container_mount *mount)
+{
+    return mount->is_of_oci && container->user != NULL && container->user->uid != 0;
+}
+
 bool places_are_known(struct container *container)
 {
     const struct container_mount *mount = find_unknown(container);
     if (mount == NULL)
         return true;
     uint64_t how = (may_create(container, mount->source) ? PLACE_IS_MADE : 0) |
-                   (mount->is_shared ? PLACE_IS_SHARED : 0);
+                   (mount->is_shared ? PLACE_IS_SHARED : 0) |
+                   (places_is_of_owner(container, mount) ? PLACE_IS_OF_OWNER : 0);
     container->lookup.on_found = on_place;
     lookup_begin(container->owner->lookups, &place_lookup, mount->source, how, &container->lookup);
     return false;

@@ -7,6 +7,8 @@
 
 #include "container/container.h"
 
+// Whether the helper opens this path with the rights of the container's user, instead of root's.
+bool places_is_of_owner(const struct container *container, const struct container_mount *mount);
 // Finds the file type of each host path. False: the container is waiting, and will be queued again
 // or fail.
 bool places_are_known(struct container *container);

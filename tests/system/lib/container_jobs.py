@@ -25,7 +25,8 @@ class Lab:
         os.mkdir(self.cluster.path("driver"))
         mock_gpus.build_library(self.cluster.path("driver"))
         self.variables = {"LD_LIBRARY_PATH": self.cluster.path("driver")}
-        secure.start(agents=0, services=True, people=("ann", "bob"), master_flags={"allocation_interval": "50ms"})
+        secure.start(agents=0, services=True, people=("ann", "bob"),
+                     master_flags={"allocation_interval": "50ms", "filter_gpu_resources": "false"})
         self.agents = [self.add_agent("127.0.0.%d" % i, registry) for i in (2, 3)]
         wait_for(lambda: self.shell("ann", "sinfo -h -o %D") == "2\n", what="both nodes")
 
@@ -35,8 +36,8 @@ class Lab:
         devices = mock_gpus.with_devices(self.cluster.path(address), "mknod -m 666 /dev/fuse c 10 229; chmod 666 /dev/nvidia*")
         ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
         return node.start_agent(ip=address, hostname=address, resources="cpus:2;mem:4096;disk:4096;ports:[%s]" % ports,
-                                prefix=[*self.secure.prefix, *devices], launcher="linux", node_features="images,gpus", docker_registry=registry,
-                                launcher_dir=imaged.find_programs(self.cluster), environment=self.variables)
+                                prefix=[*self.secure.prefix, *devices], launcher="linux", node_features="images,gpus",
+                                docker_registry=registry, launcher_dir=imaged.find_programs(self.cluster), environment=self.variables)
 
     def write(self, who, name, text):
         path = os.path.join(self.secure.home(who), name)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The options --container-… of sbatch, srun and salloc, as a member of a secure cluster uses them (docs/jobs/containers.md)."""
+"""A member's jobs in images, on a secure cluster: the options --container-… of sbatch, srun and salloc (docs/jobs/containers.md), and
+what the runtime `oci` gives her jobs and apps of her account."""
 
 import glob
 import os
@@ -15,6 +16,7 @@ import imaged
 from harness import wait_for
 from lib.container_jobs import NEEDS_FUSE, TEAM, Lab
 from registry import Registry, make_layer
+from runs import wait_ended
 from secure import UIDS, run_secure
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups, NEEDS_FUSE]
@@ -66,6 +68,7 @@ def test_a_step_has_her_name_and_home_and_the_images_settings(lab, image):
     home = lab.secure.home("ann")
     lab.write("ann", "steps.sh", f"""#!/bin/bash
         export WHOSE=job PYXIS_CONTAINER_IMAGE={image}
+        srun true 2>pulled
         srun sh -c 'echo $(id -un) $(id -gn) $(cat /of-the-image) $PWD $WHOSE/$ENTERED; echo kept >~/result; ls /usr /etc/gone 2>/dev/null'
         cat result; stat -c %U result
         srun --container-entrypoint --container-env=WHOSE --container-workdir=/etc sh -c 'echo $PWD $WHOSE/$ENTERED'
@@ -74,7 +77,7 @@ def test_a_step_has_her_name_and_home_and_the_images_settings(lab, image):
         srun ls /new
         srun absent; echo $?""")
     named = image.replace("./", home + "/")
-    output = lab.shell("ann", "sbatch -QW -o out steps.sh; grep -v '^srun: \\|Pull\\|ownload' out | sed 's/^slurmstepd-[^ ]* //'")
+    output = lab.shell("ann", "sbatch -QW -o out steps.sh; grep -v ^srun: out | sed 's/^slurmstepd-[^ ]* //'")
     assert lines(output) == lines(f"""
         ann ann yes /work image/
         kept
@@ -122,7 +125,9 @@ def test_sbatch_salloc_and_srun_alone(lab):
             "yes input", "argument", "/bin", "/work", "yes"]
 
 
-def test_she_mounts_what_she_can_open(lab):
+@pytest.fixture(scope="module", name="places")
+def make_places(lab):
+    """A directory that only her group opens, and one of bob's with an open directory inside."""
     team, closed = pathlib.Path(lab.cluster.path("team")), pathlib.Path(lab.secure.home("bob"), "closed")
     (closed / "open").mkdir(parents=True)
     team.mkdir()
@@ -130,6 +135,11 @@ def test_she_mounts_what_she_can_open(lab):
     for path, uid, gid, mode in (team, 0, TEAM, 0o770), (closed, UIDS["bob"], UIDS["bob"], 0o700):
         os.chown(path, uid, gid)
         path.chmod(mode)
+    return team, closed
+
+
+def test_she_mounts_what_she_can_open(lab, places):
+    team, closed = places
     lab.write("ann", "mounts.sh", f"""#!/bin/bash
         step() {{ srun --container-image=./tools.sqsh --container-mounts="$@"; }}
         step {team}:/a/b:ro,tmpfs:/a,{team}/data sh -c 'cat /a/b/data {team}/data; touch /a/new /a/b/new'
@@ -246,3 +256,56 @@ def test_ranks_of_mpi_find_each_other(lab, mpi, option):
     output = lab.shell("ann", f"mpicc.{mpi} sum.c -o sum && srun -Q -n2 --mpi={option} --container-image=./tools.sqsh "
                        f"--container-mounts={mounts} ~/sum")
     assert output.count("sum 1 0\n") == 2, output
+
+
+# ---- the runtime oci ----
+
+def make_container(*paths):
+    return {"type": "MESOS", "runtime": "oci", "docker": {"image": "tools:1"},
+            "volumes": [{"hostPath": str(path), "containerPath": "/host%d" % i, "mode": "RW"} for i, path in enumerate(paths)]}
+
+
+def ask(lab, method, path, body=None):
+    answer = lab.secure.request("ann", method, path, body, to=lab.secure.service)
+    assert answer.status in (200, 201), answer.text
+    return answer.json()
+
+
+def test_a_job_of_the_runtime_oci_has_her_account_and_the_driver(lab):
+    home = lab.secure.home("ann")
+    look = ("echo $(id -u) $(id -un) $(id -Gn) $HOME $PWD $WHOSE $(cat /of-the-image) $LD_LIBRARY_PATH $(ls /usr/local/nvidia/lib64);"
+            "while read line; do case $line in Cap[PB]*|NoNew*) echo $line; esac; done </proc/self/status;"
+            "touch /new ~/of-job; until [ -e ~/go ]; do sleep 0.1; done")
+    job = lab.secure.mesos("ann", "job", "submit", "--image=tools:1", "--runtime=oci", "--gpus=1", "--", "sh", "-c", look).strip()
+    wait_for(lambda: os.path.exists(home + "/of-job"), 60, lambda: lab.secure.mesos("ann", "job", "runs", job))
+    assert os.stat(home + "/of-job").st_uid == UIDS["ann"]
+    [task] = [one["id"] for one in lab.secure.leader.get("/tasks").json()["tasks"] if one["state"] == "TASK_RUNNING"]
+    assert lab.secure.mesos("ann", "task", "exec", task, "--", "sh", "-c", "id -Gn; ls /new ~/of-job").split() == [
+        "ann", "team", "/new", home + "/of-job"]
+    lab.write("ann", "go", "")
+    lab.secure.mesos("ann", "job", "wait", job)
+    assert lines(lab.secure.mesos("ann", "job", "logs", job)) == [
+        f"{UIDS['ann']} ann ann team {home} /work image yes /usr/local/nvidia/lib64 libnvidia-ml.so.1",
+        "CapPrm: " + "0" * 16, "CapBnd: " + "0" * 16, "NoNewPrivs: 1"]
+
+
+def test_the_runtime_oci_opens_host_paths_with_her_rights(lab, places):
+    team, closed = places
+    ask(lab, "PUT", "/v2/apps/ann/web", {"cmd": "cat /host0/data >/host0/copy; sleep 1000", "cpus": 0.1, "mem": 32,
+                                         "container": {**make_container(team), "user": "root"}})
+    wait_for(lambda: (team / "copy").exists() and (team / "copy").read_text() == "of the team\n", 30,
+             lambda: ask(lab, "GET", "/v2/apps/ann/web")["app"].get("lastTaskFailure", "the app"))
+    assert (team / "copy").stat().st_uid == UIDS["ann"]
+    ask(lab, "DELETE", "/v2/apps/ann/web")
+
+    link = pathlib.Path(lab.secure.home("ann"), "to-bob")
+    link.symlink_to(closed / "open")
+    denied = [closed, closed / "open", closed / "absent", link]
+    causes = {**dict.fromkeys(denied, "Permission denied"), f"/proc/self/root{team}": "Too many levels", "/absent": "No such file"}
+    jobs = {path: ask(lab, "POST", "/v1/runs", {"run": {"cmd": "true", "container": make_container(path)}})["number"] for path in causes}
+    for path, job in jobs.items():
+        message = wait_ended(lab.secure.service, job)[0]["message"]
+        assert f"cannot open the host's path '{path}': {causes[path]}" in message
+
+    by_mesos_rules = {"cmd": "true", "container": {**make_container(team), "runtime": "mesos"}}
+    assert "host's path" in lab.secure.request("ann", "POST", "/v1/runs", {"run": by_mesos_rules}, to=lab.secure.service).text

@@ -28,7 +28,7 @@ def make_image(root, path):
     for pattern in LIBC.split():
         for library in pathlib.Path("/lib").glob("*-linux-gnu/" + pattern):
             shutil.copy(library, root / "lib64")
-    (root / "etc/environment").write_text("PATH=/bin\nLD_LIBRARY_PATH=/lib64\nPYTORCH_VERSION=2\nGLOO_SOCKET_IFNAME=lo\n")
+    (root / "etc/environment").write_text("PATH=/bin\nPYTHONHOME=/\nLD_LIBRARY_PATH=/lib64\nPYTORCH_VERSION=2\nGLOO_SOCKET_IFNAME=lo\n")
     subprocess.run(["mksquashfs", PYTORCH + "/bin", PYTORCH + "/lib", root / "etc", root / "lib64", path, "-quiet", "-no-progress",
                     "-all-root", "-noD", "-noF", "-no-duplicates", "-comp", "lzo"], check=True)
 

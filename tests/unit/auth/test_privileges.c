@@ -46,6 +46,11 @@ static const struct {
     {MESOS(VOLUME("/etc", "'host_path':'x'")), "absolute"},
     {MESOS(IMAGE "," VOLUME("/x", "'host_path':'/x'")), "host's path"},
     {MESOS(VOLUME("x", "'source':{'type':'HOST_PATH','host_path':{'path':'/x'}}")), "host's path"},
+    {MESOS(IMAGE ",'oci':{}," VOLUME("/x", "'host_path':'/x'")), NULL},
+    {MESOS("'oci':{}," VOLUME("x", "'host_path':'/x'")), "host's path"},
+    {MESOS(IMAGE ",'oci':{}," VOLUME("x", "'source':{'type':'HOST_PATH','host_path':{'path':'/"
+                                          "x','mount_propagation':{'mode':'BIDIRECTIONAL'}}}")),
+     "propagation"},
     {MESOS(VOLUME("x", "'source':{'type':'DOCKER_VOLUME','docker_volume':{'name':'x'}}")),
      "external"},
     {MESOS(VOLUME("x", "'source':{'type':'NAMED_VOLUME','named_volume':{'persistence_id':'v'}}")),

@@ -125,11 +125,14 @@ static int read_host_path(struct container *container, const Mesos__V1__Volume *
                          "Volumes in ContainerInfo is not supported: the isolator "
                          "'filesystem/linux' must be used for those of type HOST_PATH");
     }
-    return strcmp(path, volume->container_path) == 0 && !is_bidirectional(volume) &&
-                   volume->mode != MESOS__V1__VOLUME__MODE__RO &&
-                   container_wants_image(container) == NULL
-               ? 0 // it is visible at that path already
-               : add_volume(container, volume, CONTAINER_MOUNT_HOST, path, err);
+    if (strcmp(path, volume->container_path) == 0 && !is_bidirectional(volume) &&
+        volume->mode != MESOS__V1__VOLUME__MODE__RO && container_wants_image(container) == NULL)
+        return 0; // it is visible at that path already
+    int code = add_volume(container, volume, CONTAINER_MOUNT_HOST, path, err);
+    if (code == 0)
+        container->mounts[container->mount_count - 1].is_of_oci =
+            container_oci_of(container->spec->info) != NULL;
+    return code;
 }
 
 static int read_sandbox_path(struct container *container, const Mesos__V1__Volume *volume,
@@ -370,6 +373,10 @@ static int enter(struct container *container, struct buf *order, struct error *e
     for (size_t i = 0; i < container->mount_count; i++) {
         const struct container_mount *mount = &container->mounts[i];
         const char *base = "";
+        if (mount->is_shared && places_is_of_owner(container, mount))
+            return error_set(
+                err, -EPERM,
+                "With the runtime 'oci', only root's tasks have BIDIRECTIONAL volumes");
         if (mount->is_link && mount->from != CONTAINER_MOUNT_KEPT)
             continue;
         if (mount->from == CONTAINER_MOUNT_KEPT) {
@@ -384,6 +391,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
                         (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
                             (mount->is_shared ? ORDER_MOUNT_SHARED : 0) |
                             (mount->is_link ? ORDER_MOUNT_LINKED : 0) |
+                            (places_is_of_owner(container, mount) ? ORDER_MOUNT_OF_OWNER : 0) |
                             (is_filled(container, mount) ? ORDER_MOUNT_FILLED : 0));
     }
     return 0;

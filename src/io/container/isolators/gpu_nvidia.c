@@ -2,7 +2,8 @@
 //
 // Gives whole NVIDIA GPUs to containers with the resource `gpus`: it allows the devices in the
 // cgroup, and creates them in an image's /dev. An image with the label com.nvidia.volumes.needed
-// or the variable NVIDIA_VISIBLE_DEVICES also gets the driver's files at /usr/local/nvidia.
+// or the variable NVIDIA_VISIBLE_DEVICES also gets the driver's files at /usr/local/nvidia. With
+// the runtime `oci`, every image does.
 //
 // mesos-gpus lists the GPUs at start, in its own process because the driver's library may hang or
 // crash. gpu_numbers.c assigns them.
@@ -26,11 +27,10 @@ enum { FILES_MAX = 256, REPORT_SIZE_MAX = 256 * 1024 };
 
 #define LABEL "com.nvidia.volumes.needed"
 #define UVM_DEVICE "/dev/nvidia-uvm"
-#define DRIVER_DIRECTORY "/usr/local/nvidia"
 #define TIMEOUT_NS (60 * NS_PER_S)
 
 struct driver_file {
-    const char *name; // beneath DRIVER_DIRECTORY
+    const char *name; // beneath GPU_DRIVER_DIRECTORY
     const char *path;
 };
 
@@ -239,12 +239,15 @@ static int enter(struct container *container, struct buf *order, struct error *e
         return 0;
     for (size_t i = 0; i < count; i++)
         container_put_device(&devices[i], order);
-    if (count == 0 || !needs_driver(container))
+    if (count == 0 || (container->is_oci ? container->spec->is_session : !needs_driver(container)))
         return 0;
-    add_directory(container, "PATH", DRIVER_DIRECTORY "/bin");
-    add_directory(container, "LD_LIBRARY_PATH", DRIVER_DIRECTORY "/lib64");
+    container->has_gpu_driver = true;
+    if (!container->is_oci) { // else these would be the executor's variables
+        add_directory(container, "PATH", GPU_DRIVER_DIRECTORY "/bin");
+        add_directory(container, "LD_LIBRARY_PATH", GPU_DRIVER_DIRECTORY "/lib64");
+    }
     for (size_t i = 0; i < gpus->file_count; i++) {
-        AUTO_FREE char *target = mem_printf(DRIVER_DIRECTORY "/%s", gpus->files[i].name);
+        AUTO_FREE char *target = mem_printf(GPU_DRIVER_DIRECTORY "/%s", gpus->files[i].name);
         order_put_mount(order, "", gpus->files[i].path, container->spec->sandbox, target,
                         ORDER_MOUNT_READ_ONLY);
     }

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/isolators/gpus.h"
 #include "container/isolators/isolator.h"
 #include "container/oci/accounts.h"
 #include "container/oci/oci.h"
@@ -22,7 +23,7 @@
 #include "model/volume_path.h"
 #include "wire/wire.h"
 
-enum { SHM_SIZE_DEFAULT = 64 << 20 };
+enum { SHM_SIZE_DEFAULT = 64 << 20, SYSTEM_UID_COUNT = 500 };
 _Static_assert((int)OCI_ID_COUNT == ID_RANGE_SIZE, "a container has one range of ids");
 
 // The filter that was compiled last. Nearly all containers have the same capabilities.
@@ -75,8 +76,6 @@ static int check(struct container *container, struct error *err)
         return error_set(err, -EINVAL,
                          "The runtime 'oci' needs a range of ids, and the master has given none. "
                          "Upgrade the masters");
-    if (oci->as_owner)
-        return isolation_lacks(err, "Jobs in images are");
     if (oci->working_dir != NULL && oci->working_dir[0] != '/' && oci->working_dir[0] != '\0')
         return error_set(err, -EINVAL, "The working directory '%s' is not absolute",
                          oci->working_dir);
@@ -88,6 +87,13 @@ static int check(struct container *container, struct error *err)
     return containerizer_isolates(container->owner, "namespaces/ipc")
                ? 0
                : isolator_namespaces_ipc.check(container, err);
+}
+
+// Root's jobs stay in the range of ids, as the image's root.
+static bool runs_as_owner(const struct container *container)
+{
+    return !container->spec->is_session && container->spec->info->oci->as_owner &&
+           container->user != NULL && container->user->uid != 0;
 }
 
 // ---- files that the agent writes ----
@@ -159,6 +165,42 @@ static bool is_of_host(const char *variable)
     return false;
 }
 
+static const char *find_value(const struct container *container, const char *name)
+{
+    const struct container_spec *spec = container->spec;
+    const Meseta__ImageRuntime *runtime = container->image->runtime;
+    const char *start = arena_printf(spec->arena, "%s=", name), *value = NULL;
+    if (is_given(spec->command, start))
+        return variables_get(spec->environment, name);
+    for (size_t i = 0; i < runtime->n_env; i++)
+        if (text_starts_with(runtime->env[i], start))
+            value = runtime->env[i] + strlen(start);
+    return value;
+}
+
+static void put_directory(const struct container *container, const char *name, const char *usual,
+                          const char *directory, struct buf *order)
+{
+    const char *list = find_value(container, name);
+    list = list != NULL ? list : usual;
+    if (strstr(list, directory) == NULL)
+        order_put_text(order, ORDER_OCI_VARIABLE,
+                       arena_printf(container->spec->arena, "%s=%s%s%s", name, list,
+                                    list[0] != '\0' ? ":" : "", directory));
+}
+
+static void put_login(const struct container *container, struct buf *order)
+{
+    const struct container_spec *spec = container->spec;
+    const char *const pairs[][2] = {
+        {"HOME", container->user->home}, {"USER", spec->user}, {"LOGNAME", spec->user}};
+    for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
+        const char *pair = arena_printf(spec->arena, "%s=%s", pairs[i][0], pairs[i][1]);
+        if (!is_given(spec->command, pair))
+            order_put_text(order, ORDER_OCI_VARIABLE, pair);
+    }
+}
+
 // The task's variables are meant for the image. On the host, one such as LD_LIBRARY_PATH could lead
 // to a file that the container has put into the sandbox.
 static void keep_for_executor(struct container_spec *spec)
@@ -186,6 +228,12 @@ void oci_put_variables(struct container *container, struct buf *order)
     AUTO_FREE char *sandbox =
         mem_printf("MESOS_SANDBOX=%s", container->owner->options.sandbox_directory);
     order_put_text(order, ORDER_OCI_VARIABLE, sandbox);
+    if (runs_as_owner(container))
+        put_login(container, order);
+    if (container->has_gpu_driver) {
+        put_directory(container, "PATH", ORDER_PATH_DEFAULT, GPU_DRIVER_DIRECTORY "/bin", order);
+        put_directory(container, "LD_LIBRARY_PATH", "", GPU_DRIVER_DIRECTORY "/lib64", order);
+    }
     if (spec->is_command_task)
         keep_for_executor(spec);
 }
@@ -307,6 +355,32 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
     return 0;
 }
 
+// It follows ORDER_OCI, and comes before the task's own volumes, which may replace the home.
+static void put_owner(const struct container *container, struct buf *order)
+{
+    const struct container_spec *spec = container->spec;
+    const struct user *user = container->user;
+    if (user == NULL || user->uid == 0)
+        return;
+    int64_t *groups = arena_calloc(spec->arena, user->group_count + 1, sizeof(*groups));
+    size_t count = 1;
+    groups[0] = user->gid;
+    for (size_t i = 0; i < user->group_count; i++)
+        if (user->groups[i] != user->gid)
+            groups[count++] = user->groups[i];
+    order_put_numbers(order, ORDER_OCI_GROUPS, groups, count);
+    if (!runs_as_owner(container))
+        return;
+    order_put_text(order, ORDER_OCI_ACCOUNT,
+                   arena_printf(spec->arena, "%s:x:%u:%u::%s:/bin/sh\n", spec->user, user->uid,
+                                user->gid, user->home));
+    // A system user's home, such as /usr/sbin, would hide the image's programs.
+    const char *home = volume_path_clean(spec->arena, user->home);
+    if (home[0] == '/' && home[1] != '\0' && user->uid >= SYSTEM_UID_COUNT)
+        order_put_mount(order, "", home, spec->sandbox, home,
+                        ORDER_MOUNT_OF_OWNER | ORDER_MOUNT_OPTIONAL);
+}
+
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     struct container_spec *spec = container->spec;
@@ -325,10 +399,14 @@ static int enter(struct container *container, struct buf *order, struct error *e
         return code;
     if (spec->is_command_task)
         tell_executor(container);
-    put_setting(order, ORDER_OCI_USER, spec->info->oci->user, runtime->user);
+    put_setting(order, ORDER_OCI_USER, spec->info->oci->as_owner ? "0" : spec->info->oci->user,
+                runtime->user);
     put_setting(order, ORDER_OCI_DIRECTORY, spec->info->oci->working_dir, runtime->workingdir);
     put_image_volumes(container, order);
-    return put_namespaces(container, capabilities, order, err);
+    code = put_namespaces(container, capabilities, order, err);
+    if (code == 0)
+        put_owner(container, order);
+    return code;
 }
 
 static void stop(struct containerizer *c)
