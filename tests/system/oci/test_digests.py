@@ -1,78 +1,33 @@
 # SPDX-License-Identifier: Apache-2.0
 """With the runtime oci, a deploy or a job array runs one image, a pull shows its progress, and a bad image is named."""
 
-import base64
 import json
 import os
 import pathlib
-import threading
 
 import pytest
 
 import imaged
 from cli import Cli
 from harness import ROOT, wait_for
+from lib.private_registry import BASE, PrivateRegistry
 from marathon_service import Marathon
-from registry import OCI, digest, make_layer, save
-from test_images import StandIn
+from registry import digest, save
 
 pytestmark = pytest.mark.root
 
-LOGIN = base64.b64encode(b"jane:secret").decode()
-BASE = imaged.make_base()
 SMALL = {"cpus": 0.1, "mem": 32, "upgradeStrategy": {"minReadySeconds": 0}, "taskKillGracePeriodSeconds": 0}
 TELL = "cat /release; exec sleep 1000"
 
 
-class PrivateRegistry:
-    """Has the repository `app`, and needs a login. While `gate` is closed, the base layer stops halfway."""
-
-    def __init__(self):
-        self.server = StandIn({})
-        self.gate = threading.Event()
-        self.gate.set()
-        self.login = json.dumps({"auths": {self.server.address: {"auth": LOGIN}}})
-
-    def add(self, path, data):
-        def answer(request):
-            if request.headers.get("Authorization") != "Basic " + LOGIN:
-                request.answer(401, WWW_Authenticate='Basic realm="images"')
-                return
-            request.send_response(200)
-            request.send_header("Content-Length", str(len(data)))
-            request.end_headers()
-            request.wfile.write(data[:len(data) // 2])
-            if data is BASE:
-                self.gate.wait(50)
-            request.wfile.write(data[len(data) // 2:])
-        self.server.answers["/v2/app/" + path] = answer
-
-    def push(self, release, architecture=None, **runtime):
-        """Moves the tag `latest`, and returns the digest."""
-        config = json.dumps({"architecture": architecture, "os": "linux", "config": {"Env": ["PATH=/bin"], **runtime}}).encode()
-        parts = [config, BASE, make_layer([("release", release + "\n")])]
-        for part in parts:
-            self.add("blobs/" + digest(part), part)
-        named = [{"digest": digest(part), "size": len(part)} for part in parts]
-        manifest = json.dumps({"schemaVersion": 2, "mediaType": OCI[0], "config": named[0], "layers": named[1:]}).encode()
-        for version in ("latest", digest(manifest)):
-            self.add("manifests/" + version, manifest)
-        return digest(manifest)
-
-    def count(self, path):
-        return self.server.asked.count(("/v2/app/" + path, "Basic " + LOGIN))
-
-
 @pytest.fixture
 def registry():
-    made = PrivateRegistry()
-    yield made
-    made.gate.set()
-    made.server.close()
+    with PrivateRegistry() as made:
+        yield made
 
 
 def start_agent(cluster, master, registry, name, **flags):
-    return imaged.start_agent(cluster, master, "http://" + registry.server.address, hostname=name,
+    return imaged.start_agent(cluster, master, "http://" + registry.address, hostname=name,
                               docker_store_dir=cluster.path("store-" + name), **flags)
 
 
@@ -116,7 +71,7 @@ def test_all_instances_of_a_deploy_have_one_image(cluster, master, registry):
     assert "Pulling layer 1 of 2 of 'app': " in info and f" of {len(BASE) / 1e6:.1f} MB" in info and first in info, info
     registry.gate.set()
     expect("one", "one")
-    assert registry.count("manifests/latest") == registry.count("blobs/" + digest(BASE)) == 1
+    assert registry.asked.count("manifests/latest") == registry.asked.count("blobs/" + digest(BASE)) == 1
 
     second = registry.push("two")
     service.kill()
@@ -125,7 +80,7 @@ def test_all_instances_of_a_deploy_have_one_image(cluster, master, registry):
     assert "mesos app restart /web" in deploy(cluster, mesos, app, "--wait")
     service.change("PUT", "/v2/apps/web", {"instances": 3})
     expect("one", "one", "one")
-    assert registry.count("manifests/" + first) == 1  # the new node
+    assert registry.asked.count("manifests/" + first) == 1  # the new node
 
     assert mesos("app", "restart", "web", "--wait").returncode == 0
     expect("two", "two", "two")
