@@ -24,7 +24,7 @@ BASE = ["definition", "state", "instances", "agents", "volumes", "recovery", "sc
 ROOMS = {
     "definition": ([], ALL),
     "state": (BASE[:1], ALL),
-    "instances": (BASE[:2], "amounts.h app.h health.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h"),
+    "instances": (BASE[:2], "amounts.h app.h digests.h health.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h"),
     "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h presence.h room.h"),
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
