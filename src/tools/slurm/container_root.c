@@ -185,8 +185,9 @@ static int open_source(struct tree *tree, struct error *err)
     const struct container_mount *mount = &tree->mount;
     unsigned depth = mount->is_flat ? 0 : AT_RECURSIVE;
     // Opening a directory lets an automounter mount it.
-    AUTO_CLOSE int opened =
+    int opened =
         mount->source != NULL ? open(mount->source, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    fd_close_at(&opened);
     tree->fd = mount->source == NULL ? make_tmpfs()
                                      : (int)syscall(SYS_open_tree, AT_FDCWD, mount->source,
                                                     OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | depth);
