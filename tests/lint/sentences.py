@@ -22,6 +22,8 @@ FORMATS = {
     ("warnings.c", "docker_options"): "a list of names",
     ("logger.c", "allowed"): "a list of names",
     ("gpu_nvidia.c", "lost %u"): "the protocol of mesos-gpus",
+    ("images.c", "PULL_DIGEST_LINE"): "the protocol of mesos-image",
+    ("runtime.c", "GUARD"): "a mark in a stored definition",
     ("flags.c", "EMPTY_FOLDER"): "a mark in a row of flags",
 }
 
