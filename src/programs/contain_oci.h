@@ -72,6 +72,8 @@ void contain_owner_take_record(const struct order_record *record);
 // Returns a tree of a host's path, which is opened with the owner's rights. If she cannot open it,
 // it exits, or returns -1 if the path `is_optional`.
 int contain_owner_copy_mounts(const char *path, bool is_optional);
+// contain_place, for a root in which such trees may be mounted. Then the container's root does it.
+int contain_owner_place(int root, const char *path, bool is_directory);
 // With `account`: writes the owner and her groups into the image, before anything is mounted there.
 void contain_owner_add_account(int root);
 // With `account`: takes the owner's ids, instead of entering the user namespace.

@@ -112,7 +112,7 @@ void contain_add_image_volumes(void)
     for (struct order_reader order = contain_oci.order; order_next(&order, &record) > 0;) {
         if (record.tag != ORDER_OCI_VOLUME)
             continue;
-        int fd = contain_place(root, record.data, true);
+        int fd = contain_owner_place(root, record.data, true);
         contain_bind_place(fd, fd, false, record.data);
         close(fd);
     }

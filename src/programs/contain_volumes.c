@@ -9,6 +9,9 @@
 //   3. Sources in the sandbox are copied. So they show the volumes of step 2.
 //   4. The caller enters the root, and mounts /proc, /sys and /dev.
 //   5. All other volumes are mounted.
+//
+// Root opens and creates the paths of steps 2 and 3. So a host's path that the task's owner has
+// opened waits for step 5, whose paths are resolved with her rights.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -161,7 +164,7 @@ void contain_fill_sandbox(const char *sandbox, const char *inside)
         const char *rest = seen != NULL ? below(volume->path, seen) : NULL;
         // A volume inside one of step 5 has to wait for that.
         volume->is_early = rest != NULL && rest[0] != '\0' && volume->tree >= 0 &&
-                           strstr(volume->path, "/../") == NULL &&
+                           !volume->mount.is_of_owner && strstr(volume->path, "/../") == NULL &&
                            (outer == NULL || outer->is_early || outer->is_special);
         if (volume->is_early)
             attach(volume, contain_place_beneath(sandbox, rest, S_ISDIR(volume->shown.st_mode)));
@@ -225,7 +228,7 @@ void contain_show_volumes(void)
         if (volume->mount.is_filled && !volume->mount.is_read_only)
             contain_fill_volume(root, volume->path, volume->tree);
         if (list.has_image)
-            attach(volume, contain_place(root, volume->path, S_ISDIR(volume->shown.st_mode)));
+            attach(volume, contain_owner_place(root, volume->path, S_ISDIR(volume->shown.st_mode)));
         else
             attach_on_host(volume);
     }

@@ -281,9 +281,11 @@ static void add_volume(const struct contain_mount *mount, int64_t options)
         contain_add_volume(mount, -1);
         return;
     }
+    struct contain_mount of_owner = *mount;
+    of_owner.is_of_owner = true;
     int tree = contain_owner_copy_mounts(mount->source, (options & ORDER_MOUNT_OPTIONAL) != 0);
     if (tree >= 0)
-        contain_add_volume(mount, tree);
+        contain_add_volume(&of_owner, tree);
 }
 
 static bool take_mount_record(struct plan *plan, const struct order_record *record)
