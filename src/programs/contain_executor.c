@@ -6,10 +6,15 @@
 //   supervisor --- executor -+- first process   process 1 of the container; becomes the program
 //                            +- spawner         in all namespaces but that of pids; starts checks
 //
+// Process 1 gets no signal for which it has no handler. So in a job, a third child is process 1,
+// the *init*. The first process is then process 2, and the executor still sees how it ends.
+//
 // The executor cannot join the container itself, since the host's root owns its namespaces.
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -130,6 +135,51 @@ static _Noreturn void be_spawner(pid_t first)
     _exit(0);
 }
 
+// ---- a job's init ----
+
+static void on_child(int signal)
+{
+    (void)signal;
+}
+
+// It reaps orphans, and ends after the program and the last orphan. `start` closes when the first
+// process exists. The container cannot trace it, and the executor can kill it.
+static _Noreturn void be_init(int start)
+{
+    const struct contain_oci *c = &contain_oci;
+    sigset_t all, none;
+    sigfillset(&all);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    signal(SIGCHLD, on_child);
+    if (setgroups(0, NULL) < 0 || setresgid(c->root_gid, c->root_gid, c->root_gid) < 0 ||
+        setresuid(c->root_uid, c->root_uid, c->root_uid) < 0 || prctl(PR_SET_DUMPABLE, 0UL) < 0 ||
+        prctl(PR_SET_PDEATHSIG, SIGKILL + 0UL) < 0 || dup2(start, STDIN_FILENO) < 0 ||
+        syscall(SYS_close_range, STDOUT_FILENO, ~0U, 0) < 0)
+        contain_fail("Failed to start the container's process 1", NULL);
+    (void)!read(STDIN_FILENO, &(char){0}, 1);
+    struct pollfd program = {.fd = (int)syscall(SYS_pidfd_open, 2, 0), .events = POLLIN};
+    while (program.fd >= 0 && ppoll(&program, 1, NULL, &none) < 0 && errno == EINTR)
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            continue;
+    while (wait(NULL) > 0)
+        continue;
+    _exit(0);
+}
+
+// Returns a descriptor to close in both processes after the next fork.
+static int start_init(void)
+{
+    int ends[2];
+    pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+    if (pid < 0)
+        contain_fail("Failed to start the container's process 1", NULL);
+    if (pid == 0)
+        be_init(ends[0]);
+    close(ends[0]);
+    return ends[1];
+}
+
 // ---- the executor ----
 
 // Returns the child's pid in the parent, which keeps `ends[0]` across its exec.
@@ -152,7 +202,10 @@ char *contain_split_executor(void)
     int own = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
     if (own < 0 || unshare(CLONE_NEWPID) < 0)
         contain_fail("Failed to make a namespace of process numbers", NULL);
+    int init = contain_oci.has_init ? start_init() : -1;
     pid_t first = fork_with_socket(first_ends);
+    if (init >= 0)
+        close(init);
     if (first == 0)
         return NULL;
     if (setns(own, CLONE_NEWPID) < 0)

@@ -294,11 +294,13 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
     task_checks_stop(e->one.checks);
     if (FRAMEWORK_HAS(e->one.capabilities, TASK_KILLING_STATE))
         one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_KILLING);
-    // This is for tasks that stop their own children in order, such as a Kubernetes node.
-    if (e->oci.pid > 0) {
+    // A job in an image ends as any other job. A terminal's leader would be held for the init.
+    bool is_job = e->oci.pid > 0 && t->task->container->oci->as_owner && !has_terminal(t->task);
+    if (e->oci.pid > 0 && !is_job) {
         log_info("Sending signal %d to pid %d", e->oci.stop_signal, (int)e->pid);
         kill(e->pid, e->oci.stop_signal);
     } else if (has_variable(t->task->command, "MESOS_SIGTERM_TO", "first")) {
+        // This is for tasks that stop their own children in order, such as a Kubernetes node.
         log_info("Sending SIGTERM to pid %d", (int)e->pid);
         kill(e->pid, SIGTERM);
     } else {

@@ -120,6 +120,7 @@ enum order_oci_option {
     ORDER_OCI_HAS_EXECUTOR = 1, // ORDER_FILE is a command executor, which stays on the host
     ORDER_OCI_HAS_TERMINAL = 2,
     ORDER_OCI_LACKS_CHECKS = 4, // that executor will run no command check
+    ORDER_OCI_HAS_INIT = 8,     // that executor's program is process 2
 };
 // The supervisor of such a container keeps its order here. Sessions take their settings from it.
 enum { ORDER_KEPT_FD = 41 };

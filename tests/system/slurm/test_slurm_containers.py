@@ -289,6 +289,33 @@ def test_a_job_of_the_runtime_oci_has_her_account_and_the_driver(lab):
         "CapPrm: " + "0" * 16, "CapBnd: " + "0" * 16, "NoNewPrivs: 1"]
 
 
+def test_a_job_of_the_runtime_oci_ends_by_sigterm(lab):
+    script = "(trap 'sleep 0.2; echo child; exit' TERM; touch ~/waits; while sleep 0.1; do :; done) 2>/dev/null & exec sleep 1000"
+    run = {"args": ["sh", "-c", script], "container": make_container(), "taskKillGracePeriodSeconds": 600}
+    job = ask(lab, "POST", "/v1/runs", {"run": run})["number"]
+    lab.shell("ann", f"await 'ls waits'; scancel {job}")
+    wait_ended(lab.secure.service, job)
+    assert lab.secure.mesos("ann", "job", "logs", str(job)) == "child\n"
+
+
+@pytest.mark.parametrize("outer", ["/host", "host"])
+def test_the_runtime_oci_makes_mount_points_with_her_rights(lab, places, outer):
+    team, closed = places
+    (closed / "open").chmod(0o777)
+
+    def run(path, inner):
+        container = make_container(path, team)
+        container["volumes"][0]["containerPath"], container["volumes"][1]["containerPath"] = outer, f"{outer}/{inner}"
+        return wait_ended(lab.secure.service, ask(lab, "POST", "/v1/runs", {"run": {"cmd": "true", "container": container}})["number"])[0]
+
+    top = pathlib.Path(lab.cluster.path())
+    for point in closed / "open" / "new", top / "new":
+        end = run(top, point.relative_to(top))
+        assert not point.exists() and "Permission denied" in end["message"], end
+    assert run(team, "point")["state"] == "COMPLETED" and (team / "point").stat().st_uid == UIDS["ann"]
+    (team / "point").rmdir()
+
+
 def test_the_runtime_oci_opens_host_paths_with_her_rights(lab, places):
     team, closed = places
     ask(lab, "PUT", "/v2/apps/ann/web", {"cmd": "cat /host0/data >/host0/copy; sleep 1000", "cpus": 0.1, "mem": 32,

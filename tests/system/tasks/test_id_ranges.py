@@ -86,7 +86,7 @@ def test_a_members_work_waits_for_an_able_node(secure, images):
     machine.start_door()
     agent = machine.start_agent(image_providers="docker", isolation="filesystem/linux", launcher="linux", docker_registry=images,
                                 launcher_dir=find_programs(secure.cluster))
-    wait_for(lambda: "pending" not in secure.mesos("ann", "job", "info", submitted.stdout.strip()), 30, "the launch of the job")
+    assert secure.run("ann", "mesos", "job", "wait", submitted.stdout.strip()).returncode == 0
     wait_for(lambda: secure.request("ann", "GET", "/v2/apps/web", to=secure.service).json()["app"]["tasksRunning"], 30, "the app")
     ranges = {user["name"]: user.get("oci_ids") for user in json.loads(secure.mesos("admin", "user", "list", "-o", "json"))}
     assert ranges["bob"] is None and ranges["ann"] in secure.mesos("admin", "user", "list")

@@ -349,7 +349,8 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
         [ORDER_OCI_SHM_SIZE] = SHM_SIZE_DEFAULT,
         [ORDER_OCI_OPTIONS] = (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
                               (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0) |
-                              (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS),
+                              (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS) |
+                              (oci->as_owner ? ORDER_OCI_HAS_INIT : 0),
     };
     order_put_numbers(order, ORDER_OCI, numbers, ARRAY_COUNT(numbers));
     return 0;
