@@ -235,6 +235,8 @@ const struct slurm_option slurm_job_options[] = {
     {"use-min-nodes", 0, SLURM_SWITCH, .help = "take the least of a range of nodes, as always",
      LATER},
     {"verbose", 'v', SLURM_SWITCH, HINT},
+    {"volume", 0, SLURM_LIST, .help = "NAME:PATH[:ro]: mount a volume at $MESOS_SANDBOX/PATH",
+     .only = "sbatch", LATER},
     {"wait", 'W', SLURM_SWITCH, .help = "wait for the job, and return its exit code",
      .only = "sbatch", .variable = "SBATCH_WAIT"},
     {"wait", 'W', SLURM_VALUE, .help = "end all tasks so many seconds after the first has ended",

@@ -20,6 +20,7 @@
 #include "base/text.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
+#include "cli/service/cli_runs.h"
 #include "model/gpu_variables.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
@@ -764,6 +765,9 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         r = put_array(&job, spec, err);
     if (r == 0)
         r = put_dependency(&job, err);
+    struct words volumes = slurm_option_list(&s->options, "volume");
+    for (size_t i = 0; i < volumes.count && r == 0; i++)
+        r = cli_run_add_volume(s->arena, job.run, volumes.items[i], err);
     if (r == 0)
         r = resolve_names(&job, err);
     if (r == 0)

@@ -25,7 +25,7 @@ class Lab:
         os.mkdir(self.cluster.path("driver"))
         mock_gpus.build_library(self.cluster.path("driver"))
         self.variables = {"LD_LIBRARY_PATH": self.cluster.path("driver")}
-        secure.start(agents=0, services=True, people=("ann", "bob"),
+        secure.start(agents=0, services=True, people=("ann", "bob"), service_flags={"mesos_role": "services"},
                      master_flags={"allocation_interval": "50ms", "filter_gpu_resources": "false"})
         self.agents = [self.add_agent("127.0.0.%d" % i, registry) for i in (2, 3)]
         wait_for(lambda: self.shell("ann", "sinfo -h -o %D") == "2\n", what="both nodes")

@@ -215,6 +215,7 @@ def test_a_bad_image_is_named(lab):
     ("srun --container-image=a --container-writable --container-readonly true", "contradict each other"),
     ("srun --container-image=a --container-name=a:no_exec true", "':no_exec' is not supported"),
     ("srun --container-image=a --container-save=a.sqsh true", "images are not built here"),
+    ("sbatch --volume=/data:data --wrap true", "a volume's name, and no directory"),
     ("printf '#!/bin/sh\\n#SBATCH --container-image=example.org#a\\n' | sbatch", "write example.org/IMAGE"),
 ])
 def test_options_that_are_refused(lab, command, error):

@@ -231,10 +231,10 @@ static int add_file(struct order *o, const char *path, struct error *err)
     return 0;
 }
 
-// "NAME:PATH", perhaps followed by ":ro" or ":rw". The service checks the name.
-static int add_volume(const struct order *o, const char *text, struct error *err)
+int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text,
+                       struct error *err)
 {
-    char *mode = arena_strdup(o->cli->arena, text);
+    char *mode = arena_strdup(arena, text);
     const char *name = strsep(&mode, ":"), *path = strsep(&mode, ":");
     if (name == NULL || name[0] == '\0' || strchr(name, '/') != NULL || path == NULL ||
         path[0] == '\0' || (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
@@ -242,12 +242,14 @@ static int add_volume(const struct order *o, const char *text, struct error *err
                          "--volume: '%s' is nothing like results:data or results:/data:ro. The "
                          "first part is a volume's name, and no directory",
                          text);
-    struct json_tree *list = json_tree_find(o->run, "volumes");
-    list = list != NULL ? list : add_member(o, o->run, "volumes", JSON_TREE_ARRAY);
-    struct json_tree *entry = add_member(o, list, NULL, JSON_TREE_OBJECT);
-    json_tree_set(entry, "volume", text_of(o, name));
-    json_tree_set(entry, "containerPath", text_of(o, path));
-    json_tree_set(entry, "mode", text_of(o, text_is_equal(mode, "ro") ? "RO" : "RW"));
+    if (!json_tree_has(run, "volumes"))
+        json_tree_set(run, "volumes", json_tree_new(arena, JSON_TREE_ARRAY, NULL));
+    struct json_tree *entry = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(entry, "volume", json_tree_new(arena, JSON_TREE_TEXT, name));
+    json_tree_set(entry, "containerPath", json_tree_new(arena, JSON_TREE_TEXT, path));
+    json_tree_set(entry, "mode",
+                  json_tree_new(arena, JSON_TREE_TEXT, text_is_equal(mode, "ro") ? "RO" : "RW"));
+    json_tree_add(json_tree_find(run, "volumes"), entry);
     return 0;
 }
 
@@ -273,7 +275,7 @@ static int add_repeated(struct order *o, struct error *err)
         } else if (strcmp(flag, "copy") == 0) {
             r = add_file(o, text, err);
         } else if (strcmp(flag, "volume") == 0) {
-            r = add_volume(o, text, err);
+            r = cli_run_add_volume(o->cli->arena, o->run, text, err);
         } else if (strcmp(flag, "fetch") == 0) {
             struct json_tree *artifact = add_member(o, artifacts, NULL, JSON_TREE_OBJECT);
             json_tree_set(artifact, "uri", text_of(o, text));

@@ -25,6 +25,9 @@ int cli_job_remove(struct cli *cli, struct error *err);
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
 int cli_run_update(struct cli *cli, struct error *err);
+// Adds "NAME:PATH", perhaps followed by ":ro" or ":rw", to `run`. The service checks the name.
+int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text,
+                       struct error *err);
 
 // ---- cli_runs.c ----
 // A job may have a number as its id. These tell the two apart, as in "run:17".
