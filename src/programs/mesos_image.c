@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 
 #include "api/api.h"
 #include "base/arena.h"
@@ -97,10 +98,9 @@ static bool is_public(const struct image_store *store, const char *name)
     return image_store_read(store, name, arena, &image, NULL) == 0 && !image->is_private;
 }
 
-static int pull_one(const struct options *options, const struct image_store *store,
-                    const char *name, struct error *err)
+static struct image_pull make_pull(const struct options *options, const char *name)
 {
-    const struct image_pull what = {
+    return (struct image_pull){
         .name = name,
         .registry = options->docker_registry,
         .configs = {options->image_config, options->docker_config},
@@ -108,6 +108,28 @@ static int pull_one(const struct options *options, const struct image_store *sto
         .stall_timeout_s = options->stall_timeout / 1000000000,
         .say = say,
     };
+}
+
+static int resolve(const struct options *options, char *const *names, size_t count,
+                   struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *digest = NULL;
+    if (count != 1)
+        return error_set(err, -EINVAL, "Which image? mesos-image resolve REGISTRY/NAME");
+    const struct image_pull what = make_pull(options, names[0]);
+    curl_global_init(CURL_GLOBAL_DEFAULT);
+    int r = image_resolve(&what, arena, &digest, err);
+    curl_global_cleanup();
+    if (r == 0)
+        puts(digest);
+    return r;
+}
+
+static int pull_one(const struct options *options, const struct image_store *store,
+                    const char *name, struct error *err)
+{
+    const struct image_pull what = make_pull(options, name);
     if (options->cached)
         (void)image_store_add_pinned(store, name, NULL); // otherwise it is pulled
     bool may_reuse = options->cached && (!options->for_member || is_public(store, name));
@@ -197,6 +219,7 @@ static const struct {
     const char *help;
 } commands[] = {
     {"pull", pull, "pull NAME ...    brings images into the store"},
+    {"resolve", resolve, "resolve NAME     prints the digest that a tag has in its registry"},
     {"list", list, "list             shows what is there"},
     {"prune", prune,
      "prune [NAME ...] removes all images but these and those that containers have"},
@@ -207,7 +230,7 @@ static int run(const struct options *options, char *const *words, size_t count, 
     for (size_t i = 0; count > 0 && i < ARRAY_COUNT(commands); i++)
         if (strcmp(words[0], commands[i].name) == 0)
             return commands[i].run(options, words + 1, count - 1, err);
-    return error_set(err, -EINVAL, "Expecting pull, list or prune; --help says more");
+    return error_set(err, -EINVAL, "Expecting pull, list, prune or resolve; --help says more");
 }
 
 int main(int argc, char **argv)
@@ -233,7 +256,8 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++)
         if (!text_starts_with(argv[i], "--"))
             words[count++] = argv[i];
-    if (r == 0 && options.places != NULL)
+    bool is_of_agent = r == 0 && options.places != NULL;
+    if (is_of_agent)
         signal(SIGHUP, SIG_IGN); // a reload may signal the agent's whole systemd unit
     if (r == 0) {
         r = run(&options, words, count, &err);
@@ -244,5 +268,5 @@ int main(int argc, char **argv)
     mem_free(words);
     if (r < 0)
         say("%s", err.text);
-    return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+    return r == -EHOSTDOWN && is_of_agent ? EX_TEMPFAIL : r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -18,6 +18,10 @@
 // With this variable and value, the executor leaves the image's HEALTHCHECK out.
 #define IMAGE_CHECK_VARIABLE "MESOS_IMAGE_HEALTHCHECK"
 #define IMAGE_CHECK_NONE "none"
+// With this variable, an image that is not `cached` may come from the node's store if its registry
+// does not answer. The value is the digest to take; any other value takes the node's copy of the
+// tag.
+#define IMAGE_FALLBACK_VARIABLE "MESOS_IMAGE_FALLBACK"
 
 enum { IMAGE_DIGEST_SIZE = sizeof("sha256:") + 64 };
 

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/variables.h"
 #include "container/container.h"
 #include "container/order_write.h"
 #include "container/secrets.h"
@@ -147,12 +148,36 @@ static bool take_image(struct container *container, struct container_image *one,
     return true;
 }
 
+// Returns false unless the task allows the node's copy while the registry does not answer.
+static bool want_stored_image(struct container *container, const struct error *err)
+{
+    struct container_image *one = find_missing(container);
+    struct arena *arena = container->spec->arena;
+    const char *digest = variables_get(container->spec->environment, IMAGE_FALLBACK_VARIABLE);
+    if (err->code != -EHOSTDOWN || digest == NULL || one->wanted->cached ||
+        !is_oci_root(container, one))
+        return false;
+    Mesos__V1__Image *stored = arena_dup(arena, one->wanted, sizeof(*stored));
+    stored->cached = true;
+    stored->docker = arena_dup(arena, stored->docker, sizeof(*stored->docker));
+    if (image_is_digest(digest))
+        stored->docker->name = arena_printf(arena, "%s@%s", stored->docker->name, digest);
+    log_warning(
+        "Container %s looks for this node's copy of '%s', since its registry does not answer",
+        container->id, stored->docker->name);
+    for (size_t i = 0; i < container->secret_count; i++)
+        if (container->secrets[i].logins_of == one->wanted)
+            container->secrets[i].logins_of = stored;
+    one->wanted = stored;
+    return true;
+}
+
 // Queues the container again instead of starting it: many may have waited for the same image.
 static void on_image(struct image_wait *wait, struct image *image, const struct error *err)
 {
     struct container *container = CONTAINER_OF(wait, struct container, image_wait);
     CHECK(container->magic == CONTAINER_MAGIC && container->state == CONTAINER_QUEUED);
-    if (image == NULL) {
+    if (image == NULL && !want_stored_image(container, err)) {
         AUTO_FREE char *named = mem_printf("image '%s'", container->pulling);
         if (strstr(err->text, named) != NULL)
             container_fail(container, "%s", err->text);
@@ -163,7 +188,7 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     env_timer_cancel(container->owner->env, &container->pull_timer);
     container_show_pull(container, NULL);
     container_report_pull(container, false);
-    if (take_image(container, find_missing(container), image, true))
+    if (image == NULL || take_image(container, find_missing(container), image, true))
         container_enqueue(container);
 }
 

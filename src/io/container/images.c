@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -431,6 +432,8 @@ static bool take_end(struct progress *progress, const struct program_result *res
     if (!is_done && WIFEXITED(result->status) && progress->last != NULL)
         error_set(err, -EIO, "%s", progress->last); // unless more lines follow
     take_lines(progress, result->errors, is_done ? NULL : err);
+    if (!is_done && WIFEXITED(result->status) && WEXITSTATUS(result->status) == EX_TEMPFAIL)
+        err->code = -EHOSTDOWN; // as from image_pull
     return is_done;
 }
 

@@ -82,6 +82,9 @@ struct container_build {
 
 // container_image.c. A registry's image is pulled, and a file is checked.
 int container_image_fetch(struct container_build *b, struct error *err);
+// Adds to a tag the digest that its registry has now. A file or a digest stays as it is.
+int container_image_pin(struct arena *arena, const char *image, const char **ret_pinned,
+                        struct error *err);
 // For a file, the first call comes before the new mount namespace, in which squashfuse must not
 // stay. The second comes after it, with the container's directory as the working directory.
 int container_image_start_fuse(struct container_build *b, struct error *err);

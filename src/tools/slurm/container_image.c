@@ -14,6 +14,7 @@
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -29,6 +30,7 @@
 enum { TEXT_SIZE_MAX = 4 << 20, FUSE_FD = 3 };
 
 #define FUSE_LOG "squashfuse.log"
+#define RESOLVE_TIMEOUT_NS (15 * NS_PER_S)
 
 // Returns NULL if the file cannot be read.
 static char *read_text(struct arena *arena, const char *path)
@@ -90,19 +92,16 @@ static int find_logins(const struct container_build *b, struct words *args, cons
     return 0;
 }
 
-// mesos-image tells its progress and its errors on the task's standard error.
-static int pull(const struct container_build *b, const char *store, const char *registry,
-                const char **ret_answer, struct error *err)
+// Runs mesos-image for the image, with the user's logins. `options` has its command, too.
+static int run_helper(const struct container_build *b, const struct words *options, int errors,
+                      int64_t timeout_ns, struct program_result *ret_result, struct error *err)
 {
     AUTO_FREE char *directory = path_own_directory();
     struct words args = {.arena = b->arena};
     const char *input = NULL;
     words_addf(&args, "%s/mesos-image", directory);
-    words_add(&args, "pull");
-    words_add(&args, "--show");
-    words_addf(&args, "--docker_store_dir=%s", store);
-    if (registry != NULL)
-        words_addf(&args, "--docker_registry=%s", registry);
+    WORDS_FOREACH (options, word)
+        words_add(&args, word);
     words_add(&args, b->source.reference);
     int r = find_logins(b, &args, &input, err);
     if (r < 0)
@@ -110,9 +109,49 @@ static int pull(const struct container_build *b, const char *store, const char *
     const struct program_order order = {.arguments = args.items,
                                         .input = input,
                                         .input_size = input != NULL ? strlen(input) : 0,
-                                        PROGRAM_FDS(PROGRAM_INPUT, PROGRAM_OUTPUT, STDERR_FILENO)};
+                                        .timeout_ns = timeout_ns,
+                                        PROGRAM_FDS(PROGRAM_INPUT, PROGRAM_OUTPUT, errors)};
+    return program_run(&order, ret_result, err);
+}
+
+int container_image_pin(struct arena *arena, const char *image, const char **ret_pinned,
+                        struct error *err)
+{
+    struct container_build b = {.arena = arena, .image = image};
+    int r = container_parse_image(arena, image, &b.source, err);
+    if (r < 0)
+        return r;
+    if (b.source.path != NULL || strchr(b.source.reference, '@') != NULL) {
+        *ret_pinned = image;
+        return 0;
+    }
+    const struct words options = words_split(arena, "resolve", ' ');
     AUTO_PROGRAM_RESULT struct program_result result = {0};
-    r = program_run(&order, &result, err);
+    r = run_helper(&b, &options, PROGRAM_ERRORS, RESOLVE_TIMEOUT_NS, &result, err);
+    if (r < 0)
+        return r;
+    if (result.end != PROGRAM_SUCCEEDED) {
+        struct words lines = words_split(arena, result.errors, '\n');
+        bool has_cause = WIFEXITED(result.status) && lines.count > 0;
+        return error_set(err, -EIO, "%s",
+                         has_cause ? lines.items[lines.count - 1] : "Its registry does not answer");
+    }
+    *ret_pinned = arena_printf(arena, "%s@%s", image, text_trim(result.output));
+    return 0;
+}
+
+// mesos-image tells its progress and its errors on the task's standard error.
+static int pull(const struct container_build *b, const char *store, const char *registry,
+                const char **ret_answer, struct error *err)
+{
+    struct words options = words_split(b->arena, "pull --show", ' ');
+    words_addf(&options, "--docker_store_dir=%s", store);
+    if (registry != NULL)
+        words_addf(&options, "--docker_registry=%s", registry);
+    if (strchr(b->source.reference, '@') != NULL) // a digest cannot move
+        words_add(&options, "--cached");
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    int r = run_helper(b, &options, STDERR_FILENO, 0, &result, err);
     if (r < 0)
         return r;
     if (result.end != PROGRAM_SUCCEEDED)

@@ -116,6 +116,22 @@ static struct words make_spec(struct slurm *s, const char *script, bool appends)
     return spec;
 }
 
+// The tasks of a job array may start days apart, and must have one image.
+static void pin_image(struct slurm *s, struct words *request)
+{
+    const char *image = words_get(request, "image"), *pinned;
+    struct error err;
+    if (image == NULL || !slurm_has(&s->options, "array") || slurm_has(&s->options, "test-only"))
+        return;
+    if (container_image_pin(s->arena, image, &pinned, &err) == 0)
+        words_putf(request, "image=%s", pinned);
+    else
+        slurm_say(s,
+                  "warning: the array's tasks may run different versions of the image, unless "
+                  "you name it as IMAGE@sha256:DIGEST. Its tag cannot be resolved here: %s",
+                  err.text);
+}
+
 // Without an image, the script runs on the node, and the options are the defaults of its sruns.
 static void put_container(struct slurm *s, const struct words *request, struct words *spec)
 {
@@ -180,6 +196,7 @@ static int submit(struct slurm *s, int64_t *ret_number, struct error *err)
     if (r != 0)
         return r;
     struct words spec = make_spec(s, script, needs.appends);
+    pin_image(s, &needs.container);
     put_container(s, &needs.container, &spec);
     r = slurm_submit(s, &needs,
                      path != NULL      ? basename(path)

@@ -16,6 +16,11 @@ BASE = imaged.make_base()
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         registry, path = self.server, self.path.removeprefix("/v2/app/")
+        if registry.is_down:
+            self.send_response(503)
+            self.send_header("Retry-After", "3600")
+            self.end_headers()
+            return
         is_known = self.headers.get("Authorization") == "Basic " + LOGIN
         data = registry.files.get(path, b"") if is_known else b""
         if is_known:
@@ -39,7 +44,7 @@ class PrivateRegistry(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.address = f"127.0.0.1:{self.server_port}"
-        self.files, self.asked = {}, []
+        self.files, self.asked, self.is_down = {}, [], False
         self.gate = threading.Event()
         self.gate.set()
         self.login = json.dumps({"auths": {self.address: {"auth": LOGIN}}})

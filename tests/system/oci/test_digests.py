@@ -89,6 +89,34 @@ def test_all_instances_of_a_deploy_have_one_image(cluster, master, registry):
     expect("one", "one", "one")
 
 
+def test_a_deploy_takes_the_nodes_copy_while_the_registry_is_down(cluster, master, registry):
+    start_agent(cluster, master, registry, "127.0.0.1", docker_config=registry.login)
+    service = Marathon(cluster, master, default_runtime="oci").start()
+    mesos = connect(cluster, master, service)
+    app = {"cmd": TELL, "container": {"docker": {"image": "app"}}}
+
+    def read(name):
+        return service.get("/v2/apps/" + name)["app"]
+
+    first = registry.push("one")
+    deploy(cluster, mesos, app, "--wait")
+    registry.is_down = True
+    deploy(cluster, mesos, {**app, "env": {"A": "b"}}, "--wait")
+    deploy(cluster, mesos, {**app, "id": "new"}, "--wait")
+    assert [read(name)["versionInfo"]["imageDigest"] for name in ("web", "new")] == [first, first]
+    deploy(cluster, mesos, {"id": "forced", "cmd": TELL, "container": {"docker": {"image": "app", "forcePullImage": True}}})
+    wait_for(lambda: "status 503" in read("forced").get("lastTaskFailure", {}).get("message", ""), 30, lambda: str(read("forced")))
+    service.change("DELETE", "/v2/apps/forced?force=true", None)
+
+    # The node's copy of the tag is now another image than the app's.
+    registry.is_down = False
+    registry.push("two")
+    assert mesos("app", "restart", "new", "--wait").returncode == 0
+    registry.is_down = True
+    deploy(cluster, mesos, app)
+    wait_for(lambda: first in read("web").get("lastTaskFailure", {}).get("message", ""), 30, lambda: str(read("web")))
+
+
 def test_a_job_array_has_one_image(cluster, master, registry):
     start_agent(cluster, master, registry, "127.0.0.1", docker_config=registry.login)
     service = Marathon(cluster, master).start()

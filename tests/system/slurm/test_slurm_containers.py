@@ -125,6 +125,27 @@ def test_sbatch_salloc_and_srun_alone(lab):
             "yes input", "argument", "/bin", "/work", "yes"]
 
 
+def test_a_job_array_has_the_image_of_its_submission(lab):
+    def push(release):
+        lab.registry.push("moving", "1", [imaged.make_base(), make_layer([("release", release + "\n")])], Env=["PATH=/bin"])
+
+    submit = "sbatch --parsable --hold --array=1-2 -o array-%a --wrap 'cat /release' --container-image="
+    push("one")
+    job = lab.shell("ann", f"{submit}{lab.registry.address}#moving:1").strip()
+    push("two")
+    assert lab.shell("ann", f"scontrol release {job}; ended {job}; tail -qn1 array-?") == "one\none\n"
+    for image, cause in ("moving:1", "names no registry"), (lab.registry.address + "/absent", "does not have it"):
+        said = lab.shell("ann", f"scancel $({submit}{image})")
+        assert "may run different versions" in said and cause in said, said
+
+
+def test_sbatch_mounts_a_volume(lab):
+    lab.secure.mesos("ann", "volume", "create", "results", "--size=10M", "--node=127.0.0.3")
+    lab.write("ann", "read.sh", "#!/bin/sh\n#SBATCH --volume=results:in:ro\ncd $MESOS_SANDBOX; cat in/where; touch in/new\n")
+    assert lines(lab.shell("ann", """sbatch -QW --volume=results:out --wrap 'echo $SLURMD_NODENAME >$MESOS_SANDBOX/out/where'
+        sbatch -QW -o out --container-image=./tools.sqsh read.sh; cat out""")) == ["127.0.0.3", "touch: in/new: Read-only file system"]
+
+
 @pytest.fixture(scope="module", name="places")
 def make_places(lab):
     """A directory that only her group opens, and one of bob's with an open directory inside."""

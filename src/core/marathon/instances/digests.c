@@ -87,6 +87,22 @@ bool app_lacks_digest(const struct app *app, const struct version *version)
            app_digest(app, version->configured_at) == NULL;
 }
 
+const char *app_find_former_digest(const struct app *app, const struct version *version)
+{
+    for (size_t at = app->version_count; at-- > 0;) {
+        const char *digest = app_digest(app, version_read_configured(&app->versions[at]));
+        if (digest == NULL)
+            continue;
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        const Marathon__App *former = app_parse(app->versions[at].text, arena);
+        if (former != NULL && runtime_has_tag(former->container) &&
+            strcmp(former->container->docker->image,
+                   version->definition->container->docker->image) == 0)
+            return digest;
+    }
+    return NULL;
+}
+
 static bool is_staging(const struct instance *i)
 {
     bool is_heard = !i->is_killing && !i->is_silent;

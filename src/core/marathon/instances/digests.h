@@ -20,6 +20,8 @@ void digests_free(struct app *app);
 
 // Whether the version's image has a tag, which no agent has resolved yet.
 bool app_lacks_digest(const struct app *app, const struct version *version);
+// Returns the newest digest that a kept version has for the same name of an image, or NULL.
+const char *app_find_former_digest(const struct app *app, const struct version *version);
 // Whether a task is being launched to resolve it, so that no other may start.
 bool app_awaits_digest(const struct app *app, const struct version *version);
 

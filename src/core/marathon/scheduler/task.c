@@ -371,20 +371,33 @@ void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds, struct arena *a
     task->max_completion_time->nanoseconds = time_from_s(seconds);
 }
 
-// An app's own checks replace the image's. A job would be killed for not being the image's server.
-static void leave_image_check_out(const struct launch *l, Mesos__V1__Environment *environment,
-                                  struct arena *arena)
+static void add_variable(Mesos__V1__Environment *environment, const char *name, const char *value,
+                         struct arena *arena)
 {
-    const Marathon__App *app = l->version->definition;
-    if (!runtime_is_oci(app->container) ||
-        (l->instance->app->owner->is_lasting && app->n_health_checks == 0))
-        return;
     Mesos__V1__Environment__Variable *variable =
         WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
-    variable->name = TEXT(IMAGE_CHECK_VARIABLE);
-    variable->value = TEXT(IMAGE_CHECK_NONE);
+    variable->name = arena_strdup(arena, name);
+    variable->value = arena_strdup(arena, value);
     WIRE_RESERVE(arena, environment, variables, 1);
     WIRE_PUSH(environment, variables, variable);
+}
+
+static void add_image_variables(const struct launch *l, Mesos__V1__Environment *environment,
+                                struct arena *arena)
+{
+    const struct app *app = l->instance->app;
+    const Marathon__App *definition = l->version->definition;
+    if (!runtime_is_oci(definition->container))
+        return;
+    // An app's own checks replace the image's. A job would be killed for not being the image's
+    // server.
+    if (!app->owner->is_lasting || definition->n_health_checks > 0)
+        add_variable(environment, IMAGE_CHECK_VARIABLE, IMAGE_CHECK_NONE, arena);
+    if (!app_lacks_digest(app, l->version) || definition->container->docker->force_pull_image)
+        return;
+    // A node's copy of the tag may be older than the image that the app runs.
+    const char *former = app_find_former_digest(app, l->version);
+    add_variable(environment, IMAGE_FALLBACK_VARIABLE, former != NULL ? former : "tag", arena);
 }
 
 Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
@@ -400,7 +413,7 @@ Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID 
     task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
     task->command = make_command(app, arena);
     task->command->environment = task_environment(l, task->task_id->value, arena);
-    leave_image_check_out(l, task->command->environment, arena);
+    add_image_variables(l, task->command->environment, arena);
     task->container = make_container(l, task->task_id->value, arena);
     task->health_check = app_health_make(l, arena);
     task->check = task_check_make(l, arena);

@@ -291,6 +291,8 @@ static int pull_from_registry(const struct image_store *store, const struct imag
         r = registry_open(&reference, pull, &registry, err);
     if (r == 0)
         r = manifest_find(registry, reference.version, arena, &manifest, &digest, err);
+    if (r == -EIO && err != NULL)
+        r = err->code = -EHOSTDOWN;
     bool is_private = r == 0 && registry_has_own_login(registry);
     if (is_private)
         r = file_replace(private_mark(store, arena), "", 0, 0600, err);
@@ -305,6 +307,26 @@ static int pull_from_registry(const struct image_store *store, const struct imag
     if (r == 0)
         r = write_pulled(store, pull->name, is_private, digest, manifest, arena, err);
     map_free(&fetched);
+    registry_close(registry);
+    return r;
+}
+
+int image_resolve(const struct image_pull *pull, struct arena *arena, const char **ret_digest,
+                  struct error *err)
+{
+    struct image_reference reference;
+    struct registry *registry = NULL;
+    Meseta__ImageManifest *manifest = NULL;
+    if (!image_names_registry(pull->name))
+        return error_set(err, -EINVAL,
+                         "'%s' names no registry, as docker.io/python:3.13 does, and only the "
+                         "nodes know their default",
+                         pull->name);
+    int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
+    if (r == 0)
+        r = registry_open(&reference, pull, &registry, err);
+    if (r == 0)
+        r = manifest_find(registry, reference.version, arena, &manifest, ret_digest, err);
     registry_close(registry);
     return r;
 }

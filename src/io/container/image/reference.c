@@ -24,9 +24,11 @@ static bool consists_of(const char *text, const char *also, bool has_capitals)
 }
 
 // The first part of a name is a registry if it looks like a host; a repository never does.
-static bool is_host(const char *part)
+bool image_names_registry(const char *name)
 {
-    return strpbrk(part, ".:") != NULL || strcmp(part, "localhost") == 0;
+    size_t size = strcspn(name, "/");
+    return name[size] == '/' &&
+           (strcspn(name, ".:") < size || text_starts_with(name, "localhost/"));
 }
 
 bool image_is_docker_hub(const char *host)
@@ -100,14 +102,10 @@ int image_reference_parse(const char *name, const char *registry, struct arena *
     char *repository = arena_strdup(arena, name);
     int r = take_version(repository, &reference, err);
     char *slash = strchr(repository, '/');
-    if (r == 0 && slash != NULL) {
+    if (r == 0 && slash != NULL && image_names_registry(repository)) {
         *slash = '\0';
-        if (is_host(repository)) {
-            registry = is_default_port(repository, registry) ? registry : repository;
-            repository = slash + 1;
-        } else {
-            *slash = '/';
-        }
+        registry = is_default_port(repository, registry) ? registry : repository;
+        repository = slash + 1;
     }
     if (r == 0)
         r = read_registry(registry, arena, &reference, err);

@@ -20,5 +20,6 @@ struct image_reference {
 // result's strings are in `arena`. -EINVAL: the text says which part is invalid.
 int image_reference_parse(const char *name, const char *registry, struct arena *arena,
                           struct image_reference *ret_reference, struct error *err);
+bool image_names_registry(const char *name);
 // Whether the host is docker.io or lies in that domain.
 bool image_is_docker_hub(const char *host);
