@@ -3,8 +3,23 @@
 // `runtime` in the container of an app, a job and a run: what is refused, stored and launched.
 
 #include "member_stories.h"
+#include "model/id_range.h"
 
 #define OCI "'runtime':'oci','docker':{'image':'pg:16'}"
+
+// The service restarts, and reads the list of nodes again.
+static void give_agents_oci(struct world *w)
+{
+    for (size_t i = 0; i < w->agent_count; i++)
+        w->agents[i].attributes = OCI_ATTRIBUTE ":true";
+    world_crash(w);
+}
+
+static void open_oci_world(struct world *w, size_t agents, void **state)
+{
+    open_world(w, agents, state);
+    give_agents_oci(w);
+}
 
 static const char *show_command(struct world *w, const struct world_task *task)
 {
@@ -35,7 +50,7 @@ static void test_commands_follow_dockers_rules(void **state)
         {",'args':['a','b']", ",'entrypoint':[]", "a: <b>"},
     };
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         expect_answer(w, "POST", "/v2/apps",
                       FORMAT(w, "{'id':'a%zu','cpus':0.1%s,'container':{" OCI "%s}}", i,
@@ -71,6 +86,7 @@ static void test_bad_containers_are_refused(void **state)
     };
     struct world world, *w = &world;
     open_cluster(w, state);
+    give_agents_oci(w);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         const char *rest = FORMAT(w, "'cmd':'x','container':{%s}", cases[i][0]);
         as(w, "zoe", "POST", "/v2/apps", FORMAT(w, "{'id':'a',%s}", rest), 422, cases[i][1]);
@@ -88,7 +104,7 @@ static void test_bad_containers_are_refused(void **state)
 static void test_a_run_is_its_owners_and_a_job_is_not(void **state)
 {
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     expect_answer(w, "POST", "/v1/runs", "{'run':{'args':['a'],'container':{" OCI "}}}", 201, "");
     world_store(w);
     world_crash(w);
@@ -118,7 +134,7 @@ static void test_a_run_is_its_owners_and_a_job_is_not(void **state)
 static void test_an_earlier_release_finds_no_valid_image(void **state)
 {
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     expect_answer(w, "POST", "/v2/apps", "{'id':'a','container':{" OCI "}}", 201, "");
     expect_answer(w, "POST", "/v1/jobs", "{'id':'j','run':{'container':{" OCI "}}}", 201, "");
     expect_answer(w, "POST", "/v1/runs", "{'run':{'container':{" OCI "}}}", 201, "");
@@ -159,7 +175,7 @@ static void test_the_default_is_for_new_definitions(void **state)
     static const char of_agent[] = "'container':{'type':'MESOS','docker':{'image':'y'}}";
     static const char job[] = "{'id':'%s','run':{'ucr':{'image':{'id':'pg:16'}}}}";
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     expect_runtime(w, "POST", "/old", of_agent, "'type':'MESOS','runtime':null");
     expect_runtime(w, "POST", "/engine", plain, "'type':'DOCKER','runtime':null");
     expect_answer(w, "POST", "/v1/jobs", FORMAT(w, job, "old"), 201, "ucr");
@@ -238,7 +254,7 @@ static void test_a_deploy_has_one_digest(void **state)
 {
     static const char app[] = "{'id':'a','cpus':0.1,'instances':3,'container':{" OCI "}}";
     struct world world, *w = &world;
-    open_world(w, 2, state);
+    open_oci_world(w, 2, state);
     expect_answer(w, "POST", "/v2/apps", app, 201, "");
     const char *version = json_tree_text(w->json, "version");
     resolve(w, 0, "a");
@@ -274,7 +290,7 @@ static void test_a_deploy_has_one_digest(void **state)
 static void test_an_array_has_one_digest(void **state)
 {
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     expect_answer(w, "POST", "/v1/runs",
                   "{'array':'0-3','maxRunning':2,'run':{'container':{" OCI "}}}", 201, "");
     resolve(w, 0, "a");
@@ -292,7 +308,7 @@ static void test_an_array_has_one_digest(void **state)
 static void test_ranks_with_different_digests_start_again(void **state)
 {
     struct world world, *w = &world;
-    open_world(w, 2, state);
+    open_oci_world(w, 2, state);
     w->holds_tasks = true;
     expect_answer(w, "POST", "/v1/runs", "{'nodes':2,'run':{'container':{" OCI "}}}", 201, "");
     world_turn(w, 5);
@@ -312,7 +328,7 @@ static void test_ranks_with_different_digests_start_again(void **state)
 static void test_an_update_waits_for_the_images_check(void **state)
 {
     struct world world, *w = &world;
-    open_world(w, 1, state);
+    open_oci_world(w, 1, state);
     expect_answer(w, "POST", "/v2/apps", "{'id':'a','container':{" OCI "}}", 201, "");
     world_pass(w, 5);
     assert_null(world_variable(&w->tasks[0], "MESOS_IMAGE_HEALTHCHECK"));
