@@ -306,6 +306,9 @@ def test_a_failing_program_has_the_last_word(day, cluster, master):
     assert day.cli("app logs --failed --stdout shop/web").endswith(" | starting\n")
     assert [row["STATE"] for row in day.cli.rows("app versions shop/web")] == ["current", "given up", "earlier"]
     assert new.wait(60) == FAILED and read_new().count(words) == 1 and "keeps failing" in read_new()
+    wait_for(lambda: any(row["APP"] == "/new" and row["STATE"] == "failing" for row in day.cli.rows("app list")), 30, "the delay")
+    again, read_again = day.start("app deploy --wait --watch=1 " + day.write("new.yaml", "id: new\n" + crash), "again")
+    assert again.wait(60) == FAILED and "keeps failing" in read_again()
     wait_for(lambda: "  | wrong port\n  Its health check: " in read_sick(), 30, "the lines of the unhealthy one")
     assert {row["APP"]: row["HEALTHY"] for row in day.cli.rows("app list")} == {"/new": "-", "/shop/web": "-", "/sick": "0"}
     assert re.search("not healthy +current\n", day.cli("app info sick"))

@@ -136,13 +136,19 @@ static void add_started(struct cli *cli, const struct json_tree *plan, struct js
                        json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app"));
 }
 
+// An app that is down counts as new, since the same file again starts no deployment for it.
 static void add_if_new(struct cli *cli, const char *root, const struct json_tree *definition,
                        struct json_tree *ids)
 {
     const char *id = json_tree_text(definition, "id");
     struct error ignored; // the change itself reports it
-    if (cli_app_ask(cli, "GET", cli_app_path(cli, root, id, ""), NULL, NULL, &ignored) ==
-        CLI_ERROR_NOT_FOUND)
+    struct app_view view = {0};
+    bool stops =
+        json_tree_has(definition, "instances") && json_tree_number(definition, "instances") == 0;
+    int r = cli_app_ask(cli, "GET", cli_app_path(cli, root, id, ""), NULL, NULL, &ignored);
+    if (r == CLI_ERROR_NOT_FOUND ||
+        (r == 0 && !stops && cli_app_view(cli, id, &view, &ignored) == 0 && view.ready == 0 &&
+         view.instances > 0))
         add_id(cli, ids, id);
 }
 
