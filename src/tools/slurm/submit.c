@@ -767,7 +767,7 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
         r = put_dependency(&job, err);
     struct words volumes = slurm_option_list(&s->options, "volume");
     for (size_t i = 0; i < volumes.count && r == 0; i++)
-        r = cli_run_add_volume(s->arena, job.run, volumes.items[i], err);
+        r = cli_run_add_volume(s->arena, job.run, volumes.items[i], false, err);
     if (r == 0)
         r = resolve_names(&job, err);
     if (r == 0)

@@ -311,6 +311,14 @@ def test_a_job_of_the_runtime_oci_has_her_account_and_the_driver(lab):
         "CapPrm: " + "0" * 16, "CapBnd: " + "0" * 16, "NoNewPrivs: 1"]
 
 
+def test_job_submit_takes_the_options_of_docker_run(lab):
+    lab.write("ann", "input", "her data\n")
+    job = lab.secure.mesos("ann", "job", "submit", "--wait", "--image=docker://tools:1", "-v", lab.secure.home("ann") + ":/data:ro",
+                           "--workdir=/data", "--", "cat", "input").strip()
+    assert lab.secure.mesos("ann", "job", "logs", job) == "her data\n"
+    assert "--container-image" in lab.secure.run("ann", "mesos", "job", "submit", "--image=./tools.sqsh", "true").stderr
+
+
 def test_a_job_of_the_runtime_oci_ends_by_sigterm(lab):
     script = "(trap 'sleep 0.2; echo child; exit' TERM; touch ~/waits; while sleep 0.1; do :; done) 2>/dev/null & exec sleep 1000"
     run = {"args": ["sh", "-c", script], "container": make_container(), "taskKillGracePeriodSeconds": 600}

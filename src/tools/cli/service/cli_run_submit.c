@@ -231,21 +231,25 @@ static int add_file(struct order *o, const char *path, struct error *err)
     return 0;
 }
 
-int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text,
+int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text, bool has_image,
                        struct error *err)
 {
     char *mode = arena_strdup(arena, text);
     const char *name = strsep(&mode, ":"), *path = strsep(&mode, ":");
-    if (name == NULL || name[0] == '\0' || strchr(name, '/') != NULL || path == NULL ||
-        path[0] == '\0' || (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
+    bool is_directory = has_image && name != NULL && name[0] == '/';
+    if (name == NULL || name[0] == '\0' || (strchr(name, '/') != NULL && !is_directory) ||
+        path == NULL || path[0] == '\0' ||
+        (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
         return error_set(err, CLI_ERROR_USAGE,
                          "--volume: '%s' is nothing like results:data or results:/data:ro. The "
-                         "first part is a volume's name, and no directory",
+                         "first part is a volume's name, and no directory. Only --image can mount "
+                         "a directory, by its absolute path",
                          text);
     if (!json_tree_has(run, "volumes"))
         json_tree_set(run, "volumes", json_tree_new(arena, JSON_TREE_ARRAY, NULL));
     struct json_tree *entry = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(entry, "volume", json_tree_new(arena, JSON_TREE_TEXT, name));
+    json_tree_set(entry, is_directory ? "hostPath" : "volume",
+                  json_tree_new(arena, JSON_TREE_TEXT, name));
     json_tree_set(entry, "containerPath", json_tree_new(arena, JSON_TREE_TEXT, path));
     json_tree_set(entry, "mode",
                   json_tree_new(arena, JSON_TREE_TEXT, text_is_equal(mode, "ro") ? "RO" : "RW"));
@@ -275,7 +279,7 @@ static int add_repeated(struct order *o, struct error *err)
         } else if (strcmp(flag, "copy") == 0) {
             r = add_file(o, text, err);
         } else if (strcmp(flag, "volume") == 0) {
-            r = cli_run_add_volume(o->cli->arena, o->run, text, err);
+            r = cli_run_add_volume(o->cli->arena, o->run, text, cli_has_flag(o->cli, "image"), err);
         } else if (strcmp(flag, "fetch") == 0) {
             struct json_tree *artifact = add_member(o, artifacts, NULL, JSON_TREE_OBJECT);
             json_tree_set(artifact, "uri", text_of(o, text));
@@ -403,13 +407,27 @@ static const char *make_pattern(const struct order *o, const char *path)
     return arena_strdup(o->cli->arena, out.data);
 }
 
-static void set_image(const struct order *o)
+static int set_image(const struct order *o, struct error *err)
 {
     const char *image = cli_flag_value(o->cli, "image");
     const char *runtime = cli_flag_value(o->cli, "runtime");
-    if (runtime != NULL) {
+    const char *directory = cli_flag_value(o->cli, "workdir");
+    if (directory != NULL && image == NULL)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--workdir is for --image. Other jobs start in your current directory");
+    if (image != NULL && text_starts_with(image, "docker://"))
+        image += strlen("docker://");
+    if (image != NULL &&
+        (image[0] == '.' || strchr(image, '#') != NULL || text_ends_with(image, ".sqsh")))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--image takes a name such as registry.example.org/app:1. For '%s', use "
+                         "`sbatch --container-image`",
+                         image);
+    if (runtime != NULL || directory != NULL) {
         struct json_tree *container = add_member(o, o->run, "container", JSON_TREE_OBJECT);
-        json_tree_set(container, "runtime", text_of(o, runtime));
+        json_tree_set(container, "runtime", text_of(o, runtime != NULL ? runtime : "oci"));
+        if (directory != NULL)
+            json_tree_set(container, "workingDir", text_of(o, directory));
         if (image != NULL)
             json_tree_set(add_member(o, container, "docker", JSON_TREE_OBJECT), "image",
                           text_of(o, image));
@@ -417,6 +435,7 @@ static void set_image(const struct order *o)
         struct json_tree *ucr = add_member(o, o->run, "ucr", JSON_TREE_OBJECT);
         json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
     }
+    return 0;
 }
 
 static void set_plain_flags(const struct order *o)
@@ -438,7 +457,6 @@ static void set_plain_flags(const struct order *o)
         json_tree_set(o->body, "gpuType", text_of(o, cli_flag_value(o->cli, "gpu-type")));
     if (user != NULL)
         json_tree_set(o->run, "user", text_of(o, user));
-    set_image(o);
 }
 
 // With -o json and --wait, the one answer is the run as it has ended.
@@ -503,6 +521,8 @@ int cli_run_submit(struct cli *cli, struct error *err)
         r = set_program(&o, err);
     if (r == 0)
         r = set_queue_flags(&o, err);
+    if (r == 0)
+        r = set_image(&o, err);
     if (r != 0)
         return r;
     set_plain_flags(&o);
