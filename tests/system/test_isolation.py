@@ -13,20 +13,7 @@ import pytest
 
 import harness
 import leftovers
-
-UML_RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "uml_run")
-
-
-def run_in_uml(*command, cgroups="2", disk="", timeout=600):
-    """The finished process; skips the test where there is no user-mode Linux."""
-    done = subprocess.run([UML_RUN, *command], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=timeout, check=False,
-                          env={**os.environ, "UML_CGROUPS": cgroups, "UML_DISK": disk, "UML_TIMEOUT": str(timeout - 10),
-                               "MESETA_BIN_DIR": harness.BIN,
-                               "CMOCKA_MESSAGE_OUTPUT": "STDOUT"})
-    if done.returncode == 77:
-        pytest.skip("no user-mode Linux with these control groups here")
-    return done
+from lib.uml import run_in_uml
 
 
 @pytest.mark.root

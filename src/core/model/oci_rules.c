@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/task_message.h"
 #include "wire/wire.h"
 
 // ---- the command ----
@@ -82,18 +83,12 @@ static int read_offset(const char *text, char sign)
 // Returns 0 for an unknown signal.
 static int find_signal(const char *text)
 {
-    uint64_t number;
-    if (text_parse_u64(text, &number, NULL) == 0)
-        return number <= SIGNAL_LAST ? (int)number : 0;
     const char *name = strncasecmp(text, "SIG", 3) == 0 ? text + 3 : text;
     if (strncasecmp(name, "RTMIN", 5) == 0 && read_offset(name + 5, '+') >= 0)
         return REAL_TIME_FIRST + read_offset(name + 5, '+');
     if (strncasecmp(name, "RTMAX", 5) == 0 && read_offset(name + 5, '-') >= 0)
         return SIGNAL_LAST - read_offset(name + 5, '-');
-    for (int i = 1; i <= SIGSYS; i++)
-        if (sigabbrev_np(i) != NULL && strcasecmp(sigabbrev_np(i), name) == 0)
-            return i;
-    return strcasecmp(name, "IO") == 0 ? SIGIO : 0;
+    return strcasecmp(name, "POLL") == 0 ? SIGIO : signal_of_name(text);
 }
 
 int oci_stop_signal(const Meseta__ImageRuntime *runtime, int *ret_signal, struct error *err)

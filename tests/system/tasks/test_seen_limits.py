@@ -13,8 +13,8 @@ import pods
 from cli import Cli
 from harness import make_task
 from imaged import image, make_base, run, start_agent
+from lib.uml import run_in_uml
 from registry import save
-from test_isolation import run_in_uml
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 
