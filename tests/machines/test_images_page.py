@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/services/images.md, typed by the member ann on the README's cluster. Her servers start as root in their images, and she
-reaches neither the node's root nor bob's files."""
+reaches neither the node's root nor bob's files. Bob does not reach her servers."""
 
 import json
 import re
@@ -27,7 +27,7 @@ def make_cluster(lab, folder):
     real_images.push(images, layers)
     images.push("links", "latest", [(layers / "base").read_bytes(), registry.make_layer(LINKS)])
     for machine in machines:
-        machine.install()
+        machine.install("containernetworking-plugins", "iptables", "dnsmasq-base")
     reader = pages.Reader(lab, "README.md", user="ann")
     reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
     reader.follow("Three machines")
@@ -75,6 +75,26 @@ def check_servers(node, first_id):
         owners = {int(word) for word in node.check("ps -o uid= -C " + program).split()}
         assert owners == {first_id + inside, *([int(node.check("id -u ann"))] if app == "web" else [])}
     assert '"GET / HTTP/1.1" 200' in node.check("mesos app logs web", "ann")
+
+
+def check_networks(node):
+    """Bob reaches only the port that ann has mapped: from a login, from a job and from an app."""
+    check = {"protocol": "COMMAND", "command": {"value": "pg_isready -h localhost"}, "delaySeconds": 1, "intervalSeconds": 2}
+    database = {"id": "db2", "cpus": 0.1, "mem": 256, "env": {"POSTGRES_PASSWORD": "his"}, "healthChecks": [check],
+                "container": {"docker": {"image": "postgres:15"}}}
+    deploy(node, json.dumps(database), "bob")
+    for app, user, password in ("db", "ann", "secret"), ("db2", "bob", "his"):
+        node.check(f"mesos app exec {app} env PGPASSWORD={password} psql -h localhost -U postgres -c 'select 1'", user)
+
+    task = json.loads(node.check("mesos app info cache -o json", "ann"))["tasks"][0]
+    address = task["ipAddresses"][0]["ipAddress"]
+    node.check(f"mesos app exec cache bash -c 'echo >/dev/tcp/{address}/6379'", "ann")
+    for start in "", "srun -w m1 --container-image=redis ", "mesos app exec db2 ":
+        for host in "localhost", address:
+            status, output = node.run(f"{start}bash -c 'echo >/dev/tcp/{host}/6379'", "bob")
+            assert status != 0 and "Connection refused" in output, (start, host, output)
+        node.check(f"{start}bash -c 'echo >/dev/tcp/{task['host']}/31080'", "bob")
+    node.check("mesos app exec db2 bash -c 'echo >/dev/tcp/web.marathon.mesos/31080'; mesos app delete db2 --yes --wait", "bob")
 
 
 def check_that_data_stays(node):
@@ -151,6 +171,7 @@ def test_a_member_runs_servers_from_images(lab, tmp_path):
     reader.follow()
     first_id = read_first_id(node, "db", "ann")
     check_servers(node, first_id)
+    check_networks(node)
     check_that_data_stays(node)
 
     deploy(node, make_app("his", "exec sleep 3600", {"volume": "bobs", "containerPath": "/his"}), "bob")

@@ -105,6 +105,7 @@ struct agent_options {
     const char *launcher_dir; // absolute; where mesos-executor is
     bool switch_user;
     bool runs_oci;        // containers with OciInfo
+    bool has_bridge;      // of model/bridge.h
     const char *own_user; // the agent's; NULL: unknown
     // Whether containers can have cpu and memory limits (TaskInfo.limits), and whether the
     // requested cpus are a hard limit.

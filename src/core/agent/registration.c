@@ -176,6 +176,9 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->has_gives_receipts = d->gives_receipts = true;
     d->has_reports_troubles = d->reports_troubles = true;
     d->has_runs_oci = d->runs_oci = agent->options.runs_oci;
+    // From the bridge, no executor reaches an agent on loopback.
+    d->has_has_bridge = d->has_bridge =
+        agent->options.has_bridge && strstr(agent->pid, "@127.") == NULL;
     d->n_id_ranges = agent_ids_list(agent, arena, &d->id_ranges);
     d->has_boot = d->has_volumes_id = true;
     d->boot = hash_boot_id(agent->options.boot_id);

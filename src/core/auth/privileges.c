@@ -21,11 +21,13 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "model/bridge.h"
 
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
 #define RLIMIT(name) MESOS__V1__RLIMIT_INFO__RLIMIT__TYPE__RLMT_##name
 
-enum { OPEN_FILES_MAX = 524288 }; // the hard limit that systemd gives to a login
+enum { OPEN_FILES_MAX = 524288 };  // the hard limit that systemd gives to a login
+enum { MAPPING_COUNT_MAX = 2000 }; // an app's most ports, each with two protocols
 
 // The agent resolves a reference with its own rights, whoever asks.
 static const char *find_in_secret(const Mesos__V1__Secret *secret)
@@ -151,30 +153,77 @@ static const char *find_in_rlimits(const Mesos__V1__RLimitInfo *info)
     return NULL;
 }
 
-// A network's plugins run as root, and a port mapping can take over any port of the machine.
-static const char *find_in_network(const Mesos__V1__NetworkInfo *network)
+static bool has_port(const Mesos__V1__TaskInfo *task, uint32_t port)
 {
-    if (network->n_port_mappings > 0)
-        return "a port mapping";
-    return network->name != NULL ? "another network than the host's" : NULL;
+    for (size_t i = 0; i < task->n_resources; i++) {
+        const Mesos__V1__Resource *one = task->resources[i];
+        if (!text_is_equal(one->name, "ports") || one->type != MESOS__V1__VALUE__TYPE__RANGES)
+            continue;
+        for (size_t j = 0; one->ranges != NULL && j < one->ranges->n_range; j++)
+            if (one->ranges->range[j]->begin <= port && port <= one->ranges->range[j]->end)
+                return true;
+    }
+    return false;
 }
 
-const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *container)
+static const char *find_in_mapping(const Mesos__V1__NetworkInfo__PortMapping *mapping,
+                                   const Mesos__V1__TaskInfo *task)
+{
+    if (mapping->protocol != NULL && !text_is_equal_nocase(mapping->protocol, "tcp") &&
+        !text_is_equal_nocase(mapping->protocol, "udp"))
+        return "a port mapping with another protocol than tcp or udp";
+    return has_port(task, mapping->host_port)
+               ? NULL
+               : "a port mapping of a host port that is not among the task's resources";
+}
+
+// A network's plugins run as root, and a port mapping can take over any port of the machine.
+// `oci_task` is the container's task, if that has the runtime `oci`.
+static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
+                                   const Mesos__V1__TaskInfo *oci_task)
+{
+    if (network->name == NULL && network->n_port_mappings == 0)
+        return NULL;
+    if (oci_task == NULL)
+        return network->n_port_mappings > 0
+                   ? "a port mapping, except for a task with the runtime oci"
+                   : "another network than the host's, except for a task with the runtime oci";
+    if (!bridge_is_named(network))
+        return "another network than the host's or " BRIDGE_NETWORK;
+    if (network->n_ip_addresses > 0 || network->n_groups > 0 ||
+        (network->labels != NULL && network->labels->n_labels > 0))
+        return "a network's labels, groups or addresses";
+    if (network->n_port_mappings > MAPPING_COUNT_MAX)
+        return "more than 2000 port mappings";
+    const char *found = NULL;
+    for (size_t i = 0; found == NULL && i < network->n_port_mappings; i++)
+        found = find_in_mapping(network->port_mappings[i], oci_task);
+    return found;
+}
+
+// `task` is NULL for the container of an executor, and for a nested container.
+static const char *find_in_container(const Mesos__V1__ContainerInfo *container,
+                                     const Mesos__V1__TaskInfo *task)
 {
     if (container == NULL)
         return NULL;
     if (container->type != MESOS__V1__CONTAINER_INFO__TYPE__MESOS || container->docker != NULL)
         return "the Docker engine (a container of the type MESOS runs the same images)";
     const Mesos__V1__Image *image = container->mesos != NULL ? container->mesos->image : NULL;
+    bool is_oci = image != NULL && container->oci != NULL;
     const char *found = find_in_image(image);
     for (size_t i = 0; found == NULL && i < container->n_volumes; i++)
-        found = find_in_volume(container->volumes[i], image != NULL,
-                               image != NULL && container->oci != NULL);
+        found = find_in_volume(container->volumes[i], image != NULL, is_oci);
     for (size_t i = 0; found == NULL && i < container->n_network_infos; i++)
-        found = find_in_network(container->network_infos[i]);
+        found = find_in_network(container->network_infos[i], is_oci ? task : NULL);
     if (found == NULL)
         found = find_in_linux_info(container->linux_info);
     return found != NULL ? found : find_in_rlimits(container->rlimit_info);
+}
+
+const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *container)
+{
+    return find_in_container(container, NULL);
 }
 
 // ---- executors and tasks ----
@@ -193,7 +242,7 @@ const char *privileges_find_in_task(const Mesos__V1__TaskInfo *task, const char 
         return NULL;
     const char *found = privileges_find_in_command(task->command, user);
     if (found == NULL)
-        found = privileges_find_in_container(task->container);
+        found = find_in_container(task->container, task);
     if (found == NULL)
         found = privileges_find_in_executor(task->executor, user);
     if (found == NULL && task->health_check != NULL)

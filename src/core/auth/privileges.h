@@ -10,7 +10,8 @@
 
 #include "proto/mesos.pb-c.h"
 
-// Includes the task's executor and checks.
+// Includes the task's executor and checks. Only a task may join the agent's bridge, since a mapped
+// port must be among its resources.
 const char *privileges_find_in_task(const Mesos__V1__TaskInfo *task, const char *user);
 const char *privileges_find_in_executor(const Mesos__V1__ExecutorInfo *executor, const char *user);
 const char *privileges_find_in_command(const Mesos__V1__CommandInfo *command, const char *user);

@@ -287,6 +287,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     a->labeled = master_labels_apply(m, a->info);
     a->version = shared->version;
     a->runs_oci = description->runs_oci;
+    a->has_bridge = description->has_bridge;
     master_ids_learn(a, description);
     a->gives_receipts = description->gives_receipts;
     if (description->has_rebooted) {

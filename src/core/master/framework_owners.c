@@ -101,6 +101,8 @@ static const char *find_in_reported_task(const struct framework *f,
     command.user = task.user;
     info.command = &command;
     info.container = task.container;
+    info.resources = task.resources;
+    info.n_resources = task.n_resources;
     info.health_check = task.health_check;
     return privileges_find_in_task(&info, f->info->user);
 }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "master/internal.h"
+#include "model/bridge.h"
 
 // The messages to one agent that wait for the registry.
 struct outbox {
@@ -246,6 +247,12 @@ static const char *find_obstacle(const struct agent *a, const Mesos__V1__Contain
                             "with root, images and user namespaces. Use an offer with the "
                             "attribute " OCI_ATTRIBUTE,
                             a->info->hostname);
+    for (size_t i = 0; !a->has_bridge && i < container->n_network_infos; i++)
+        if (bridge_is_named(container->network_infos[i]))
+            return arena_printf(a->master->scratch,
+                                "Agent %s has no bridge of its own for the runtime 'oci'. Use an "
+                                "offer with the attribute " BRIDGE_ATTRIBUTE,
+                                a->info->hostname);
     return NULL;
 }
 

@@ -6,6 +6,7 @@
 
 #include "master/internal.h"
 #include "model/attributes.h"
+#include "model/bridge.h"
 #include "model/broken_parts.h"
 #include "model/id_range.h"
 #include "model/node_name.h"
@@ -376,7 +377,8 @@ static int check_change(const Mesos__V1__Label *label, struct error *err)
                          "'%.80s' cannot be a label's key: take 1 to %d letters, digits and '_./-'",
                          label->key, LABEL_KEY_SIZE_MAX);
     if (strcmp(label->key, NODE_NAME_ATTRIBUTE) == 0 || strcmp(label->key, "hostname") == 0 ||
-        strcmp(label->key, BROKEN_PARTS_ATTRIBUTE) == 0 || strcmp(label->key, OCI_ATTRIBUTE) == 0)
+        strcmp(label->key, BROKEN_PARTS_ATTRIBUTE) == 0 || strcmp(label->key, OCI_ATTRIBUTE) == 0 ||
+        strcmp(label->key, BRIDGE_ATTRIBUTE) == 0)
         return error_set(err, -EINVAL, "The key '%s' is reserved: take another key", label->key);
     if (label->value != NULL && !is_word(label->value, VALUE_CHARACTERS, LABEL_VALUE_SIZE_MAX))
         return error_set(err, -EINVAL,

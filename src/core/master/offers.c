@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/bridge.h"
 #include "model/broken_parts.h"
 #include "model/id_range.h"
 
@@ -201,6 +202,8 @@ Mesos__V1__Offer *master_offer_message(const struct offer *o, struct arena *aren
     offer->attributes = a->info->attributes;
     if (a->runs_oci)
         put_attribute(arena, OCI_ATTRIBUTE, "true", offer);
+    if (a->runs_oci && a->has_bridge)
+        put_attribute(arena, BRIDGE_ATTRIBUTE, "true", offer);
     if (a->broken_parts != 0)
         put_attribute(arena, BROKEN_PARTS_ATTRIBUTE, broken_parts_text(arena, a->broken_parts),
                       offer);

@@ -201,6 +201,7 @@ struct agent {
     int64_t disconnected;    // when the link broke; on the listening clock
     bool gives_receipts;     // for teardowns
     bool runs_oci;           // containers with OciInfo
+    bool has_bridge;         // of model/bridge.h
     bool reports_troubles;   // of its machine
     bool is_mesos;           // its latest channel is that of an agent of Apache Mesos
     bool leaving;            // master_agent_remove() is running

@@ -587,6 +587,7 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");
     options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");
     options.runs_oci = containerizer_runs_oci(d->containerizer);
+    options.has_bridge = containerizer_has_bridge(d->containerizer);
     options.environment = environment;
     options.info = info;
     options.masters = f->master;

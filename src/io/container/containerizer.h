@@ -307,6 +307,8 @@ bool containerizer_has_oom_kills(const struct containerizer *c, const char *cont
 bool containerizer_caps_cpus(const struct containerizer *c);
 // Whether containers may have OciInfo.
 bool containerizer_runs_oci(const struct containerizer *c);
+// Whether the feature `bridge` is on.
+bool containerizer_has_bridge(const struct containerizer *c);
 // Whether --isolation names that isolator, or --container_limits has added it.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 

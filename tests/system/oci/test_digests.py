@@ -16,7 +16,8 @@ from registry import digest, save
 
 pytestmark = pytest.mark.root
 
-SMALL = {"cpus": 0.1, "mem": 32, "upgradeStrategy": {"minReadySeconds": 0}, "taskKillGracePeriodSeconds": 0}
+SMALL = {"cpus": 0.1, "mem": 32, "upgradeStrategy": {"minReadySeconds": 0}, "taskKillGracePeriodSeconds": 0,
+         "networks": [{"mode": "host"}]}
 TELL = "cat /release; exec sleep 1000"
 
 

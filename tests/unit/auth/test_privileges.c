@@ -23,6 +23,12 @@
 #define VALUE "{'type':'VALUE','value':{'data':'eA=='}}"
 #define VARIABLE(more) "'command':{'environment':{'variables':[{" more "}]}}"
 #define RLIMIT(more) MESOS("'rlimit_info':{'rlimits':[{" more "}]}")
+#define NETWORK(more) MESOS(IMAGE ",'oci':{},'network_infos':[{" more "}]")
+#define BRIDGE(more) NETWORK("'name':'mesos-bridge'" more)
+#define MAPPING(more) BRIDGE(",'port_mappings':[{'container_port':80," more "}]")
+#define RANGE(name, type)                                                                          \
+    "'resources':[{'name':'" name "','type':'" type                                                \
+    "','ranges':{'range':[{'begin':31000,'end':31001}]}}],"
 
 static const struct {
     const char *fields;
@@ -63,6 +69,18 @@ static const struct {
     {MESOS("'network_infos':[{}]"), NULL},
     {MESOS("'network_infos':[{'name':'n'}]"), "network"},
     {MESOS("'network_infos':[{'port_mappings':[{'host_port':22,'container_port':1}]}]"), "port"},
+    {MESOS(IMAGE ",'network_infos':[{'name':'mesos-bridge'}]"), "runtime oci"},
+    {"'executor':{'executor_id':{'value':'e'}," BRIDGE("") "}", "for a task"},
+    {BRIDGE(",'labels':{}"), NULL},
+    {NETWORK("'name':'n'"), "another network"},
+    {BRIDGE(",'labels':{'labels':[{'key':'k'}]}"), "labels"},
+    {BRIDGE(",'groups':['g']"), "groups"},
+    {BRIDGE(",'ip_addresses':[{'ip_address':'10.213.0.9'}]"), "addresses"},
+    {RANGE("ports", "RANGES") MAPPING("'host_port':31001,'protocol':'UDP'"), NULL},
+    {RANGE("ports", "RANGES") MAPPING("'host_port':31001,'protocol':'all'"), "protocol"},
+    {RANGE("ports", "RANGES") MAPPING("'host_port':31002"), "resources"},
+    {RANGE("ports", "SCALAR") MAPPING("'host_port':31001"), "resources"},
+    {RANGE("other", "RANGES") MAPPING("'host_port':31001"), "resources"},
     {MESOS("'linux_info':{'share_cgroups':false,'ipc_mode':'PRIVATE','shm_size':1}"), NULL},
     {MESOS("'linux_info':{'effective_capabilities':{'capabilities':['SETUID']}}"), "capab"},
     {MESOS("'linux_info':{'capability_info':{'capabilities':['SETUID']}}"), "capab"},

@@ -206,6 +206,42 @@ static void test_the_default_is_for_new_definitions(void **state)
     world_close(w);
 }
 
+// Expects the app's mode of networks after a PUT by the member ann.
+static void expect_mode(struct world *w, const char *path, const char *fields, int status,
+                        const char *mode)
+{
+    as(w, "ann", "PUT", FORMAT(w, "/v2/apps/%s&force=true", path),
+       FORMAT(w, "{'instances':0,%s}", fields), status, "");
+    as(w, "ann", "GET", FORMAT(w, "/v2/apps/%c", path[0]), "", 200,
+       FORMAT(w, "\"mode\":\"%s\"", mode));
+}
+
+static void test_an_app_has_a_network_of_its_own(void **state)
+{
+    static const char plain[] = "'container':{" OCI "}", bridge[] = "container/bridge";
+    static const char mapped[] = "'container':{" OCI ",'portMappings':[{'containerPort':80}]}";
+    struct world world, *w = &world;
+    open_cluster(w, state);
+    expect_mode(w, "a?partialUpdate=false", plain, 201, "host");
+    expect_mode(w, "a?partialUpdate=true", mapped, 200, bridge);
+    expect_mode(w, "a?partialUpdate=false", plain, 200, bridge);
+    world_turn(w, 2);
+    w->options.prefers_oci = true;
+    world_crash(w);
+    expect_mode(w, "b?partialUpdate=false", FORMAT(w, "%s,'networks':[{'mode':'host'}]", plain),
+                201, "host");
+    expect_mode(w, "b?partialUpdate=true", plain, 200, "host");
+    expect_mode(w, "b?partialUpdate=false", plain, 200, bridge);
+    expect_mode(w, "b?partialUpdate=false", FORMAT(w, "%s,'portDefinitions':[{}]", plain), 200,
+                "host");
+    expect_mode(w, "b?partialUpdate=false", FORMAT(w, "%s,'portDefinitions':[]", plain), 200,
+                bridge);
+    as(w, "ann", "GET", "/v2/apps/b", "", 200, "\"portMappings\":[]");
+    expect_mode(w, "b?partialUpdate=false",
+                "'container':{'runtime':'mesos','docker':{'image':'x'}}", 200, "host");
+    close_cluster(w);
+}
+
 // ---- digests ----
 
 static const char *digest_of(struct world *w, const char *digit)
@@ -360,6 +396,7 @@ int main(void)
         cmocka_unit_test(test_a_run_is_its_owners_and_a_job_is_not),
         cmocka_unit_test(test_an_earlier_release_finds_no_valid_image),
         cmocka_unit_test(test_the_default_is_for_new_definitions),
+        cmocka_unit_test(test_an_app_has_a_network_of_its_own),
         cmocka_unit_test(test_a_deploy_has_one_digest),
         cmocka_unit_test(test_an_array_has_one_digest),
         cmocka_unit_test(test_ranks_with_different_digests_start_again),

@@ -101,7 +101,9 @@ function Items({ form, path, title, add, fresh, children }) {
 // ---- parts of the definition ----
 
 const PROTOCOLS = [['tcp', 'TCP'], ['udp', 'UDP'], ['udp,tcp', 'UDP, TCP']];
-const modeOf = (definition) => definition.networks?.[0]?.mode ?? (definition.container?.portMappings ? 'container/bridge' : 'host');
+// The service chooses the network of an image with the runtime oci, unless the definition implies a network.
+const isUnchosen = (definition) => definition.container?.runtime === 'oci' && !definition.portDefinitions?.length;
+const modeOf = (definition) => definition.networks?.[0]?.mode ?? (definition.container?.portMappings ? 'container/bridge' : isUnchosen(definition) ? '' : 'host');
 
 /** Ports stand elsewhere for an app that has a network of its own. */
 function moveToNetwork(definition, mode) {
@@ -118,6 +120,7 @@ function Network({ form }) {
   const isHost = mode === 'host';
   const path = isHost ? ['portDefinitions'] : ['container', 'portMappings'];
   return html`<label class="field" for="field-network"><span>${t('Network')}</span><select id="field-network" value=${mode} onInput=${(event) => form.replace(moveToNetwork(form.value, event.target.value))}>
+      ${mode === '' && html`<option value="">${t('The cluster’s default')}</option>`}
       <option value="host">${t('That of the host')}</option><option value="container/bridge">${t('A bridge on the host')}</option>
       <option value="container">${t('A network of containers')}</option></select></label>
     ${mode === 'container' && html`<${Field} form=${form} path=${['networks', 0, 'name']} label=${t('Name of the network')} />`}

@@ -383,6 +383,7 @@ export default {
   'Suspend {0}?': 'Suspender {0}?',
   'Task': 'Tarefa',
   'That holds for those of every instance, also of one that has ended.': 'Isso vale para os de cada instância, também de uma que já terminou.',
+  'The cluster’s default': 'O padrão do cluster',
   'That of the host': 'A do host',
   'The access rules (--acls) do not allow you to do this.': 'As regras de acesso (--acls) não permitem que você faça isto.',
   'The address of this page holds what it shows: copy it to share it.': 'O endereço desta página contém o que ela mostra: copie-o para compartilhar.',

@@ -172,6 +172,8 @@ static void read_broken_parts(const struct json_tree *json, struct node *node)
     // The master may know nothing of an agent that is away, as after a failover.
     if (node->state != NODE_UNREACHABLE && !json_tree_is_true(json, "runs_oci"))
         node->broken_parts |= AGENT_PART_OCI;
+    if (node->state != NODE_UNREACHABLE && !json_tree_is_true(json, "has_bridge"))
+        node->broken_parts |= AGENT_PART_BRIDGE;
     if ((node->broken_parts & AGENT_PART_GPUS) == 0)
         return;
     node->foreign.of[ROOM_GPUS] = node->total.of[ROOM_GPUS];

@@ -231,13 +231,16 @@ bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const
 
 const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec)
 {
-    bool lacks_oci = (spec->parts & AGENT_PART_OCI) != 0;
+    unsigned lacking = spec->parts; // on all nodes
     MAP_FOREACH (nodes_all(m), entry)
-        lacks_oci &= (((const struct node *)entry->value)->broken_parts & AGENT_PART_OCI) != 0;
-    return lacks_oci
-               ? "no agent has the runtime oci, which needs root, images, user namespaces and "
-                 "this release on agents and masters"
-               : "no agent meets its constraints";
+        lacking &= ((const struct node *)entry->value)->broken_parts;
+    if ((lacking & AGENT_PART_OCI) != 0)
+        return "no agent has the runtime oci, which needs root, images, user namespaces and "
+               "this release on agents and masters";
+    if ((lacking & AGENT_PART_BRIDGE) != 0)
+        return "no agent has a bridge, which needs containernetworking-plugins, iptables and an "
+               "address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";
+    return "no agent meets its constraints";
 }
 
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec)

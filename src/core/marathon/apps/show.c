@@ -10,6 +10,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/steps.h"
+#include "marathon/apps/watch.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/queue.h"
@@ -359,6 +360,9 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     show_time(w, "lastUsedOfferAt", app->last_used_at);
     put_reasons("rejectSummaryLastOffers", app->last_offers, w);
     put_reasons("rejectSummaryLaunchAttempt", app->offers, w);
+    const char *lack = watch_tell_lacking_runtime(app);
+    if (lack != NULL)
+        JSON_KEY_STRING(w, "message", lack);
     json_object_close(w);
     if (with_offers)
         show_unused(app, w);

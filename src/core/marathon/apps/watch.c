@@ -242,6 +242,17 @@ static enum cause find_cause(const struct app *app, const struct look *look, int
     return mishaps->count > 1 ? of_mishaps : CAUSE_SLOW;
 }
 
+const char *watch_tell_lacking_runtime(const struct app *app)
+{
+    if (app->lacks_part && app->lacks_oci)
+        return "no agent with room has the runtime oci, which needs root, images, user namespaces "
+               "and this release on agents and masters";
+    if (app->lacks_part && app->lacks_bridge)
+        return "no agent with room has a bridge, which needs containernetworking-plugins, iptables "
+               "and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";
+    return NULL;
+}
+
 static const char *tell_lack(const struct app *app)
 {
     static const char *const texts[WHY_COUNT] = {
@@ -268,9 +279,8 @@ static const char *tell_lack(const struct app *app)
         if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
             return "the node of its volume is full or closed, or does not meet its constraints";
     }
-    if (app->lacks_part && app->lacks_oci)
-        return "no agent with room has the runtime oci, which needs root, images, user namespaces "
-               "and this release on agents and masters";
+    if (watch_tell_lacking_runtime(app) != NULL)
+        return watch_tell_lacking_runtime(app);
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
     // The checks have an order. The offers that got furthest are the nearest to a fit.

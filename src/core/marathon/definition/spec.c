@@ -156,7 +156,7 @@ static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
     if (WIRE_GET(app->container, docker) != NULL)
         parts |= AGENT_PART_IMAGES;
     if (runtime_is_oci(app->container))
-        parts |= AGENT_PART_OCI;
+        parts |= AGENT_PART_OCI | (spec->mode == NETWORK_BRIDGE ? AGENT_PART_BRIDGE : 0);
     WIRE_FOREACH (app, containers, one)
         if (one->image != NULL)
             parts |= AGENT_PART_IMAGES;

@@ -314,7 +314,7 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
         run->has_constraints |= one->volume != NULL;
     }
     if (runtime_is_oci(work->container)) { // only some nodes have it
-        buf_puts(&kind, " oci");
+        buf_puts(&kind, work->n_networks > 0 ? " oci network" : " oci");
         run->has_constraints = true;
     }
     run->counts_tasks = false;

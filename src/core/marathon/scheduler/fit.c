@@ -12,6 +12,7 @@
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
 #include "model/attributes.h"
+#include "model/bridge.h"
 #include "model/broken_parts.h"
 #include "model/id_range.h"
 #include "model/value.h"
@@ -58,9 +59,14 @@ bool offer_lacks_oci(const struct offer *o, const struct spec *spec)
     return (spec->parts & AGENT_PART_OCI) != 0 && offer_value_of(o, OCI_ATTRIBUTE) == NULL;
 }
 
+bool offer_lacks_bridge(const struct offer *o, const struct spec *spec)
+{
+    return (spec->parts & AGENT_PART_BRIDGE) != 0 && offer_value_of(o, BRIDGE_ATTRIBUTE) == NULL;
+}
+
 bool offer_lacks_part(const struct offer *o, const struct spec *spec)
 {
-    if (offer_lacks_oci(o, spec))
+    if (offer_lacks_oci(o, spec) || offer_lacks_bridge(o, spec))
         return true;
     return spec->parts != 0 &&
            (broken_parts_read(offer_value_of(o, BROKEN_PARTS_ATTRIBUTE)) & spec->parts) != 0;

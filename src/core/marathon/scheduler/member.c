@@ -82,6 +82,24 @@ static void add_nothing(const struct launch *launch, Mesos__V1__TaskInfo *task, 
     (void)arena;
 }
 
+enum { SAMPLE_PORT = 1 };
+
+// A real task takes each of its host ports from an offer.
+static void add_sample_port(Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    Mesos__V1__Value__Range *range =
+        WIRE_NEW(arena, Mesos__V1__Value__Range, mesos__v1__value__range);
+    range->begin = range->end = SAMPLE_PORT;
+    Mesos__V1__Resource *ports = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
+    ports->name = TEXT("ports");
+    ports->type = MESOS__V1__VALUE__TYPE__RANGES;
+    ports->ranges = WIRE_NEW(arena, Mesos__V1__Value__Ranges, mesos__v1__value__ranges);
+    WIRE_RESERVE(arena, ports->ranges, range, 1);
+    WIRE_PUSH(ports->ranges, range, range);
+    WIRE_RESERVE(arena, task, resources, 1);
+    WIRE_PUSH(task, resources, ports);
+}
+
 static const Mesos__V1__TaskInfo *make_sample(struct rest_call *c, const struct version *version)
 {
     static const struct owner owner = {.complete_task = add_nothing};
@@ -95,8 +113,11 @@ static const Mesos__V1__TaskInfo *make_sample(struct rest_call *c, const struct 
         .marathon = c->marathon,
     };
     for (size_t at = 0; at < instance.port_count; at++)
-        instance.ports[at] = version->spec.ports[at].host_port >= 0 ? 1 : 0;
-    return task_make(&(struct launch){.instance = &instance, .version = version}, NULL, c->arena);
+        instance.ports[at] = version->spec.ports[at].host_port >= 0 ? SAMPLE_PORT : 0;
+    Mesos__V1__TaskInfo *task =
+        task_make(&(struct launch){.instance = &instance, .version = version}, NULL, c->arena);
+    add_sample_port(task, c->arena);
+    return task;
 }
 
 static bool starts_nocase(const char *text, const char *prefix)

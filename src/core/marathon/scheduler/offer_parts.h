@@ -18,7 +18,8 @@ void offer_convert(struct offer *o, Mesos__V1__Offer__Operation *const *operatio
 const char *offer_value_of(const struct offer *o, const char *field);
 // Whether the agent has a broken part that the spec needs.
 bool offer_lacks_part(const struct offer *o, const struct spec *spec);
-bool offer_lacks_oci(const struct offer *o, const struct spec *spec); // one of those parts
+bool offer_lacks_oci(const struct offer *o, const struct spec *spec);    // one of those parts
+bool offer_lacks_bridge(const struct offer *o, const struct spec *spec); // another
 // Returns what is left of the offer in the roles that the spec accepts. The caller frees it.
 struct resources *offer_usable(const struct spec *spec, const struct offer *o);
 bool port_range_is_usable(const struct spec *spec, const struct port_range *range);

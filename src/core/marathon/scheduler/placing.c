@@ -358,7 +358,8 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     memset(app->last_offers, 0, sizeof(app->last_offers));
     unused_clear(app);
     app->lacks_part = false;
-    bool may_run = false; // an agent has the runtime
+    bool may_run = false;  // an agent has the runtime
+    bool may_join = false; // an agent has the bridge
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         enum why why = waits_for_home ? WHY_RESERVATION : placing_look(p, o);
         if (why == WHY_NOT && p->version->spec.mount_count > 0)
@@ -368,6 +369,8 @@ static void note_reasons(struct placing *p, bool waits_for_home)
         app->lacks_part |= offer_lacks_part(o, &p->version->spec);
         may_run |= !offer_lacks_oci(o, &p->version->spec);
         app->lacks_oci = !may_run;
+        may_join |= !offer_lacks_bridge(o, &p->version->spec);
+        app->lacks_bridge = !may_join;
         app->offers[why]++;
         app->last_offers[why]++;
         unused_note(app, o->offer, &o->text, why);

@@ -13,6 +13,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/owner.h"
+#include "model/bridge.h"
 #include "model/image_report.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
@@ -203,7 +204,7 @@ static Mesos__V1__NetworkInfo *make_network(const struct launch *l,
 {
     const struct spec *spec = &l->version->spec;
     Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
-    info->name = spec->mode == NETWORK_BRIDGE ? TEXT("mesos-bridge") : network->name;
+    info->name = spec->mode == NETWORK_BRIDGE ? TEXT(BRIDGE_NETWORK) : network->name;
     info->labels = task_labels(network->labels, network->n_labels, 0, arena);
     WIRE_RESERVE(arena, info, port_mappings, 2 * spec->port_count);
     for (size_t at = 0; !is_docker && at < spec->port_count; at++) {

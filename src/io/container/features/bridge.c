@@ -18,8 +18,8 @@
 #include "base/text.h"
 #include "container/container.h"
 #include "container/features/features.h"
+#include "model/bridge.h"
 
-#define NETWORK "mesos-bridge"
 #define DEVICE "mesos-bridge"
 #define USUAL_PLUGINS_DIRS "/usr/lib/cni:/usr/libexec/cni:/opt/cni/bin"
 
@@ -122,9 +122,9 @@ static int try_to_make_bridge(void)
 
 static int write_config(const char *directory, const char *subnet, struct error *err)
 {
-    AUTO_FREE char *path = mem_printf("%s/" NETWORK ".json", directory);
+    AUTO_FREE char *path = mem_printf("%s/" BRIDGE_NETWORK ".json", directory);
     AUTO_FREE char *text = mem_printf(
-        "{\"cniVersion\": \"0.4.0\", \"name\": \"" NETWORK "\", \"plugins\": [\n"
+        "{\"cniVersion\": \"0.4.0\", \"name\": \"" BRIDGE_NETWORK "\", \"plugins\": [\n"
         "  {\"type\": \"bridge\", \"bridge\": \"" DEVICE "\", \"isDefaultGateway\": true,\n"
         "   \"forceAddress\": true, \"ipMasq\": true, \"hairpinMode\": true,\n"
         "   \"ipam\": {\"type\": \"host-local\", \"ranges\": [[{\"subnet\": \"%s\"}]]}},\n"
@@ -159,5 +159,10 @@ int bridge_try(struct containerizer *c, struct error *what)
     o->network_cni_plugins_dir = plugins;
     if (o->network_cni_config_dir == NULL)
         o->network_cni_config_dir = directory;
-    return error_set(what, 0, "the network " NETWORK ", %s", o->bridge_subnet);
+    return error_set(what, 0, "the network " BRIDGE_NETWORK ", %s", o->bridge_subnet);
+}
+
+bool containerizer_has_bridge(const struct containerizer *c)
+{
+    return c->features.networks_dir != NULL;
 }

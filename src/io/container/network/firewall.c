@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/network/cni_run.h"
@@ -89,4 +91,49 @@ int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct
         if (rule[0] != '\0')
             r = apply(order, "-D", rule, &why);
     return r == 0 || r == -EINVAL || r == -ENOENT ? 0 : error_set(err, r, "%s", why.text);
+}
+
+// ---- inside a container's namespace ----
+
+static int put_closing_rules(const char *interface, const Mesos__V1__NetworkInfo *info,
+                             struct buf *out, struct error *err)
+{
+    buf_printf(out, "INPUT -i %s -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\n",
+               interface);
+    for (size_t i = 0; i < info->n_port_mappings; i++) {
+        const Mesos__V1__NetworkInfo__PortMapping *one = info->port_mappings[i];
+        AUTO_FREE char *protocol = mem_strdup(one->protocol != NULL ? one->protocol : "tcp");
+        text_lower(protocol);
+        if (protocol[strspn(protocol, "abcdefghijklmnopqrstuvwxyz")] != '\0')
+            return error_set(err, -EINVAL, "'%.20s' is no protocol", protocol);
+        buf_printf(out, "INPUT -i %s -p %s --dport %u -j ACCEPT\n", interface, protocol,
+                   one->container_port);
+    }
+    buf_printf(out, "INPUT -i %s -p tcp -j REJECT --reject-with tcp-reset\n", interface);
+    buf_printf(out, "INPUT -i %s -j REJECT\n", interface);
+    return 0;
+}
+
+// The rules are for IPv4, and the interface would also have a link-local address of IPv6.
+static int disable_ipv6(const char *interface, struct error *err)
+{
+    if (access("/proc/sys/net/ipv6", F_OK) < 0 && errno == ENOENT)
+        return 0;
+    AUTO_FREE char *path = mem_printf("/proc/sys/net/ipv6/conf/%s/disable_ipv6", interface);
+    return file_write(path, "1", 1, err);
+}
+
+int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char *interface,
+                   const Mesos__V1__NetworkInfo *info, struct error *err)
+{
+    AUTO_BUF struct buf rules = BUF_INIT;
+    AUTO_CLOSE int home = -1;
+    int r = put_closing_rules(interface, info, &rules, err);
+    if (r < 0 || (r = network_enter(ns, &home, err)) < 0)
+        return r;
+    r = disable_ipv6(interface, err);
+    if (r == 0)
+        r = apply(order, "-A", rules.data, err);
+    network_go_home(home);
+    return r;
 }

@@ -5,6 +5,11 @@
 //
 // CNI's plugin `firewall` does not do this job: it admits no connection to a mapped port and none
 // to the node, overrides the operator's rules, and leaves its chains behind.
+//
+// Also closes a container's unmapped ports, by rules in its own namespace. Those rules hold against
+// the node and the bridge alike, survive a reload of the node's firewall, and end with the
+// namespace, which only the node's root can change. Isolated bridge ports would not do: with
+// br_netfilter, they also keep containers from each other's mapped ports.
 
 #pragma once
 
@@ -16,3 +21,8 @@ void firewall_put_rules(const Meseta__NetworkOrder *order, const char *address, 
 // Both block. Adding is all or nothing. A rule that is gone already is no error.
 int firewall_add(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
 int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
+
+// Admits on `interface` of the namespace `ns` only replies, and connections to the ports that
+// `info` maps. It blocks.
+int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char *interface,
+                   const Mesos__V1__NetworkInfo *info, struct error *err);

@@ -23,6 +23,7 @@
 #include "container/network/cni_result.h"
 #include "container/network/cni_run.h"
 #include "container/network/firewall.h"
+#include "model/bridge.h"
 #include "wire/wire.h"
 
 enum {
@@ -220,6 +221,8 @@ static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns
     }
     if (r == 0)
         r = call_plugins(&j, err);
+    if (r == 0 && order->is_closed && bridge_is_named(info))
+        r = firewall_close(order, ns, j.interface, info, err);
     if (r != 0) {
         return r == -ENOENT && j.network == NULL
                    ? r

@@ -54,3 +54,6 @@ void network_add_dns(Meseta__CniDns *all, const Meseta__CniDns *told, const char
 int network_reach(const char *ns, const char *address, struct error *err);
 // Makes a namespace with a loopback device, and mounts it at `file`.
 int network_make_namespace(const char *file, struct error *err);
+// Moves this process into the namespace, until network_go_home. The caller then closes `home`.
+int network_enter(const char *ns, int *ret_home, struct error *err);
+void network_go_home(int home);

@@ -30,9 +30,21 @@ static int open_home(struct error *err)
     return home < 0 ? error_errno(err, -errno, "Failed to open the host's network") : home;
 }
 
-static void go_home(int home)
+void network_go_home(int home)
 {
     CHECK(setns(home, CLONE_NEWNET) == 0);
+}
+
+int network_enter(const char *ns, int *ret_home, struct error *err)
+{
+    AUTO_CLOSE int home = open_home(err);
+    if (home < 0)
+        return home;
+    AUTO_CLOSE int there = open(ns, O_RDONLY | O_CLOEXEC);
+    if (there < 0 || setns(there, CLONE_NEWNET) < 0)
+        return error_errno(err, -errno, "Failed to enter '%s'", ns);
+    *ret_home = TAKE_FD(home);
+    return 0;
 }
 
 static int raise_loopback(struct error *err)
@@ -57,7 +69,7 @@ int network_make_namespace(const char *file, struct error *err)
     int r = raise_loopback(err);
     if (r == 0 && mount("/proc/self/ns/net", file, NULL, MS_BIND, NULL) < 0)
         r = error_errno(err, -errno, "Failed to mount '%s'", file);
-    go_home(home);
+    network_go_home(home);
     return r;
 }
 
@@ -89,16 +101,16 @@ int network_reach(const char *ns, const char *address, struct error *err)
     to.sin_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
     if (text_starts_with(ip, "127."))
         return error_set(err, -EHOSTUNREACH, "that address is the machine's own alone");
-    AUTO_CLOSE int home = open_home(err);
-    AUTO_CLOSE int there = open(ns, O_RDONLY | O_CLOEXEC);
-    if (home < 0 || there < 0 || setns(there, CLONE_NEWNET) < 0)
-        return error_errno(err, -errno, "Failed to enter '%s'", ns);
-    int code = try_once(&to);
+    AUTO_CLOSE int home = -1;
+    int code = network_enter(ns, &home, err);
+    if (code < 0)
+        return code;
+    code = try_once(&to);
     for (int spent_ms = 0; code < 0 && spent_ms < PATIENCE_MS; spent_ms += PAUSE_MS) {
         spent_ms += code == -ETIMEDOUT ? TRY_MS : 0;
         usleep(PAUSE_MS * 1000);
         code = try_once(&to);
     }
-    go_home(home);
+    network_go_home(home);
     return code < 0 ? error_set(err, code, "%s", strerror(-code)) : 0;
 }

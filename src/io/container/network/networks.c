@@ -265,6 +265,7 @@ static void put_order(const struct container_network *network, struct buf *out)
     order.hostname = arena_strdup(arena, network->hostname);
     order.dns = (Meseta__ContainerDns *)(uintptr_t)networks->dns;
     order.patience_ms = o->network_cni_timeout_ns / NS_PER_MS;
+    order.has_is_closed = order.is_closed = container->is_oci;
     order.networks =
         arena_calloc(arena, info != NULL ? info->n_network_infos + 1 : 1, sizeof(*order.networks));
     for (size_t i = 0; info != NULL && i < info->n_network_infos; i++)

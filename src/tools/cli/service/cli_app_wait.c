@@ -88,6 +88,10 @@ static void put_reasons(const struct json_tree *item, struct buf *out)
     const struct json_tree *summary = json_tree_get(item, "processedOffersSummary");
     const char *between = ": ";
     put_count(json_tree_number(item, "count"), "finds no place", "find no place", out);
+    if (json_tree_has(summary, "message")) {
+        buf_printf(out, ": %s", cli_clean(arena, json_tree_text(summary, "message")));
+        return;
+    }
     JSON_TREE_FOREACH (json_tree_get(summary, "rejectSummaryLastOffers"), why) {
         if (json_tree_number(why, "declined") == 0)
             continue;
