@@ -73,6 +73,19 @@ static void task_deallocate(struct agent_task *task)
                             resources_scalar(task->resources, "mem"));
 }
 
+// Java and Go round their limit up to whole processors. So the executor's share must not take an
+// OCI container beyond the next whole number. Both numbers are thousandths, or HARD_LIMIT_*.
+static int64_t fit_oci_cpus(const struct agent_executor *executor, int64_t limit)
+{
+    int64_t total = limit == HARD_LIMIT_UNSET && executor->framework->agent->options.enables_cfs
+                        ? resources_scalar(executor->allocated, "cpus")
+                        : limit;
+    if (total == HARD_LIMIT_INFINITE || total <= executor->own_cpus)
+        return limit;
+    int64_t of_task = total - executor->own_cpus, rest = (1000 - of_task % 1000) % 1000;
+    return rest < executor->own_cpus ? of_task + rest : limit;
+}
+
 struct container_limits agent_executor_limits(const struct agent_executor *executor)
 {
     struct hard_limits limits = {
@@ -82,6 +95,8 @@ struct container_limits agent_executor_limits(const struct agent_executor *execu
     // Tasks without a limit may use idle cpus, unless --cgroups_enable_cfs is set.
     if (executor->cpus_limit.request > 0 && !executor->framework->agent->options.enables_cfs)
         limits.cpus = HARD_LIMIT_UNSET;
+    if (executor->is_generated && container_oci_of(executor->info->container) != NULL)
+        limits.cpus = fit_oci_cpus(executor, limits.cpus);
     struct container_limits made = container_limits_make(executor->allocated, &limits);
     if (executor->has_mem_extra) {
         int64_t bytes = (int64_t)made.mem_bytes + executor->mem_extra_bytes;

@@ -66,6 +66,12 @@ def test_an_image_has_its_limits_read_only(cluster, master, agent, scheduler, ki
     assert read() == limits + "%d\nrefused\nrefused\n" % (64 * MIB)
 
 
+def test_the_executor_adds_no_processor_to_an_oci_task(cluster, agent, scheduler):
+    for kind, fields, quota in (("oci", {}, 100000), ("oci", {"limits": {"cpus": {"value": 2}}}, 200000), ("image", {}, 110000)):
+        end, text = run(cluster, agent, scheduler, SHOW, CONTAINERS[kind], cpus=1, mem=32, **fields)
+        assert text == "%d %d 100000\n" % (64 * MIB, quota), end
+
+
 def test_a_task_without_an_image_and_its_end_at_the_limit(cluster, agent, scheduler):
     assert run(cluster, agent, scheduler, SHOW, CONTAINERS["host"], cpus=0.4, mem=32)[1] == "%d 50000 100000\n" % (64 * MIB)
     end, _ = run(cluster, agent, scheduler, "head -c 150M /dev/zero | tail", CONTAINERS["host"], cpus=1, mem=40)
@@ -119,4 +125,4 @@ def test_on_version_2():
     if "asan" in os.path.basename(harness.BUILD):
         pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
     done = run_in_uml(sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", os.path.abspath(__file__), "-m", "not rest")
-    assert done.returncode == 0 and "6 passed" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "7 passed" in done.stdout, done.stdout + done.stderr
