@@ -84,6 +84,9 @@ struct agent_ops {
     // network.
     bool (*find_networks)(void *ctx, const char *container_id,
                           Mesos__V1__NetworkInfo *const **ret_networks, size_t *ret_count);
+    // A new task has these ports. Ends the containers of former tasks that still map one of them.
+    // May be NULL.
+    void (*claim_ports)(void *ctx, const Mesos__V1__Value__Ranges *ports);
     // What a container has used, also a nested one that has just ended. May be NULL.
     struct task_use (*find_use)(void *ctx, const char *container_id);
     // Whether the container has exceeded a limit and is being destroyed for it. May be NULL.
@@ -230,6 +233,8 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
                                 const struct container_termination *termination,
                                 struct instant now);
 
+// Whether a task that has not ended maps that host port, in the executor around the container.
+bool agent_has_mapping(const struct agent *agent, const char *container_id, uint32_t port);
 // Reports that ops.volumes_update has finished or failed.
 void agent_volumes_updated(struct agent *agent, const char *container_id);
 

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "model/task_state.h"
 #include "model/validate.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 #define HEARTBEAT_INTERVAL_NS (30 * 60 * NS_PER_S)
@@ -250,6 +251,29 @@ void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, stru
 }
 
 // ---- its container ----
+
+static bool maps_port(const Mesos__V1__ContainerInfo *container, uint32_t port)
+{
+    WIRE_FOREACH (container, network_infos, network)
+        WIRE_FOREACH (network, port_mappings, mapping)
+            if (mapping->host_port == port)
+                return true;
+    return false;
+}
+
+bool agent_has_mapping(const struct agent *agent, const char *container_id, uint32_t port)
+{
+    struct agent_executor *executor =
+        map_get_n(&agent->containers, container_id, strcspn(container_id, "."));
+    if (executor == NULL)
+        return false;
+    struct list *lists[] = {&executor->launched, &executor->queued};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+        LIST_FOREACH (lists[i], struct agent_task, link, task)
+            if (maps_port(task->info->container, port))
+                return true;
+    return false;
+}
 
 bool agent_executor_refresh(struct agent_executor *executor)
 {

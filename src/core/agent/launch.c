@@ -15,6 +15,7 @@
 #include "model/framework.h"
 #include "model/resources.h"
 #include "model/task_start.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 struct run {
@@ -312,6 +313,15 @@ static int check_volumes(const struct run *run, const Mesos__V1__FrameworkInfo *
     return r;
 }
 
+// An executor is its user's, so it may report a task's end and keep the task's container.
+static void claim_ports(const struct agent *agent, const Mesos__V1__TaskInfo *task)
+{
+    WIRE_FOREACH (task, resources, one)
+        if (agent->ops.claim_ports != NULL && one->ranges != NULL &&
+            strcmp(one->name, "ports") == 0)
+            agent->ops.claim_ports(agent->ctx, one->ranges);
+}
+
 // Why the owner cannot have this container, if it has OciInfo; or NULL.
 static const char *check_oci(const struct run *run, const Mesos__V1__ContainerInfo *container,
                              const char *owner)
@@ -467,6 +477,7 @@ static void queue_tasks(const struct run *run, struct agent_framework *framework
     }
     uint64_t group = run->is_group ? ++run->agent->group_count : 0;
     for (size_t i = 0; i < run->task_count; i++) {
+        claim_ports(run->agent, run->tasks[i]);
         struct agent_task *task = agent_task_new(executor, run->tasks[i], resources[i]);
         task->group = group;
         agent_checkpoint_task(task);

@@ -172,6 +172,16 @@ static bool find_networks(void *ctx, const char *container_id,
                                        ret_count);
 }
 
+static bool has_mapping(void *ctx, const char *container_id, uint32_t port)
+{
+    return agent_has_mapping(daemon_cast(ctx)->agent, container_id, port);
+}
+
+static void claim_ports(void *ctx, const Mesos__V1__Value__Ranges *ports)
+{
+    containerizer_end_mappings(daemon_cast(ctx)->containerizer, ports, has_mapping, ctx);
+}
+
 static bool is_over_limit(void *ctx, const char *container_id)
 {
     return containerizer_is_over_limit(daemon_cast(ctx)->containerizer, container_id);
@@ -223,6 +233,7 @@ static const struct agent_ops ops = {
     .volume_claim = agent_contents_claim,
     .volumes_update = volumes_update,
     .find_networks = find_networks,
+    .claim_ports = claim_ports,
     .find_use = find_use,
     .is_over_limit = is_over_limit,
     .has_oom_kills = has_oom_kills,

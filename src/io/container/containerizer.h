@@ -288,6 +288,10 @@ void containerizer_put_pulls(const struct containerizer *c, struct json_writer *
 void containerizer_put_pulling(const struct containerizer *c, const char *container_id,
                                struct json_writer *w);
 
+// Destroys each container with OciInfo that maps one of the host's `ports`, unless `is_allowed`.
+typedef bool mapping_check_fn(void *ctx, const char *container_id, uint32_t port);
+void containerizer_end_mappings(struct containerizer *c, const Mesos__V1__Value__Ranges *ports,
+                                mapping_check_fn *is_allowed, void *ctx);
 // Finds a container's networks and its addresses in them; the result points into the containerizer.
 // An empty list means the host's network. False: no such container.
 bool containerizer_find_networks(const struct containerizer *c, const char *container_id,

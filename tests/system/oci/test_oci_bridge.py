@@ -8,10 +8,11 @@ import subprocess
 import pytest
 
 import netns
+import pods
 from cli import Cli
-from harness import wait_for
+from harness import make_task, wait_for
 from imaged import start_agent
-from lib.oci_tasks import OWNER, needs_root, save_images
+from lib.oci_tasks import OWNER, needs_root, oci, save_images, shell
 from marathon_service import Marathon
 
 pytestmark = [needs_root, pytest.mark.skipif(not os.path.exists("/usr/lib/cni/bridge") or shutil.which("iptables") is None,
@@ -64,3 +65,40 @@ def test_only_mapped_ports_are_open(cluster):
         assert b"connect" in fetch(f"http://{address}:81/").stderr
     assert mesos("app", "exec", "web", "busybox", "wget", "-qO-", f"http://{address}:81/").returncode == 0
     assert b"eth0" not in mesos("app", "exec", "web", "cat", "/proc/net/if_inet6").stdout
+
+
+@pytest.mark.usefixtures("hub")
+def test_a_mapping_does_not_pass_to_the_next_task(cluster):
+    ip = netns.SUBNET + "1"
+    master = cluster.start_master(ip=ip)
+    agent = start_agent(cluster, master, save_images(cluster.path("images"), plain={}), ip=ip, node_features="bridge")
+    scheduler = cluster.scheduler(master)
+
+    def make_with_port(**fields):
+        task = make_task(shell("exec sleep 1000", "root"), kill_policy={"grace_period": {"nanoseconds": 0}}, **fields)
+        task["resources"].append({"name": "ports", "type": "RANGES", "ranges": {"range": [{"begin": 31080, "end": 31080}]}})
+        return task
+
+    mappings = [{"host_port": 31080, "container_port": 80}]
+    first = make_with_port(container={**oci(), "network_infos": [{"name": "mesos-bridge", "port_mappings": mappings}]})
+    keeper = make_task("exec sleep 1000")
+    executor = pods.launch(scheduler, [keeper])
+    parent = scheduler.wait_update(pods.id_of(keeper), "TASK_RUNNING")["container_status"]["container_id"]["parent"]
+    pods.launch(scheduler, [first], executor)
+    scheduler.wait_update(pods.id_of(first), "TASK_RUNNING")
+    tasks = pods.call(agent, "GET_TASKS").json()["get_tasks"]["launched_tasks"]
+    container = next(task["container"] for task in tasks if task["task_id"] == first["task_id"])
+    answer = pods.call(agent, "LAUNCH_NESTED_CONTAINER", container_id={"value": "copy", "parent": parent}, container=container,
+                       command=first["command"])
+    assert answer.status == 200, answer.text
+    scheduler.kill(pods.id_of(first))
+    scheduler.wait_end(pods.id_of(first))
+    assert parent["value"] + ".copy" in pods.containers(agent)
+
+    offer = scheduler.take_offer()
+    while "31000, 'end': 32000" not in str(offer["resources"]):
+        scheduler.accept([offer], [], refuse_seconds=0)
+        offer = scheduler.take_offer()
+    scheduler.launch(offer, [make_with_port()])
+    wait_for(lambda: parent["value"] + ".copy" not in pods.containers(agent), 20, "the end of the container without a task")
+    assert parent["value"] in pods.containers(agent)

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "container/container.h"
 #include "container/features/resolver.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 enum {
@@ -173,6 +174,41 @@ const struct container_network *container_find_network(const struct container *c
         if (container->network != NULL)
             return container->network;
     return NULL;
+}
+
+// Returns 0 if the container maps none of the ports. A recovered one may lack its ContainerInfo.
+static uint32_t find_mapped_port(const struct container *container,
+                                 const Mesos__V1__Value__Ranges *ports)
+{
+    const Mesos__V1__ContainerStatus *status = container->network->status;
+    const Mesos__V1__ContainerInfo *info = container->spec->info;
+    bool is_joined = status->n_network_infos > 0 || info == NULL;
+    Mesos__V1__NetworkInfo *const *networks =
+        is_joined ? status->network_infos : info->network_infos;
+    size_t count = is_joined ? status->n_network_infos : info->n_network_infos;
+    for (size_t i = 0; i < count; i++)
+        WIRE_FOREACH (networks[i], port_mappings, mapping)
+            WIRE_FOREACH (ports, range, range)
+                if (range->begin <= mapping->host_port && mapping->host_port <= range->end)
+                    return mapping->host_port;
+    return 0;
+}
+
+void containerizer_end_mappings(struct containerizer *c, const Mesos__V1__Value__Ranges *ports,
+                                mapping_check_fn *is_allowed, void *ctx)
+{
+    MAP_FOREACH (&c->containers, entry) {
+        struct container *container = entry->value;
+        if (!container->is_oci || container->network == NULL ||
+            container->state == CONTAINER_DESTROYING)
+            continue;
+        uint32_t port = find_mapped_port(container, ports);
+        if (port == 0 || is_allowed(ctx, container->id, port))
+            continue;
+        log_info("Destroying container %s, because a new task has its mapped port %u",
+                 container->id, port);
+        container_begin_destroy(container);
+    }
 }
 
 // ---- mesos-network ----
