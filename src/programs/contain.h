@@ -133,6 +133,9 @@ void contain_tally(const struct contain_root *root, const char *copy);
 // ---- contain_root.c ----
 // Opens a path inside the root, and creates it if it is missing.
 int contain_place(int root, const char *path, bool is_directory);
+// Returns "/proc" or "/sys" if the image has a link there, else NULL. After the next mount, such a
+// link may lead to the image's own files instead of the kernel's.
+const char *contain_find_kernel_link(int root);
 // Mounts /proc, /sys and /dev; then pivots into the root and closes `root`.
 void contain_enter_root(int root);
 

@@ -121,7 +121,6 @@ static _Noreturn void be_spawner(pid_t first)
     contain_oci_join((int)syscall(SYS_pidfd_open, first, 0),
                      CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWUTS | CLONE_NEWCGROUP);
     contain_oci.has_terminal = false;
-    umask(022);
     contain_oci_become_user();
     if (write(ORDER_REPLY_FD, "", 1) < 0)
         _exit(0);
@@ -195,30 +194,41 @@ static pid_t fork_with_socket(int ends[2])
     return pid;
 }
 
-char *contain_split_executor(void)
+static pid_t first_pid;
+static int first_ends[2];
+
+bool contain_split_executor(void)
 {
-    static char argument[64];
-    int first_ends[2], spawner_ends[2] = {-1, -1};
     int own = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
     if (own < 0 || unshare(CLONE_NEWPID) < 0)
         contain_fail("Failed to make a namespace of process numbers", NULL);
     int init = contain_oci.has_init ? start_init() : -1;
-    pid_t first = fork_with_socket(first_ends);
+    first_pid = fork_with_socket(first_ends);
     if (init >= 0)
         close(init);
-    if (first == 0)
-        return NULL;
+    if (first_pid == 0)
+        return false;
     if (setns(own, CLONE_NEWPID) < 0)
         contain_fail("Failed to return to the host's process numbers", NULL);
     await_child(first_ends[0]);
+    return true;
+}
+
+char *contain_prepare_executor(void)
+{
+    static char argument[64];
+    int spawner_ends[2] = {-1, -1};
     if (contain_oci.has_checks) {
         if (fork_with_socket(spawner_ends) == 0)
-            be_spawner(first);
+            be_spawner(first_pid);
         await_child(spawner_ends[0]);
     }
-    if (dprintf(ORDER_RUN_FD, "%c%d\n", ORDER_RUN_FIRST, (int)first) < 0)
+    if (dprintf(ORDER_RUN_FD, "%c%d\n", ORDER_RUN_FIRST, (int)first_pid) < 0)
         contain_fail("Failed to start under supervision", NULL);
-    snprintf(argument, sizeof(argument), OCI_EXECUTOR_FORMAT, (int)first, first_ends[0],
+    // The owner can trace her executor, and the container's host name could mislead sudo.
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) < 0)
+        contain_fail("Failed to give up new privileges", NULL);
+    snprintf(argument, sizeof(argument), OCI_EXECUTOR_FORMAT, (int)first_pid, first_ends[0],
              spawner_ends[0]);
     return argument;
 }

@@ -72,8 +72,6 @@ void contain_owner_take_record(const struct order_record *record);
 // Returns a tree of a host's path, which is opened with the owner's rights. If she cannot open it,
 // it exits, or returns -1 if the path `is_optional`.
 int contain_owner_copy_mounts(const char *path, bool is_optional);
-// contain_place, for a root in which such trees may be mounted. Then the container's root does it.
-int contain_owner_place(int root, const char *path, bool is_directory);
 // With `account`: writes the owner and her groups into the image, before anything is mounted there.
 void contain_owner_add_account(int root);
 // With `account`: takes the owner's ids, instead of entering the user namespace.
@@ -88,6 +86,8 @@ int contain_map_store(const char *store, int place);
 void contain_shift_owners(const char *path, const char *image);
 // Lets the container's root and its user write in the sandbox.
 void contain_share_sandbox(const char *sandbox);
+// As contain_place, with only the rights of the container's root.
+int contain_oci_place(int root, const char *path, bool is_directory);
 // Mounts the image's VOLUMEs. Call it in the new root, after the other volumes.
 void contain_add_image_volumes(void);
 // Gives the volume `tree` to the container's root, if it is the owner's and that is another user.
@@ -97,8 +97,11 @@ void contain_fill_volume(int root, const char *path, int tree);
 
 // ---- contain_executor.c: a command task, whose executor stays outside (oci/request.h) ----
 
-// Forks the container's first process, and returns NULL there. In the parent it returns once that
-// process is ready, with the executor's last argument.
-char *contain_split_executor(void);
+// Forks the container's first process, and returns false there. In the parent it returns once that
+// process is ready.
+bool contain_split_executor(void);
+// Returns the executor's last argument. It forks the spawner, so call it after the rlimits and the
+// OOM score are set.
+char *contain_prepare_executor(void);
 // In the first process: reports that it is ready, and executes the executor's request.
 _Noreturn void contain_await_request(void);

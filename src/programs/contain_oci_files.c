@@ -12,6 +12,8 @@
 #include <linux/openat2.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -69,36 +71,77 @@ void contain_shift_owners(const char *path, const char *image)
 
 // ---- the sandbox ----
 
+enum { ALL_RIGHTS = ACL_READ | ACL_WRITE | ACL_EXECUTE, ACL_USERS_MAX = 2 };
+
+// Gives `rights` to these users, and none to others. The owner and the group keep those of `mode`.
+static void set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsigned rights)
+{
+    struct {
+        struct posix_acl_xattr_header head;
+        struct posix_acl_xattr_entry entries[ACL_USERS_MAX + 4];
+    } acl = {.head.a_version = POSIX_ACL_XATTR_VERSION};
+    struct posix_acl_xattr_entry *at = acl.entries;
+    unsigned of_group = mode >> 3 & ALL_RIGHTS;
+    *at++ = (struct posix_acl_xattr_entry){ACL_USER_OBJ, mode >> 6 & ALL_RIGHTS, 0};
+    for (size_t i = 0; i < count; i++)
+        *at++ = (struct posix_acl_xattr_entry){ACL_USER, rights, users[i]};
+    *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, of_group, 0};
+    *at++ = (struct posix_acl_xattr_entry){ACL_MASK, rights | of_group, 0};
+    *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
+    (void)fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
+}
+
 // An ACL leaves the sandbox to its owner and closed to others. Without ACLs, only the owner's
 // container root can use it.
 void contain_share_sandbox(const char *sandbox)
 {
-    enum { ALL = ACL_READ | ACL_WRITE | ACL_EXECUTE };
     uid_t root = contain_oci.root_uid, user = contain_host_uid(contain_oci.ids.uid);
+    uid_t users[ACL_USERS_MAX];
+    size_t count = 0;
     struct stat now;
     int fd = sandbox_open(sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &now) < 0)
         contain_fail("Failed to open", sandbox);
-    struct {
-        struct posix_acl_xattr_header head;
-        struct posix_acl_xattr_entry entries[6];
-    } acl = {.head.a_version = POSIX_ACL_XATTR_VERSION};
-    struct posix_acl_xattr_entry *at = acl.entries;
-    *at++ = (struct posix_acl_xattr_entry){ACL_USER_OBJ, ALL, 0};
     if (root != contain_oci.owner)
-        *at++ = (struct posix_acl_xattr_entry){ACL_USER, ALL, root};
+        users[count++] = root;
     if (user != root)
-        *at++ = (struct posix_acl_xattr_entry){ACL_USER, ALL, user};
-    bool is_needed = at > acl.entries + 1;
-    *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, now.st_mode >> 3 & ALL, 0};
-    *at++ = (struct posix_acl_xattr_entry){ACL_MASK, ALL, 0};
-    *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
+        users[count++] = user;
     // The sticky bit keeps the container from replacing root's files, such as the logs.
-    if (is_needed && now.st_uid == contain_oci.owner &&
+    if (count > 0 && now.st_uid == contain_oci.owner &&
         fchmod(fd, (now.st_mode & 0777) | S_ISVTX) == 0)
-        (void)fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl),
-                        0);
+        set_acl(fd, now.st_mode | S_IRWXU, users, count, ALL_RIGHTS);
     close(fd);
+}
+
+// ---- children with the rights of the container's root ----
+
+// `pid` is the result of the fork. Returns only if the child has succeeded.
+static void await_child(pid_t pid, const char *failure, const char *path)
+{
+    int status;
+    errno = pid < 0 ? errno : 0;
+    if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
+        contain_fail(failure, path);
+    if (status != 0)
+        _exit(1); // the child has told the agent
+}
+
+// The host's root would get past a closed directory in a volume. The child shares the descriptors.
+int contain_oci_place(int root, const char *path, bool is_directory)
+{
+    static const char failure[] = "Failed to create the mount point";
+    int fd = fcntl(root, F_DUPFD_CLOEXEC, 0);
+    pid_t pid = fd >= 0 ? (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0L, 0L, 0L, 0L) : -1;
+    if (pid == 0) {
+        contain_oci_enter_users();
+        int found = contain_place(root, path, is_directory);
+        if (dup3(found, fd, O_CLOEXEC) < 0)
+            contain_fail(failure, path);
+        close(found);
+        _exit(0);
+    }
+    await_child(pid, failure, path);
+    return fd;
 }
 
 // ---- volumes ----
@@ -112,7 +155,7 @@ void contain_add_image_volumes(void)
     for (struct order_reader order = contain_oci.order; order_next(&order, &record) > 0;) {
         if (record.tag != ORDER_OCI_VOLUME)
             continue;
-        int fd = contain_owner_place(root, record.data, true);
+        int fd = contain_oci_place(root, record.data, true);
         contain_bind_place(fd, fd, false, record.data);
         close(fd);
     }
@@ -138,7 +181,7 @@ void contain_claim_volume(int tree)
 
 static bool needs_filling(int volume)
 {
-    if (faccessat(volume, COPIED, F_OK, 0) == 0)
+    if (faccessat(volume, COPIED, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return true;
     DIR *dir = contain_open_list(volume);
     struct dirent *entry;
@@ -158,9 +201,27 @@ static int open_inner(int volume, const char *name, const char *path)
     return fd;
 }
 
+// Gives the volume the owner and the mode of the image's directory, unless others share it. The
+// node's users may reach a closed volume's directory, so it stays closed to all but USER.
+static void copy_top(int source, int volume)
+{
+    const struct contain_user *user = &contain_oci.ids;
+    struct stat top, now;
+    if (fstat(source, &top) < 0 || fstat(volume, &now) < 0 ||
+        fchown(volume, top.st_uid, top.st_gid) < 0)
+        return;
+    bool is_closed = (now.st_mode & (S_IRWXG | S_IRWXO)) == 0, is_in_group = false;
+    mode_t mode = top.st_mode & (is_closed ? 07700 : 07777);
+    (void)fchmod(volume, mode);
+    for (size_t i = 0; i < user->group_count; i++)
+        is_in_group |= user->groups[i] == top.st_gid;
+    unsigned rights = top.st_mode >> (is_in_group ? 3 : 0) & ALL_RIGHTS;
+    if (is_closed && rights != 0 && user->uid != 0 && user->uid != top.st_uid)
+        set_acl(volume, mode, &user->uid, 1, rights);
+}
+
 static void fill(int source, int volume, const char *path)
 {
-    struct stat top;
     if (flock(volume, LOCK_EX) == 0 && !needs_filling(volume))
         return; // another container has done it
     if (faccessat(volume, COPIED, F_OK, 0) < 0) {
@@ -177,9 +238,7 @@ static void fill(int source, int volume, const char *path)
     for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
         if (renameat(copied, entry->d_name, volume, entry->d_name) < 0)
             contain_fail("Failed to fill the volume", path);
-    // A volume that others share keeps its owner and its mode.
-    if (fstat(source, &top) == 0 && fchown(volume, top.st_uid, top.st_gid) == 0)
-        (void)fchmod(volume, top.st_mode & 07777);
+    copy_top(source, volume);
     if (unlinkat(volume, COPIED, AT_REMOVEDIR) < 0)
         contain_fail("Failed to fill the volume", path);
 }
@@ -194,18 +253,13 @@ void contain_fill_volume(int root, const char *path, int tree)
     int source = (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
     int volume = openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (source >= 0 && volume >= 0 && needs_filling(volume)) {
-        int status;
         pid_t pid = fork();
         if (pid == 0) {
             contain_oci_enter_users();
             fill(source, volume, path);
             _exit(0);
         }
-        errno = pid < 0 ? errno : 0;
-        if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
-            contain_fail("Failed to fill the volume", path);
-        if (status != 0)
-            _exit(1); // the child has told the agent
+        await_child(pid, "Failed to fill the volume", path);
     }
     close(source);
     close(volume);

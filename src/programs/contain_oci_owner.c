@@ -8,15 +8,12 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <linux/openat2.h>
-#include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <linux/mount.h>
@@ -90,29 +87,6 @@ int contain_owner_copy_mounts(const char *path, bool is_optional)
                 sizeof(nosuid)) < 0)
         contain_fail("Failed to take rights from the programs in", path);
     return tree;
-}
-
-// The child shares the descriptors, and leaves its result in `place`.
-int contain_owner_place(int root, const char *path, bool is_directory)
-{
-    if (!contain_oci.has_host_paths)
-        return contain_place(root, path, is_directory);
-    int status, place = fcntl(root, F_DUPFD_CLOEXEC, 0);
-    pid_t pid = place >= 0 ? (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0L, 0L, 0L, 0L) : -1;
-    if (pid == 0) {
-        contain_oci_enter_users();
-        int fd = contain_place(root, path, is_directory);
-        if (dup3(fd, place, O_CLOEXEC) < 0)
-            contain_fail("Failed to find in the image", path);
-        close(fd);
-        _exit(0);
-    }
-    errno = pid < 0 ? errno : 0;
-    if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
-        contain_fail("Failed to find in the image", path);
-    if (status != 0)
-        _exit(1); // the child has told the agent
-    return place;
 }
 
 // ---- a job's account ----

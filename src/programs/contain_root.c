@@ -362,6 +362,16 @@ static void guard_machine(int root)
     close(null);
 }
 
+const char *contain_find_kernel_link(int root)
+{
+    static const char *const paths[] = {"/proc", "/sys"};
+    struct stat there;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+        if (fstatat(root, paths[i] + 1, &there, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(there.st_mode))
+            return paths[i];
+    return NULL;
+}
+
 void contain_enter_root(int root)
 {
     if (user_namespace_is_needed()) {

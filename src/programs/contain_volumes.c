@@ -222,13 +222,19 @@ void contain_show_volumes(void)
     if (list.count == 0)
         return;
     int root = list.has_image ? open("/", O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    bool has_volumes = false; // then a path may lead through the host's directories
+    for (size_t i = 0; i < list.count; i++)
+        has_volumes |= !list.all[i].is_special;
     for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        bool is_directory = S_ISDIR(volume->shown.st_mode);
         if (volume->is_early)
             continue;
         if (volume->mount.is_filled && !volume->mount.is_read_only)
             contain_fill_volume(root, volume->path, volume->tree);
-        if (list.has_image)
-            attach(volume, contain_owner_place(root, volume->path, S_ISDIR(volume->shown.st_mode)));
+        if (contain_oci.is_on && has_volumes)
+            attach(volume, contain_oci_place(root, volume->path, is_directory));
+        else if (list.has_image)
+            attach(volume, contain_place(root, volume->path, is_directory));
         else
             attach_on_host(volume);
     }

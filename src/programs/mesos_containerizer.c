@@ -111,8 +111,7 @@ struct plan {
     const char *root_sandbox;
     int root_fd; // -1: the agent's root
     bool is_file_outside;
-    char *last_argument; // NULL: none
-    int file_fd;         // the host's file, with is_file_outside
+    int file_fd; // the host's file, with is_file_outside
     bool has_names;
     bool is_supervised;
     struct supervision supervision;
@@ -411,9 +410,7 @@ static void begin_oci(struct plan *plan, const struct order_record *record)
     plan->supervision.processes = contain_oci.has_executor ? NULL : "";
     plan->supervision.is_first = true;
     begin_supervision(plan);
-    if (contain_oci.has_executor)
-        plan->last_argument = contain_split_executor();
-    plan->is_outside_oci = plan->last_argument != NULL;
+    plan->is_outside_oci = contain_oci.has_executor && contain_split_executor();
     if (!plan->is_outside_oci && setgroups(0, NULL) < 0)
         contain_fail("Failed to set the supplementary groups", NULL);
 }
@@ -615,8 +612,13 @@ static void enter_root(struct plan *plan)
     plan->file_fd = plan->is_file_outside ? open(plan->file, O_PATH | O_CLOEXEC) : -1;
     if (plan->is_file_outside && plan->file_fd < 0)
         contain_fail("Failed to open", plan->file);
+    const char *link = contain_find_kernel_link(plan->root_fd);
+    errno = 0;
+    if (link != NULL && contain_oci.is_on)
+        contain_refuse("The image has a link at", link, ". Make it a directory");
     contain_enter_root(plan->root_fd);
-    contain_show_cgroups();
+    if (link == NULL)
+        contain_show_cgroups();
 }
 
 // Enters the root, and mounts /proc and /dev/shm for the namespaces. An image has its own /proc.
@@ -772,16 +774,16 @@ int main(void)
         take_record(&plan, &record);
     if (plan.directory == NULL || plan.file == NULL || plan.argument_count == 0)
         fail_malformed();
-    if (plan.is_outside_oci) {
-        plan.arguments[plan.argument_count++] = plan.last_argument;
+    if (plan.is_outside_oci)
         plan.filter = NULL;
-    } else if (contain_oci.is_on) {
+    else if (contain_oci.is_on)
         become_oci(&plan, proc);
-    } else {
+    else
         show_mounts(&plan);
-    }
     enter_directory(&plan);
     set_up_process(&plan, proc);
+    if (plan.is_outside_oci)
+        plan.arguments[plan.argument_count++] = contain_prepare_executor();
     take_terminal(&plan);
     // This comes first, so that no agent can take a task that has run for one that has not.
     bool may_start_early = supervise_announce_task();

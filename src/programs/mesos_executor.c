@@ -38,7 +38,6 @@
 #include "wire/wire.h"
 
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
-#define OCI_GRACE_NS (10 * NS_PER_S)             // as for `docker stop`
 #define FILE_SERVER_PATIENCE_NS (600 * NS_PER_S) // for the last output of a task that has ended
 // This program runs with that first argument to open a task's files, and then executes the task.
 #define OPEN_OUTPUT_ARGUMENT "--open-output"
@@ -556,7 +555,7 @@ static void begin(struct command_executor *e, const struct early_task *early)
         .take_message = take_message,
     };
     e->one.environment.task = early->task;
-    e->one.kill_grace_ns = e->oci.pid > 0 ? OCI_GRACE_NS : TASK_DEFAULT_GRACE_NS;
+    e->one.kill_grace_ns = TASK_DEFAULT_GRACE_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
     e->release_timer.run = run_release;

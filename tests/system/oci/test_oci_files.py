@@ -15,9 +15,10 @@ import pytest
 import pods
 from cli import Cli
 from harness import BIN
-from imaged import run, skip_on_overlayfs, start_agent, wait_gone
+from imaged import image, make_base, run, skip_on_overlayfs, start_agent, wait_gone
 from lib.node_volumes import Node, describe, make_tar, mount
 from lib.oci_tasks import OWNER, needs_root, oci, save_images, shell, start
+from registry import make_layer, save
 
 pytestmark = needs_root
 
@@ -58,7 +59,7 @@ def test_owners_without_idmapped_layers(cluster, master, images, way):
 @pytest.mark.parametrize("user", ["root", OWNER])
 def test_root_is_not_the_hosts(cluster, master, agent, scheduler, user):
     host = pathlib.Path(cluster.path("host"))
-    for name, mode in ("", 0o755), ("open", 0o777), ("closed", 0o700), ("closed/inner", 0o755):
+    for name, mode in ("", 0o755), ("open", 0o777), ("closed", 0o700), ("closed/inner", 0o777):
         (host / name).mkdir()
         (host / name).chmod(mode)
     secret = host / "closed/inner/secret"
@@ -78,8 +79,11 @@ def test_root_is_not_the_hosts(cluster, master, agent, scheduler, user):
     assert owners == {pwd.getpwnam(user).pw_uid} if user != "root" else min(owners) >= 65536
     assert (host / "open/tool").stat().st_gid != 0
     assert "secret" not in agent.get("/files/download?path=" + urllib.parse.quote(str(sandbox / "link"))).text.replace(str(secret), "")
-    executor = next(iter(pods.containers(agent).values()))["container_status"]["executor_pid"]
+    supervisor = next(iter(pods.containers(agent).values()))["container_status"]["executor_pid"]
+    children = pathlib.Path(f"/proc/{supervisor}/task/{supervisor}/children").read_text(encoding="ascii").split()
+    executor = next(pid for pid in children if os.readlink(f"/proc/{pid}/exe").endswith("mesos-executor"))
     assert b"LD_LIBRARY_PATH" not in pathlib.Path(f"/proc/{executor}/environ").read_bytes()
+    assert "NoNewPrivs:\t1" in pathlib.Path(f"/proc/{executor}/status").read_text(encoding="utf-8")
 
     # A session has no more, whatever the container has done to its own files.
     cli = Cli(cluster, master)
@@ -97,10 +101,31 @@ def test_root_is_not_the_hosts(cluster, master, agent, scheduler, user):
 
     # The helper is root, but goes nowhere for the container that the container could not go.
     for container, says in ((oci(volumes=[of_host(host)], working_dir="/host/closed/inner"), "'/host/closed/inner': Permission denied"),
-                            (oci(volumes=[of_host(host), of_host(secret, "/host/new")]), "'/host/new': Permission denied")):
+                            (oci(volumes=[of_host(host), of_host(host / "open", "/host/new")]), "'/host/new': Permission denied"),
+                            (oci(volumes=[of_host(host), of_host(host / "open", "/host/closed/inner/new")]), "Permission denied")):
         end, _ = run(cluster, agent, scheduler, shell("true", user), container)
         assert says in end["message"], end
-    assert not (host / "new").exists()
+    assert not (host / "new").exists() and not (host / "closed/inner/new").exists()
+
+
+def test_an_image_with_a_link_at_proc(cluster, agent, scheduler, images):
+    """The link leads elsewhere once /dev is mounted, so the helper would read the image's list of cgroups."""
+    links = [("dev/pts", (tarfile.SYMTYPE, "/q/r/s")), ("proc", (tarfile.SYMTYPE, "/dev/pts/../../a")), ("q/r/s", None), ("q/a", None)]
+    save(images, "linked", [make_base(), make_layer([*links, ("a/self/cgroup", "1:../../../made,cpu:/\n"), ("a/self/ns/cgroup", "")])])
+    end, text = run(cluster, agent, scheduler, shell("echo /made*"), image("linked"))
+    assert text == "/made*\n", end
+    end, _ = run(cluster, agent, scheduler, shell("true"), oci("linked"))
+    assert end["state"] == "TASK_FAILED" and "has a link at '/proc'" in end["message"], end
+
+
+def test_a_closed_volume_stays_closed(cluster, master, images):
+    agent = start_agent(cluster, master, images, resources="cpus:2;mem:1000;disk:1000")
+    volume = Node(master, agent).create("closed", OWNER)
+    volume.chmod(0o700)
+    end, text = run(cluster, agent, cluster.scheduler(master), shell("cat /etc/group | grep -c :; touch /etc/new || echo refused"),
+                    oci("app", [mount("closed", "/etc")]))
+    assert text == "3\nrefused\n", end
+    assert volume.stat().st_mode & 0o007 == 0
 
 
 def list_owners(top):

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tasks of the runtime `oci`, on an agent: what a comparison with Docker cannot show."""
 
+import re
+
 import pytest
 
 import pods
@@ -65,6 +67,7 @@ def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
     end = scheduler.wait_end(task_id)
     assert (end["state"], end["healthy"]) == ("TASK_KILLED", False)
     assert read_output(cluster, agent, scheduler, task) == "ready\nstopped\n"
+    assert "with grace period of 3secs" in read_output(cluster, agent, scheduler, task, "stderr")  # as the agent and the service assume
     wait_gone(agent)
 
 
@@ -87,6 +90,14 @@ def test_a_terminal(cluster, agent, scheduler):
                  {**oci("app"), "tty_info": {}})
     assert end["state"] == "TASK_FINISHED", end
     wait_for(lambda: read_output(cluster, agent, scheduler, end).split() == ["xterm", "own"], what="the terminal's output")
+
+
+def test_a_check_has_the_containers_rlimits(cluster, agent, scheduler):
+    check = {"type": "COMMAND", "command": {"value": "echo check $(ulimit -n) $(grep NoNewPrivs /proc/self/status)"}, "delay_seconds": 0}
+    container = {**oci(), "rlimit_info": {"rlimits": [{"type": "RLMT_NOFILE", "soft": 77, "hard": 77}]}}
+    task = start(cluster, agent, scheduler, shell("trap exit TERM; " + WAITS), container, health_check=check)
+    line = wait_for(lambda: re.search("^check .*", read_output(cluster, agent, scheduler, task, "stderr"), re.M), what="the check")
+    assert line[0] == "check 77 NoNewPrivs: 0"
 
 
 def test_a_check_that_hangs_is_killed(cluster, agent, scheduler):

@@ -3,6 +3,7 @@
 
 import json
 import os
+import pwd
 import shutil
 
 import pytest
@@ -63,7 +64,17 @@ def test_an_agent_refuses_ids_that_its_node_uses(cluster, images):
     assert "131072-196607, overlap those of 'ann' in /etc/subuid" in end["message"] and "oci_ids=FIRST-LAST" in end["message"]
 
 
-def test_an_agent_without_images_gets_no_such_task(agent, scheduler):
+@pytest.mark.parametrize("lack", ["images", "root"])
+def test_an_unable_agent_gets_no_such_task(cluster, master, images, lack):
+    if lack == "images":
+        cluster.start_agent(master)
+    else:
+        nobody = pwd.getpwnam("nobody")
+        os.mkdir(cluster.path("agent-0"))
+        os.chown(cluster.path("agent-0"), nobody.pw_uid, -1)
+        start_agent(cluster, master, images, launcher=None, docker_store_dir=cluster.path("agent-0", "store"),
+                    prefix=["setpriv", f"--reuid={nobody.pw_uid}", f"--regid={nobody.pw_gid}", "--clear-groups"])
+    scheduler = cluster.scheduler(master)
     offer = scheduler.take_offer()
     assert "attributes" not in offer
     task = make_task("true", container=image("plain", oci={}))

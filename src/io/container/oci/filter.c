@@ -81,7 +81,11 @@ static void put_conditions(struct buf *out, uint64_t capabilities)
                                              UINT32_MAX};
     for (size_t i = 0; i < ARRAY_COUNT(personalities); i++)
         put_condition(out, "personality", 0, "EQ", personalities[i]);
-    put_condition(out, "socket", 0, "NE", AF_VSOCK); // it leads to the hypervisor
+    // AF_VSOCK leads to the hypervisor. The kernel ignores high bits, so "not equal" would admit
+    // it.
+    put_condition(out, "socket", 0, "LT", AF_VSOCK);
+    for (uint32_t family = AF_VSOCK + 1; family < AF_MAX; family++)
+        put_condition(out, "socket", 0, "EQ", family);
     if ((capabilities >> CAP_SYS_ADMIN & 1) != 0)
         return;
     int flags_index = seccomp_arch_native() == SCMP_ARCH_S390X ? 1 : 0;
