@@ -120,13 +120,16 @@ class InMeseta:
         registry.push_blob = functools.cache(registry.push_blob)  # all images have the same base
         for name, layers in images.items():
             registry.push("team/rules", name, layers, **CASES[name].config)
-            answer = secure.request(self.find_owner(name), "POST", "/v2/apps", self.define(name, "team/rules:" + name), to=secure.service)
+            answer = self.deploy(self.define(name, "team/rules:" + name))
             if answer.status != 201:
                 self.refusals[name] = answer.text
 
-    @staticmethod
-    def find_owner(name):
-        return "admin" if CASES[name].is_bridged else "ann"
+    def deploy(self, app):
+        """A member may have only 50 deployments at a time."""
+        def post():
+            answer = self.secure.request("ann", "POST", "/v2/apps", app, to=self.secure.service)
+            return "deployments of your apps are running" not in answer.text and [answer]
+        return wait_for(post, 120, "the end of a deployment")[0]
 
     @staticmethod
     def define(name, image):
@@ -138,7 +141,7 @@ class InMeseta:
         app = {"id": "/" + name, "cpus": CPUS, "resourceLimits": {"cpus": CPUS}, "mem": MEGABYTES, "cmd": case.cmd, "args": case.args,
                "env": case.env, "backoffSeconds": 3600, "maxLaunchDelaySeconds": 3600,
                "taskKillGracePeriodSeconds": GRACE_SECONDS if case.then == "stop" else 1,
-               "networks": case.is_bridged and [{"mode": "container/bridge"}],
+               "networks": [{"mode": "container/bridge" if case.is_bridged else "host"}],
                "container": {key: value for key, value in container.items() if value}}
         return {key: value for key, value in app.items() if value}
 
@@ -178,10 +181,10 @@ class InMeseta:
         if task["state"] in ENDS:
             return self.describe_end(name, task)
         if case.then == "exec":
-            done = self.secure.run(self.find_owner(name), "mesos", "task", "exec", task["id"], "sh", "-c", case.command)
+            done = self.secure.run("ann", "mesos", "task", "exec", task["id"], "sh", "-c", case.command)
             print(done.stderr)
             return describe(done.stdout.splitlines(), [], f"exit {done.returncode}")
-        self.secure.mesos(self.find_owner(name), "app", "scale", "/" + name, "0", "--force")
+        self.secure.mesos("ann", "app", "scale", "/" + name, "0", "--force")
         return describe(self.read_logs(self.wait_task(name, lambda task: False, "the stop"))[0], [], "stopped")
 
 
