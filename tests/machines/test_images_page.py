@@ -27,7 +27,7 @@ def make_cluster(lab, folder):
     real_images.push(images, layers)
     images.push("links", "latest", [(layers / "base").read_bytes(), registry.make_layer(LINKS)])
     for machine in machines:
-        machine.install("containernetworking-plugins", "iptables", "dnsmasq-base")
+        machine.install("containernetworking-plugins", "iptables", "dnsmasq-base", "/srv/meseta/meseta-slurm_*.deb")
     reader = pages.Reader(lab, "README.md", user="ann")
     reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
     reader.follow("Three machines")
