@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+import leftovers
 import pods
 from cli import Cli
 from harness import make_task, wait_for
@@ -81,7 +82,13 @@ def test_a_task_of_a_group(cluster, master, agent):
     cluster.wait_registered(agent.restart(), master)
     assert Cli(cluster, master)(["task", "exec", pods.id_of(task), "id", "-u"]).strip() == "1000"
     scheduler.kill(pods.id_of(task))
-    assert scheduler.wait_end(pods.id_of(task))["state"] == "TASK_KILLED"
+
+    def is_killed():
+        # This process adopts a killed check in the place of init. The container ends only when that check is reaped.
+        leftovers.reap_orphans({master.process.pid, agent.process.pid})
+        scheduler.pump()
+        return "TASK_KILLED" in scheduler.states_of(pods.id_of(task))
+    wait_for(is_killed, 20, "the task's end")
     assert pods.task_file(agent, executor, task) == "1 1000 1001 50 /home/app /new/place image\nready\nstopped\n"
 
 
