@@ -129,7 +129,7 @@ int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char
     AUTO_BUF struct buf rules = BUF_INIT;
     AUTO_CLOSE int home = -1;
     int r = put_closing_rules(interface, info, &rules, err);
-    if (r < 0 || (r = network_enter(ns, &home, err)) < 0)
+    if (r < 0 || (r = network_enter_path(ns, &home, err)) < 0)
         return r;
     r = disable_ipv6(interface, err);
     if (r == 0)

@@ -55,5 +55,5 @@ int network_reach(const char *ns, const char *address, struct error *err);
 // Makes a namespace with a loopback device, and mounts it at `file`.
 int network_make_namespace(const char *file, struct error *err);
 // Moves this process into the namespace, until network_go_home. The caller then closes `home`.
-int network_enter(const char *ns, int *ret_home, struct error *err);
+int network_enter_path(const char *ns, int *ret_home, struct error *err);
 void network_go_home(int home);

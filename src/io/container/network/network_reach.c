@@ -35,7 +35,7 @@ void network_go_home(int home)
     CHECK(setns(home, CLONE_NEWNET) == 0);
 }
 
-int network_enter(const char *ns, int *ret_home, struct error *err)
+int network_enter_path(const char *ns, int *ret_home, struct error *err)
 {
     AUTO_CLOSE int home = open_home(err);
     if (home < 0)
@@ -102,7 +102,7 @@ int network_reach(const char *ns, const char *address, struct error *err)
     if (text_starts_with(ip, "127."))
         return error_set(err, -EHOSTUNREACH, "that address is the machine's own alone");
     AUTO_CLOSE int home = -1;
-    int code = network_enter(ns, &home, err);
+    int code = network_enter_path(ns, &home, err);
     if (code < 0)
         return code;
     code = try_once(&to);
