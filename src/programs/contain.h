@@ -150,6 +150,8 @@ void contain_separate_cgroups(void);
 
 // ---- networks ----
 
+// Binds that port of the host until the supervisor ends, or exits if the port is in use.
+void contain_hold_port(int port, bool is_udp);
 // Joins the network namespace of `file`.
 void contain_join_network(const char *file);
 // Makes a UTS namespace, and sets the host name there.

@@ -359,6 +359,9 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         plan->supervision.processes = record->data;
         begin_supervision(plan);
         return true;
+    case ORDER_HOLD_PORT:
+        contain_hold_port((int)number_of(record, 0), number_of(record, 1) != 0);
+        return true;
     case ORDER_NETWORK:
         contain_join_network(record->data);
         plan->has_network = true;

@@ -103,6 +103,8 @@ enum order_tag {
     ORDER_OCI_VOLUME,    // text, repeated: a VOLUME of the image
     ORDER_OCI_GROUPS,    // numbers: the owner's gid on the host, and then all her groups
     ORDER_OCI_ACCOUNT,   // text: the owner's line for /etc/passwd; the program then has her ids
+    // Two numbers, repeated: a mapped port of the host, and 1 for UDP. It precedes ORDER_NETWORK.
+    ORDER_HOLD_PORT,
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 

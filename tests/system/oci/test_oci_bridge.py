@@ -3,7 +3,9 @@
 
 import os
 import shutil
+import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -64,6 +66,8 @@ def test_only_mapped_ports_are_open(cluster):
             assert fetch(f"http://{ip}:{port}/").stdout == b"%d\n" % port
         assert b"connect" in fetch(f"http://{address}:81/").stderr
     assert mesos("app", "exec", "web", "busybox", "wget", "-qO-", f"http://{address}:81/").returncode == 0
+    with pytest.raises(OSError, match="in use"):
+        socket.create_server(("127.0.0.1", web["ports"][0]))
     assert b"eth0" not in mesos("app", "exec", "web", "cat", "/proc/net/if_inet6").stdout
 
 
@@ -81,6 +85,19 @@ def test_a_mapping_does_not_pass_to_the_next_task(cluster):
 
     mappings = [{"host_port": 31080, "container_port": 80}]
     first = make_with_port(container={**oci(), "network_infos": [{"name": "mesos-bridge", "port_mappings": mappings}]})
+    with socket.create_server(("127.0.0.1", 31080)):
+        late = make_with_port(container=first["container"])
+        scheduler.launch(scheduler.take_offer(), [late])
+        assert "'31080/tcp': Address already in use" in scheduler.wait_end(pods.id_of(late))["message"]
+
+    def take_offer_with_port():
+        offer = scheduler.take_offer()
+        while "31000, 'end': 32000" not in str(offer["resources"]):
+            scheduler.accept([offer], [], refuse_seconds=0)
+            offer = scheduler.take_offer()
+        return offer
+
+    scheduler.accept([take_offer_with_port()], [], refuse_seconds=0)
     keeper = make_task("exec sleep 1000")
     executor = pods.launch(scheduler, [keeper])
     parent = scheduler.wait_update(pods.id_of(keeper), "TASK_RUNNING")["container_status"]["container_id"]["parent"]
@@ -88,17 +105,15 @@ def test_a_mapping_does_not_pass_to_the_next_task(cluster):
     scheduler.wait_update(pods.id_of(first), "TASK_RUNNING")
     tasks = pods.call(agent, "GET_TASKS").json()["get_tasks"]["launched_tasks"]
     container = next(task["container"] for task in tasks if task["task_id"] == first["task_id"])
-    answer = pods.call(agent, "LAUNCH_NESTED_CONTAINER", container_id={"value": "copy", "parent": parent}, container=container,
-                       command=first["command"])
-    assert answer.status == 200, answer.text
-    scheduler.kill(pods.id_of(first))
+    with ThreadPoolExecutor() as pool:  # the copy waits for the port
+        launch = pool.submit(pods.call, agent, "LAUNCH_NESTED_CONTAINER", container_id={"value": "copy", "parent": parent},
+                             container=container, command=first["command"])
+        wait_for(lambda: parent["value"] + ".copy" in agent.read_log(), what="the copy's launch")
+        scheduler.kill(pods.id_of(first))
+    assert launch.result().status == 200, launch.result().text
     scheduler.wait_end(pods.id_of(first))
     assert parent["value"] + ".copy" in pods.containers(agent)
 
-    offer = scheduler.take_offer()
-    while "31000, 'end': 32000" not in str(offer["resources"]):
-        scheduler.accept([offer], [], refuse_seconds=0)
-        offer = scheduler.take_offer()
-    scheduler.launch(offer, [make_with_port()])
+    scheduler.launch(take_offer_with_port(), [make_with_port()])
     wait_for(lambda: parent["value"] + ".copy" not in pods.containers(agent), 20, "the end of the container without a task")
     assert parent["value"] in pods.containers(agent)

@@ -94,6 +94,20 @@ static int check(struct container *container, struct error *err)
 
 // ---- the order ----
 
+// Members may map ports only with the runtime oci.
+static void hold_ports(const Mesos__V1__ContainerInfo *info, struct buf *order)
+{
+    for (size_t i = 0; info->oci != NULL && i < info->n_network_infos; i++) {
+        const Mesos__V1__NetworkInfo *network = info->network_infos[i];
+        for (size_t j = 0; network->name != NULL && j < network->n_port_mappings; j++) {
+            const Mesos__V1__NetworkInfo__PortMapping *one = network->port_mappings[j];
+            bool is_udp = one->protocol != NULL && text_is_equal_nocase(one->protocol, "udp");
+            const int64_t numbers[] = {one->host_port, is_udp};
+            order_put_numbers(order, ORDER_HOLD_PORT, numbers, ARRAY_COUNT(numbers));
+        }
+    }
+}
+
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     const struct container_network *network = container_find_network(container);
@@ -102,6 +116,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
         return 0;
     if (network->status->n_network_infos > 0) {
         AUTO_FREE char *ns = mem_printf("%s/ns", network->folder);
+        if (network->container == container)
+            hold_ports(container->spec->info, order);
         order_put_text(order, ORDER_NETWORK, ns);
         // Drivers from Mesos' libmesos listen on this address.
         container_set_variable(container, "LIBPROCESS_IP=0.0.0.0");
