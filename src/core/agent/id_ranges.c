@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/internal.h"
+#include "base/text.h"
 #include "model/id_range.h"
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
@@ -18,7 +19,7 @@ static bool add_range(struct agent *agent, const char *owner, uint32_t first_id)
     for (size_t i = 0; range == NULL && i < agent->id_range_count; i++)
         if (agent->id_ranges[i].first_id == first_id)
             range = &agent->id_ranges[i];
-    if (!id_range_is_valid(first_id) || (range != NULL && strcmp(range->owner, owner) == 0))
+    if (!id_range_is_valid(first_id) || (range != NULL && text_is_equal(range->owner, owner)))
         return false;
     if (range == NULL) {
         agent->id_ranges = mem_realloc_array(agent->id_ranges, agent->id_range_count + 1,

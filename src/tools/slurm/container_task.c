@@ -23,6 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -391,6 +392,7 @@ static int execute(const struct task *t, struct error *err)
     if (words_get(&v, "TMPDIR") != NULL && access(words_get(&v, "TMPDIR"), F_OK) < 0)
         words_put(&v, "TMPDIR=/tmp");
     struct words args = make_command(t, words_get(&v, "PWD"));
+    CHECK(args.items != NULL);
     environ = (char **)(uintptr_t)v.items;
     execvp(args.items[0], (char *const *)args.items);
     const char *image = words_get(&t->config, "image");

@@ -110,7 +110,9 @@ int container_parse_mount(struct arena *arena, const char *text, struct containe
                           struct error *err)
 {
     char *rest = arena_strdup(arena, text);
-    const char *source = strsep(&rest, ":"), *target = rest != NULL ? strsep(&rest, ":") : source;
+    const char *source = rest;
+    (void)strsep(&rest, ":");
+    const char *target = rest != NULL ? strsep(&rest, ":") : source;
     bool is_tmpfs = strcmp(source, "tmpfs") == 0;
     if ((!is_tmpfs && strspn(source, "./") == 0) || strspn(target, "./") == 0 ||
         strlen(target) > 4000)

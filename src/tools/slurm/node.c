@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -278,6 +279,7 @@ void node_execute(const struct node *node, const char *program, const struct wor
         words_add(&args, program != NULL ? program : "");
     WORDS_FOREACH (&given, arg)
         words_add(&args, arg);
+    CHECK(args.items != NULL);
     environ = (char **)(uintptr_t)environment->items;
     execvp(args.items[0], (char *const *)args.items);
     int code = errno;

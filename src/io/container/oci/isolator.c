@@ -206,6 +206,8 @@ static void put_login(const struct container *container, struct buf *order)
 static void keep_for_executor(struct container_spec *spec)
 {
     size_t kept = 0;
+    if (spec->environment == NULL)
+        return;
     for (char **at = spec->environment; *at != NULL; at++)
         if (is_of_host(*at) || !is_given(spec->command, *at))
             spec->environment[kept++] = *at;
