@@ -63,7 +63,7 @@ def follow(desk, first, second, wait_whole):
     """She types at `desk`. The two others have the same Debian. `second` loses its power as the target, and then as the source."""
     for machine in first, second:
         install(machine)
-    desk.check(f"mesos volume create pgdata --size=1G --node={first.name}", "ann")
+    desk.check(f"mesos volume create pgdata --size=400M --node={first.name}", "ann")
     deploy(desk)
     ask(first, "create table rows (id int primary key, word text)")
     rows, server = add_rows(first, 0), first.check("pgrep -o -u ann -x postgres")
