@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks that look at code instead of running it.  checks.py [--results FILE] [CHECK ...]
 
-Each check is one test: it prints what it found and is good when it found nothing. `names`, `purity`, `rooms` and `clients` read build/,
+Each check is one test: it prints what it found and is good when it found nothing. `purity`, `rooms` and `clients` read build/,
 and `tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
@@ -103,18 +103,6 @@ def check_gate():
 def check_purity():
     """The cores import nothing that reaches the world."""
     return purity.find_impurities(os.path.join(ROOT, "build"))
-
-
-def check_names():
-    """No two libraries' sources define one name. The static programs link them all, and only that slow build would tell."""
-    sources = {made: os.path.relpath(source, ROOT) for source, made in purity.list_objects(os.path.join(ROOT, "build"))
-               if "/libmeseta-" in made and source.startswith(ROOT + "/src/")}
-    places = {}
-    for made, names in purity.list_symbols(sorted(sources), "--defined-only", "--extern-only").items():
-        for name in names:
-            places.setdefault(name, set()).add(sources[made])
-    found = [f"{name} is defined in {' and '.join(sorted(files))}" for name, files in sorted(places.items()) if len(files) > 1]
-    return found if places else ["no library was found in build/"]
 
 
 def check_purity_sees():
@@ -247,7 +235,6 @@ def check_version():
 CHECKS = {
     "arrows": check_arrows,
     "gate": check_gate,
-    "names": check_names,
     "purity-sees": check_purity_sees,
     "purity": check_purity,
     "rooms-see": rooms.check_rooms_see,

@@ -179,4 +179,4 @@ PROGRAMS = {
 }
 # The daemons, what they start, and the programs of the other tables.
 NO_CLIENTS = ("volume-archive master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus "
-              "http-check image logrotate-logger network tcp-connect slurm-node slurm")
+              "http-check image logrotate-logger network tcp-connect slurm-container slurm-node slurm")

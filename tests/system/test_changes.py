@@ -341,10 +341,14 @@ def is_in_cgroup(pattern):
     return "case $(cat /proc/self/cgroup) in *%s*) ;; *) false; esac" % pattern
 
 
+# On version 2, a task in an image has its own cgroup as the root of a namespace.
+HIDES_CGROUP = "[ -e /of-the-image -a -e /sys/fs/cgroup/cgroup.type ] || "
+
+
 @row("`--cgroups_root`")
 def cgroups_root(w):
     w.start(cgroups_root=w.cluster.cgroups_root + "/first")
-    w.applies_to_new_tasks(is_in_cgroup("/second/"), cgroups_root=w.cluster.cgroups_root + "/second")
+    w.applies_to_new_tasks(HIDES_CGROUP + is_in_cgroup("/second/"), cgroups_root=w.cluster.cgroups_root + "/second")
     w.enter_pod(is_in_cgroup("/first/"))
 
 
@@ -358,7 +362,7 @@ def to_posix(w):
 @row("`--launcher` from `posix` to `linux`")
 def to_linux(w):
     w.start(launcher="posix", isolation="posix/cpu,filesystem/linux")
-    w.applies_to_new_tasks(is_in_cgroup(w.cluster.cgroups_root), launcher="linux", isolation=ISOLATION)
+    w.applies_to_new_tasks(HIDES_CGROUP + is_in_cgroup(w.cluster.cgroups_root), launcher="linux", isolation=ISOLATION)
     w.enter_pod("true")
 
 

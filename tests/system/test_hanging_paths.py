@@ -137,7 +137,7 @@ PATHS = {
 # Flags whose help speaks of files, and why they have no row.
 OTHERS = {
     "no path": ["allowed_origins", "app_log_size",
-                "executor_environment_variables", "firewall_rules", "isolation", "log_format", "registry",
+                "executor_environment_variables", "firewall_rules", "isolation", "log_format", "oci_ids", "registry",
                 "ssl_keystore_password"],
     "read once, before the loop runs": ["allowed_devices", "image_gc_config", "master", "mesos_credential", "mesos_registry", "zk",
                                         "systemd_runtime_directory", "from_marathon"],

@@ -170,7 +170,8 @@ CASES = {
     "process-1": case("echo $$ $PPID"),
     "no-other-processes": case("set -- /proc/[0-9]*; echo $#"),
     "orphans-go-to-process-1": case("(sleep 1000 & echo $! >/tmp/pid); grep PPid /proc/$(cat /tmp/pid)/status"),
-    "signals-are-default": case(Cmd=["/bin/busybox", "grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]),
+    # The first 28 signals. Docker passes on that its own parent has ignored a signal of the C library.
+    "signals-are-default": case(Cmd=["/bin/busybox", "sed", "-nE", r"s/^(SigBlk|SigIgn).*(.{7})$/\1 \2/p", "/proc/self/status"]),
     "open-files": case(Cmd=["/bin/busybox", "ls", "/proc/self/fd"]),
     "stdin": case("cat; echo $?; test -t 0 || test -t 1; echo $?"),
     "exit-code": case("exit 42"),

@@ -255,7 +255,7 @@ static const Mesos__V1__Image *image_of(const struct world_task *task)
 }
 
 // Expects exactly one new task, with the tag. Its agent then reports the digest, in a pull.
-static void resolve(struct world *w, size_t known_count, const char *digit)
+static void resolve_tag(struct world *w, size_t known_count, const char *digit)
 {
     w->holds_tasks = true;
     world_turn(w, 10);
@@ -293,7 +293,7 @@ static void test_a_deploy_has_one_digest(void **state)
     open_oci_world(w, 2, state);
     expect_answer(w, "POST", "/v2/apps", app, 201, "");
     const char *version = json_tree_text(w->json, "version");
-    resolve(w, 0, "a");
+    resolve_tag(w, 0, "a");
     expect_answer(w, "GET", "/v2/apps/a", "", 200, "\"pull\":\"1 of 9 MB\"");
     expect_pinned(w, 1, "a");
     world_get(w, "/v2/apps/a");
@@ -306,7 +306,7 @@ static void test_a_deploy_has_one_digest(void **state)
     expect_pinned(w, 4, "a");
 
     expect_answer(w, "POST", "/v2/apps/a/restart", "", 200, "");
-    resolve(w, 5, "b");
+    resolve_tag(w, 5, "b");
     expect_pinned(w, 6, "b");
     expect_at(w, "/v2/apps/a",
               FORMAT(w, "{'app':{'versionInfo':{'imageDigest':'%s'}}}", digest_of(w, "b")));
@@ -329,7 +329,7 @@ static void test_an_array_has_one_digest(void **state)
     open_oci_world(w, 1, state);
     expect_answer(w, "POST", "/v1/runs",
                   "{'array':'0-3','maxRunning':2,'run':{'container':{" OCI "}}}", 201, "");
-    resolve(w, 0, "a");
+    resolve_tag(w, 0, "a");
     expect_at(w, "/v1/runs/1?embed=elements&limit=1",
               "{'pull':'1 of 9 MB','elements':[{'message':'1 of 9 MB'}]}");
     expect_pinned(w, 1, "a");
