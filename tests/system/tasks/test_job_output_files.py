@@ -9,7 +9,7 @@ import pytest
 import imaged
 import leftovers
 import runs
-from harness import BIN, wait_for_text
+from harness import BIN, wait_for, wait_for_text
 from marathon_service import Marathon
 from registry import save
 from slurm_cluster import SlurmCluster
@@ -59,7 +59,10 @@ def test_in_an_image_and_with_the_rights_of_the_user(cluster, master):
     home.chmod(0o777)
     runs.submit(service, "echo began; sleep 1000", stdout=str(home / "log"), run={"user": "nobody"})
     wait_for_text(home / "log", "began")
-    status = pathlib.Path("/proc/%d/status" % agent.get("/containers").json()[0]["status"]["executor_pid"]).read_text()
+    # A program may print before the agent has heard that its launch succeeded.
+    pid = wait_for(lambda: next((one["status"].get("executor_pid") for one in agent.get("/containers").json()
+                                 if one["executor_id"].startswith("Run.2.")), None), 20, "the second job's pid")
+    status = pathlib.Path("/proc/%d/status" % pid).read_text()
     assert "Uid:\t0\t65534\t0\t65534\n" in status and "CapEff:\t0000000000000020\n" in status, "only the right to kill"
 
 
