@@ -4,49 +4,31 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "contain.h"
+#include "container/network/port_hold.h"
 
-// The port's last container may still be ending.
-enum { HOLD_TRIES = 100, HOLD_PAUSE_US = 50 * 1000 };
-
-// Returns false with errno. Only a listening socket excludes others that have SO_REUSEADDR.
-static bool bind_port(int port, bool is_udp)
-{
-    const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    int fd = socket(AF_INET, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
-    bool is_held =
-        fd >= 0 &&
-        (is_udp || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0) &&
-        bind(fd, (const struct sockaddr *)&any, sizeof(any)) == 0 &&
-        (is_udp || listen(fd, 0) == 0) && fcntl(fd, F_DUPFD_CLOEXEC, ORDER_KEPT_FD + 1) >= 0;
-    int cause = errno;
-    if (fd >= 0)
-        close(fd);
-    errno = cause;
-    return is_held;
-}
-
-// A mapping takes the traffic of whichever program has its port, so no other program may have it.
 void contain_hold_port(int port, bool is_udp)
 {
     struct rlimit files;
+    int fds[PORT_HOLD_SOCKETS];
     char name[16];
     snprintf(name, sizeof(name), "%d/%s", port, is_udp ? "udp" : "tcp");
     if (getrlimit(RLIMIT_NOFILE, &files) < 0 ||
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max}) < 0)
         contain_fail("Failed to raise the limit of open files", NULL);
-    for (int tries = 1; !bind_port(port, is_udp); tries++) {
-        if (errno != EADDRINUSE || tries == HOLD_TRIES)
-            contain_fail("Failed to map the node's port", name);
-        usleep(HOLD_PAUSE_US);
+    errno = -port_hold(port, is_udp, fds);
+    if (errno != 0)
+        contain_fail("Failed to map the node's port", name);
+    for (size_t i = 0; i < PORT_HOLD_SOCKETS && fds[i] >= 0; i++) {
+        if (fcntl(fds[i], F_DUPFD_CLOEXEC, ORDER_KEPT_FD + 1) < 0)
+            contain_fail("Failed to keep the node's port", name);
+        close(fds[i]);
     }
     if (setrlimit(RLIMIT_NOFILE, &files) < 0)
         contain_fail("Failed to restore the limit of open files", NULL);

@@ -400,6 +400,21 @@ def test_the_agent_is_killed_while_a_plugin_works(cluster, master, command):
     wait_left(cluster, agent)
 
 
+def test_the_bridge_keeps_an_address_while_its_mapping_is_left(cluster, master):
+    config = bridge(cluster, "mesos-bridge")
+    config["plugins"].append({"type": "stuck"})
+    write_network(cluster, config)
+    write_plugin(cluster, "stuck", "if [ $CNI_COMMAND = DEL ]; then [ -e DIRECTORY/go ]; else PREVIOUS; fi\n")
+    agent = start_agent(cluster, master)
+    launch(cluster.scheduler(master), "true", joins("mesos-bridge"), "TASK_FINISHED")
+    wait_for(lambda: "leaves the CNI network" in agent.read_log() and not leftovers.find_descendants(agent.process.pid), 20, "the failed DEL")
+    assert leases(cluster)
+    with open(cluster.path("go"), "w", encoding="utf-8"):
+        pass
+    agent.kill()
+    wait_left(cluster, agent.restart())
+
+
 def test_the_agent_is_killed_again_and_again(cluster, master):
     agent = start_agent(cluster, master)
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=100)

@@ -103,6 +103,7 @@ container_lib = static_library('meseta-container', files(
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])
 
 # The helper programs' own parts. mesos-containerizer compiles them anew, for its own C library.
+port_hold_source = files('network/port_hold.c')
 order_source = files('oci/accounts.c', 'order.c', 'user_namespace.c')
 order_write_source = files('order_write.c') # the command executor writes orders too
 order_lib = static_library('meseta-order', order_source, include_directories: inc)
@@ -154,5 +155,5 @@ network_lib = static_library('meseta-network', files(
     'network/network.c',
     'network/network_files.c',
     'network/network_reach.c',
-  ), include_directories: inc, dependencies: [env_dep, wire_dep])
+  ) + port_hold_source, include_directories: inc, dependencies: [env_dep, wire_dep])
 network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, wire_dep])

@@ -68,6 +68,11 @@ def test_only_mapped_ports_are_open(cluster):
     assert mesos("app", "exec", "web", "busybox", "wget", "-qO-", f"http://{address}:81/").returncode == 0
     with pytest.raises(OSError, match="in use"):
         socket.create_server(("127.0.0.1", web["ports"][0]))
+    if socket.has_dualstack_ipv6():  # clients of localhost try IPv6 first
+        with pytest.raises(OSError, match="in use"):
+            socket.create_server(("::", web["ports"][0]), family=socket.AF_INET6)
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(("::1", web["ports"][0]))
     assert b"eth0" not in mesos("app", "exec", "web", "cat", "/proc/net/if_inet6").stdout
 
 
@@ -89,6 +94,7 @@ def test_a_mapping_does_not_pass_to_the_next_task(cluster):
         late = make_with_port(container=first["container"])
         scheduler.launch(scheduler.take_offer(), [late])
         assert "'31080/tcp': Address already in use" in scheduler.wait_end(pods.id_of(late))["message"]
+        assert "has the address" not in agent.read_log(), "no mapping was made meanwhile"
 
     def take_offer_with_port():
         offer = scheduler.take_offer()

@@ -23,6 +23,7 @@
 #include "container/network/cni_result.h"
 #include "container/network/cni_run.h"
 #include "container/network/firewall.h"
+#include "container/network/port_hold.h"
 #include "model/bridge.h"
 #include "wire/wire.h"
 
@@ -197,6 +198,24 @@ static int open_firewall(const struct joining *j, const char *address, struct er
     return r;
 }
 
+// The supervisor holds the ports only later, and a mapping must not take a program's traffic until
+// then.
+static int check_ports(const Mesos__V1__NetworkInfo *info, struct error *err)
+{
+    for (size_t i = 0; i < info->n_port_mappings; i++) {
+        const Mesos__V1__NetworkInfo__PortMapping *one = info->port_mappings[i];
+        bool is_udp = one->protocol != NULL && text_is_equal_nocase(one->protocol, "udp");
+        int fds[PORT_HOLD_SOCKETS];
+        int r = port_hold((int)one->host_port, is_udp, fds);
+        if (r != 0)
+            return error_set(err, r, "Failed to map the node's port '%u/%s': %s", one->host_port,
+                             is_udp ? "udp" : "tcp", strerror(-r));
+        for (size_t at = 0; at < PORT_HOLD_SOCKETS; at++)
+            fd_close_at(&fds[at]);
+    }
+    return 0;
+}
+
 // Joins one network, and puts the container's addresses into `info`.
 static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns,
                 Mesos__V1__NetworkInfo *info, struct network_names *names, struct arena *arena,
@@ -219,6 +238,8 @@ static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns
                     "capability 'portMappings'",
                     info->name);
     }
+    if (r == 0 && order->is_closed)
+        r = check_ports(info, err);
     if (r == 0)
         r = call_plugins(&j, err);
     if (r == 0 && order->is_closed && bridge_is_named(info))
@@ -332,8 +353,9 @@ static int delete_plugin(const struct cni_call *call, const struct cni_plugin *p
     return r;
 }
 
-// Runs DEL on a network's plugins in reverse order, even if some fail. Without a saved
-// configuration no plugin was called, so there is nothing to undo.
+// Runs DEL on a network's plugins in reverse order, even if some fail. But mesos-bridge keeps an
+// address while a mapping to it is left, or the next container would get that traffic. Without a
+// saved configuration no plugin was called, so there is nothing to undo.
 static int leave(const Meseta__NetworkOrder *order, const char *folder, const char *interface,
                  struct error *err)
 {
@@ -371,6 +393,8 @@ static int leave(const Meseta__NetworkOrder *order, const char *folder, const ch
                         network->name, why.text);
             r = error_set(err, -EIO, "%s", why.text);
         }
+        if (code != 0 && text_is_equal(network->name, BRIDGE_NETWORK))
+            break;
     }
     return r;
 }

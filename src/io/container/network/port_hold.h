@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binds a mapped port on the node. A mapping takes the traffic of whichever program has its port,
+// and a program on the IPv6 port gets the clients of `localhost`, so no other program may have
+// either. It needs only the C library.
+
+#pragma once
+
+#include <stdbool.h>
+
+enum { PORT_HOLD_SOCKETS = 2 };
+
+// Waits up to five seconds, since the port's last container may still be ending. The caller closes
+// the sockets; the second is -1 on a node without IPv6. Returns 0 or -errno.
+int port_hold(int port, bool is_udp, int ret_fds[PORT_HOLD_SOCKETS]);
