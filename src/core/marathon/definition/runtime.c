@@ -40,24 +40,18 @@ void runtime_choose(Marathon__Container *container, const Marathon__Container *f
         container->runtime = TEXT(RUNTIME_OCI);
 }
 
-static bool wants_bridge(const Marathon__App *app, const struct definition_order *order,
-                         bool prefers_oci)
+static bool wants_bridge(const Marathon__App *app, const Marathon__App *former)
 {
     if (!runtime_is_oci(app->container) || app->n_networks > 0 || app->n_port_definitions > 0 ||
         app->n_ports > 0)
         return false;
-    bool has_mappings = app->container->n_port_mappings > 0;
-    if (order->former != NULL)
-        return has_mappings && definition_mode(order->former) == NETWORK_HOST;
-    return has_mappings || prefers_oci ||
-           (order->stored != NULL && runtime_is_oci(order->stored->container) &&
-            definition_mode(order->stored) == NETWORK_BRIDGE);
+    return former == NULL ||
+           (app->container->n_port_mappings > 0 && definition_mode(former) == NETWORK_HOST);
 }
 
-void runtime_choose_network(struct arena *arena, Marathon__App *app,
-                            const struct definition_order *order, bool prefers_oci)
+void runtime_choose_network(struct arena *arena, Marathon__App *app, const Marathon__App *former)
 {
-    if (!wants_bridge(app, order, prefers_oci))
+    if (!wants_bridge(app, former))
         return;
     WIRE_RESERVE(arena, app, networks, 1);
     WIRE_PUSH(app, networks, WIRE_NEW(arena, Marathon__Network, marathon__network));
