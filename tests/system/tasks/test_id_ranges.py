@@ -85,7 +85,7 @@ def test_an_unable_agent_gets_no_such_task(cluster, master, images, lack):
 
 def test_a_members_work_waits_for_an_able_node(secure, images):
     secure.start(services=True, people=("ann", "bob"), agent_flags={"node_features": ""})
-    app = {"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "networks": [{"mode": "host"}],
+    app = {"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32,
            "container": {"type": "MESOS", "runtime": "oci", "docker": {"image": "plain"}}}
     answer = secure.request("ann", "POST", "/v2/apps", app, to=secure.service)
     assert answer.status == 201, answer.text

@@ -3,7 +3,6 @@
 // `runtime` in the container of an app, a job and a run: what is refused, stored and launched.
 
 #include "member_stories.h"
-#include "model/bridge.h"
 #include "model/id_range.h"
 
 #define OCI "'runtime':'oci','docker':{'image':'pg:16'}"
@@ -12,7 +11,7 @@
 static void give_agents_oci(struct world *w)
 {
     for (size_t i = 0; i < w->agent_count; i++)
-        w->agents[i].attributes = OCI_ATTRIBUTE ":true;" BRIDGE_ATTRIBUTE ":true";
+        w->agents[i].attributes = OCI_ATTRIBUTE ":true";
     world_crash(w);
 }
 
@@ -223,10 +222,12 @@ static void test_an_app_has_a_network_of_its_own(void **state)
     static const char mapped[] = "'container':{" OCI ",'portMappings':[{'containerPort':80}]}";
     struct world world, *w = &world;
     open_cluster(w, state);
-    expect_mode(w, "a?partialUpdate=false", plain, 201, bridge);
-    expect_mode(w, "a?partialUpdate=false", FORMAT(w, "%s,'networks':[{'mode':'host'}]", plain),
-                200, "host");
+    expect_mode(w, "a?partialUpdate=false", plain, 201, "host");
     expect_mode(w, "a?partialUpdate=true", mapped, 200, bridge);
+    expect_mode(w, "a?partialUpdate=false", plain, 200, bridge);
+    world_turn(w, 2);
+    w->options.prefers_oci = true;
+    world_crash(w);
     expect_mode(w, "b?partialUpdate=false", FORMAT(w, "%s,'networks':[{'mode':'host'}]", plain),
                 201, "host");
     expect_mode(w, "b?partialUpdate=true", plain, 200, "host");

@@ -284,7 +284,7 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
     bool is_package = definition_find_text(app->labels, app->n_labels, "MESOS_PACKAGE") != NULL;
     bool prefers_oci = rules->prefers_oci && !is_package && !json_tree_has(given, "version");
     runtime_choose(app->container, WIRE_GET(order->stored, container), prefers_oci);
-    runtime_choose_network(p->arena, app, order->former);
+    runtime_choose_network(p->arena, app, order, prefers_oci);
     if (order->former != NULL)
         merge(p->arena, app, order->former);
     definition_normalize(p, rules, app, at);

@@ -40,18 +40,24 @@ void runtime_choose(Marathon__Container *container, const Marathon__Container *f
         container->runtime = TEXT(RUNTIME_OCI);
 }
 
-static bool wants_bridge(const Marathon__App *app, const Marathon__App *former)
+static bool wants_bridge(const Marathon__App *app, const struct definition_order *order,
+                         bool prefers_oci)
 {
     if (!runtime_is_oci(app->container) || app->n_networks > 0 || app->n_port_definitions > 0 ||
         app->n_ports > 0)
         return false;
-    return former == NULL ||
-           (app->container->n_port_mappings > 0 && definition_mode(former) == NETWORK_HOST);
+    bool has_mappings = app->container->n_port_mappings > 0;
+    if (order->former != NULL)
+        return has_mappings && definition_mode(order->former) == NETWORK_HOST;
+    return has_mappings || prefers_oci ||
+           (order->stored != NULL && runtime_is_oci(order->stored->container) &&
+            definition_mode(order->stored) == NETWORK_BRIDGE);
 }
 
-void runtime_choose_network(struct arena *arena, Marathon__App *app, const Marathon__App *former)
+void runtime_choose_network(struct arena *arena, Marathon__App *app,
+                            const struct definition_order *order, bool prefers_oci)
 {
-    if (!wants_bridge(app, former))
+    if (!wants_bridge(app, order, prefers_oci))
         return;
     WIRE_RESERVE(arena, app, networks, 1);
     WIRE_PUSH(app, networks, WIRE_NEW(arena, Marathon__Network, marathon__network));

@@ -17,9 +17,11 @@ bool runtime_has_tag(const Marathon__Container *container); // it is oci, and na
 void runtime_choose(Marathon__Container *container, const Marathon__Container *former,
                     bool prefers_oci);
 // Gives the bridge to an app with the runtime oci that names neither networks nor ports of the
-// host. Call it before a partial update is merged with `former`; such an update keeps its networks,
-// unless it brings mappings to the host's network.
-void runtime_choose_network(struct arena *arena, Marathon__App *app, const Marathon__App *former);
+// host, if it has port mappings, has had the bridge, or `prefers_oci`. Call it before a partial
+// update is merged; such an update keeps its networks, unless it brings mappings to the host's
+// network.
+void runtime_choose_network(struct arena *arena, Marathon__App *app,
+                            const struct definition_order *order, bool prefers_oci);
 // Sets the defaults that depend on the runtime.
 void runtime_fit(struct arena *arena, Marathon__Container *container);
 // Refuses a `user` of an app that can only be meant for the inside of its image.
