@@ -32,6 +32,24 @@ static void test_a_volume_outlives_its_app(void **state)
     finish(&c);
 }
 
+// After a reboot, the node's offer may come while the master's last list calls it disconnected.
+static void test_an_app_starts_when_its_volumes_node_is_connected_again(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    send(&c, "PUT", "/v2/apps/db", "{'instances':0}", 200, "");
+    w->agents[1].is_disconnected = true;
+    pass(&c, 100);
+    send(&c, "PUT", "/v2/apps/db", "{'instances':1}", 200, "");
+    pass(&c, 100);
+    assert_int_equal(world_count(w, "/db"), 0);
+    w->agents[1].is_disconnected = false;
+    pass(&c, 100);
+    expect_db(&c, 1, 2);
+    finish(&c);
+}
+
 static void test_the_first_task_creates_a_volume_where_it_fits(void **state)
 {
     (void)state;
@@ -675,6 +693,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_volume_outlives_its_app),
+        cmocka_unit_test(test_an_app_starts_when_its_volumes_node_is_connected_again),
         cmocka_unit_test(test_the_first_task_creates_a_volume_where_it_fits),
         cmocka_unit_test(test_jobs_run_where_their_volume_is),
         cmocka_unit_test(test_a_resize_needs_no_restart),

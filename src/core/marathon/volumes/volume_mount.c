@@ -165,6 +165,12 @@ static const char *tell_obstacle(const struct marathon *m, const struct volume *
     return NULL;
 }
 
+bool volume_is_mountable(const struct marathon *m, const struct volume *v)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return tell_obstacle(m, v, v->user, arena) == NULL;
+}
+
 const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
                                   struct arena *arena)
 {

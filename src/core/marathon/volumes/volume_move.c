@@ -445,6 +445,15 @@ static void settle_copy(struct marathon *m, struct volume_copy *copy)
     }
 }
 
+// The tasks that wait for the volume have declined its node's offers.
+static void wake_users(struct marathon *m, struct volume *v)
+{
+    bool is_mountable = volume_is_mountable(m, v);
+    if (is_mountable && !v->was_mountable)
+        queue_want_offers(m);
+    v->was_mountable = is_mountable;
+}
+
 void volumes_settle(struct marathon *m)
 {
     struct volumes *all = m->volumes;
@@ -465,9 +474,10 @@ void volumes_settle(struct marathon *m)
     all->new_count = 0;
     MAP_FOREACH (&all->copies, entry)
         settle_copy(m, entry->value);
-    if (all->wants_offers || all->has_news)
+    if (all->wants_offers)
         queue_want_offers(m);
-    all->has_news = false;
+    MAP_FOREACH (&all->by_name, entry)
+        wake_users(m, entry->value);
     if (all->copies.count == 0 && !all->has_leftover)
         return;
     nodes_renew(m);

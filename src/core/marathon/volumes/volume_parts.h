@@ -55,6 +55,7 @@ struct volume {
     struct volume_copy *current;
     struct volume_copy *target; // of a move; NULL: none is under way
     bool is_undecided;          // a person must say which copy is the current one
+    bool was_mountable;         // at the last look
     char *message;              // what has gone wrong last; NULL: nothing
     struct transfer transfer;
 };
@@ -71,7 +72,6 @@ struct volumes {
     bool awaits_list;  // a launch does
     bool wants_offers; // for an operation
     bool has_leftover; // the last list had disk that is reserved for no copy
-    bool has_news;     // for tasks that wait
     size_t new_count;  // at least the number of copies that are to be created
     struct timer timer;
 };
@@ -98,7 +98,9 @@ bool volume_allows_user(const struct marathon *m, const struct volume *v, const 
 bool volume_is_mounted_by(const struct volume *v, const struct instance *i); // or will be
 void volumes_wake_at(struct marathon *m, int64_t deadline);
 
-// ---- volume_mount.c: each returns false after it has answered ----
+// ---- volume_mount.c ----
+bool volume_is_mountable(const struct marathon *m, const struct volume *v); // by its owner, now
+// Each of these returns false after it has answered.
 bool volumes_check_role(struct rest_call *c);
 bool volumes_check_count(struct rest_call *c, const char *user);
 

@@ -48,7 +48,6 @@ static struct volume_copy *add_unknown(struct marathon *m, const struct node *no
                                                .state = COPY_MADE,
                                            });
     copy_keep(m, copy);
-    m->volumes->has_news = true;
     struct volume *v = copy_find_volume(m, copy);
     if (v != NULL && v->current->state == COPY_NEW && v->current->has_old_order) {
         copy_free(m, v->current); // a later state has removed it, or else it is found again
@@ -111,7 +110,6 @@ struct volume_copy *volumes_see(struct marathon *m, const struct node *node,
     if (copy->state == COPY_NEW || (copy->state == COPY_MADE && copy->is_missing)) {
         copy->state = COPY_MADE;
         copy->has_old_order = false;
-        m->volumes->has_news = true;
         copy_keep(m, copy);
     }
     copy->is_missing = false;
