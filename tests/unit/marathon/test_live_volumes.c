@@ -810,6 +810,25 @@ static void test_an_instance_that_lacks_one_volume_has_a_way_out(void **state)
     story_end(&s);
 }
 
+static void test_replacing_an_unreachable_instance_makes_no_choice(void **state)
+{
+    (void)state;
+    struct story s;
+    struct world *w = story_begin(&s, true, 3);
+    change(&s, "POST", "/v2/apps", DB_WITH(3, 100), 201);
+    const char *volume = live_volume(w);
+    story_save(&s);
+    change(&s, "PUT", "/v2/apps/db", "{'instances':3}", 200);
+    world_lose_agent(w, w->tasks[0].agent);
+    story_restore(&s);
+    story_pass(&s, 100);
+    change(&s, "PUT", "/v2/apps/db?force=true", "{'instances':2,'cmd':'y'}", 200);
+    world_return_agent(w, w->tasks[0].agent);
+    story_pass(&s, 40);
+    assert_non_null(strstr(show_troubles(w), arena_printf(w->arena, "volume use %s", volume)));
+    story_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -818,6 +837,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_follows_an_agent_without_offers),
         cmocka_unit_test(test_the_idle_volume_of_a_late_agent_is_listed),
         cmocka_unit_test(test_the_loss_of_a_task_makes_no_choice),
+        cmocka_unit_test(test_replacing_an_unreachable_instance_makes_no_choice),
         cmocka_unit_test(test_a_spare_volume_after_a_loss),
         cmocka_unit_test(test_a_spare_volume_of_an_app_that_the_backup_lacks),
         cmocka_unit_test(test_several_instances_keep_their_volumes),
