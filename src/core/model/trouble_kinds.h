@@ -658,6 +658,16 @@
       "there. Otherwise deploy it again. An admin must give its owner as `user`. If nobody needs " \
       "it, deploy it with 0 instances, which starts nothing.",                                     \
       "mesos task list")                                                                           \
+    K(HOST_NOT_SERVED, "host_not_served", CRITICAL, "app",                                         \
+      "The ingress does not serve the host name {0}.",                                             \
+      "The list says why. For a certificate, the name must lead to port 80 of the balancers. "     \
+      "After a fix, `mesos ingress renew` orders it at once.",                                     \
+      "mesos ingress list")                                                                        \
+    K(HOST_NOT_RENEWED, "host_not_renewed", WARNING, "app",                                        \
+      "The certificate of {0} was not renewed or replaced. It expires at {1}.",                    \
+      "The list says why. For a certificate, the name must lead to port 80 of the balancers. "     \
+      "After a fix, `mesos ingress renew` orders it at once.",                                     \
+      "mesos ingress list")                                                                        \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} rests from all work, since many programs fail only there.",                       \
       "Mend what fails there. Then `mesos node resume` gives it work again.",                      \
