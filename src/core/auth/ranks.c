@@ -11,7 +11,7 @@
 enum grant {
     NO,
     YES,
-    OWN,            // the object is her Unix account
+    OWN,            // the object is her Unix account, or a project of hers
     OWN_OR_UNNAMED, // the same, or no user is named, so that of the container around it applies
     ROLE,           // "*", the role with her account's name, or a role below that
     FIGURES,        // the endpoints with metrics and use
@@ -115,14 +115,15 @@ static const char *refuse_rank(enum rank rank)
 
 const char *rank_find_refusal(struct standing standing, enum action action, const char *object)
 {
-    static const char not_own[] = "a member may only run, read and stop work of her own account";
+    static const char not_own[] =
+        "a member may only run, read and stop work of her own account and her projects";
     switch (find_grant(standing.rank, action)) {
     case YES:
         return NULL;
     case OWN:
-        return text_is_equal(object, standing.user) ? NULL : not_own;
+        return standing_acts_for(standing, object) ? NULL : not_own;
     case OWN_OR_UNNAMED:
-        return object == NULL || text_is_equal(object, standing.user) ? NULL : not_own;
+        return object == NULL || standing_acts_for(standing, object) ? NULL : not_own;
     case ROLE:
         if (is_own_role(object, standing.user))
             return NULL;

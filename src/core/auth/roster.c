@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/project.h"
 #include "wire/wire.h"
 
 struct roster {
@@ -19,6 +20,9 @@ struct roster {
     struct map accounts; // by name
     struct map by_user;  // the accounts that can act as members
     struct map revoked;  // by key
+    struct map projects; // by owner string
+    struct map joined;   // an account's name -> a map like `projects`, with that account's projects
+    struct map namespaces; // -> the owner string
 };
 
 // An agent's pass makes a member of a person who is an admin. A login goes before a person.
@@ -31,6 +35,24 @@ static void index_user(struct roster *roster, Meseta__Roster__Roster__Account *a
         return;
     if (is_login || !map_has(&roster->by_user, user))
         map_put(&roster->by_user, user, account);
+    map_put(&roster->namespaces, owner_namespace(roster->arena, user), (void *)user);
+}
+
+static void index_project(struct roster *roster, Meseta__Roster__Roster__Project *project)
+{
+    char *owner = project_to_owner(roster->arena, project->name);
+    map_put(&roster->projects, owner, project);
+    if (project->is_deleted)
+        return;
+    map_put(&roster->namespaces, project->name, owner);
+    for (size_t i = 0; i < project->n_accounts; i++) {
+        struct map *joined = map_get(&roster->joined, project->accounts[i]);
+        if (joined == NULL) {
+            joined = arena_calloc(roster->arena, 1, sizeof(*joined));
+            map_put(&roster->joined, project->accounts[i], joined);
+        }
+        map_put(joined, owner, project);
+    }
 }
 
 static int index_message(struct roster *roster, struct error *err)
@@ -44,6 +66,8 @@ static int index_message(struct roster *roster, struct error *err)
             return error_set(err, -EINVAL, "it lists the account '%s' twice", name);
         index_user(roster, message->accounts[i]);
     }
+    for (size_t i = 0; i < message->n_projects; i++)
+        index_project(roster, message->projects[i]);
     for (size_t i = 0; i < message->n_revoked; i++)
         map_put(&roster->revoked, message->revoked[i]->key, message->revoked[i]);
     return 0;
@@ -77,6 +101,11 @@ struct roster *roster_free(struct roster *roster)
     map_free(&roster->accounts);
     map_free(&roster->by_user);
     map_free(&roster->revoked);
+    MAP_FOREACH (&roster->joined, entry)
+        map_free(entry->value);
+    map_free(&roster->joined);
+    map_free(&roster->projects);
+    map_free(&roster->namespaces);
     arena_free(roster->arena);
     mem_free(roster);
     return NULL;
@@ -114,6 +143,28 @@ const Meseta__Roster__Roster__Account *roster_find_member_by_user(const struct r
                                                                   const char *user)
 {
     return roster != NULL && user != NULL ? map_get(&roster->by_user, user) : NULL;
+}
+
+const Meseta__Roster__Roster__Project *roster_find_project(const struct roster *roster,
+                                                           const char *owner)
+{
+    return roster != NULL && owner != NULL ? map_get(&roster->projects, owner) : NULL;
+}
+
+bool roster_has_project(const struct roster *roster, const char *owner)
+{
+    const Meseta__Roster__Roster__Project *project = roster_find_project(roster, owner);
+    return project != NULL && !project->is_deleted;
+}
+
+bool roster_is_members_owner(const struct roster *roster, const char *owner)
+{
+    return owner_is_project(owner) || roster_find_member_by_user(roster, owner) != NULL;
+}
+
+const char *roster_find_namespace_owner(const struct roster *roster, const char *name)
+{
+    return roster != NULL ? map_get(&roster->namespaces, name) : NULL;
 }
 
 bool roster_is_revoked(const struct roster *roster, const char *key)
@@ -163,5 +214,14 @@ struct standing roster_find_standing(const struct roster *roster, const char *pr
     if (is_capped && rank == RANK_ADMIN)
         rank = RANK_MEMBER;
     return (struct standing){.rank = rank,
-                             .user = account->user != NULL ? account->user : account->name};
+                             .user = account->user != NULL ? account->user : account->name,
+                             .projects = map_get(&roster->joined, account->name)};
+}
+
+bool standing_acts_for(struct standing standing, const char *owner)
+{
+    if (standing.rank != RANK_MEMBER || owner == NULL)
+        return standing.rank == RANK_ADMIN;
+    return text_is_equal(owner, standing.user) ||
+           (standing.projects != NULL && map_has(standing.projects, owner));
 }

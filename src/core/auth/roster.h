@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "base/error.h"
+#include "base/map.h"
 #include "proto/roster.pb-c.h"
 
 #define PRINCIPAL_MASTER_PREFIX "master:" // and the machine's name
@@ -39,6 +40,14 @@ const Meseta__Roster__Roster__Account *roster_find_account(const struct roster *
 // and `user` may be NULL.
 const Meseta__Roster__Roster__Account *roster_find_member_by_user(const struct roster *roster,
                                                                   const char *user);
+// The project with this owner string, also if it is deleted. Both arguments may be NULL.
+const Meseta__Roster__Roster__Project *roster_find_project(const struct roster *roster,
+                                                           const char *owner);
+bool roster_has_project(const struct roster *roster, const char *owner); // and it is not deleted
+// Whether members control the work of this owner: a project, or a member's Unix account.
+bool roster_is_members_owner(const struct roster *roster, const char *owner);
+// The owner with this namespace (model/project.h), or NULL. `roster` may be NULL.
+const char *roster_find_namespace_owner(const struct roster *roster, const char *name);
 bool roster_is_revoked(const struct roster *roster, const char *key);
 // Whether the passes for which this key has vouched have ended. That holds for a revoked key too.
 bool roster_refuses_voucher(const struct roster *roster, const char *key);
@@ -55,11 +64,15 @@ enum rank {
 
 struct standing {
     enum rank rank;
-    const char *user; // the Unix account of a person or login, else NULL
+    const char *user;           // the Unix account of a person or login, else NULL
+    const struct map *projects; // the owner strings of its projects, as keys; may be NULL
 };
 
 // `roster` and `principal` may be NULL.
 struct standing roster_find_standing(const struct roster *roster, const char *principal);
+// Whether it may read and change what `owner` has. An admin acts for every owner, a member for her
+// own account and her projects, and no other rank for any. `owner` may be NULL.
+bool standing_acts_for(struct standing standing, const char *owner);
 // The rank that an account's role names: "admin", "member" or "viewer". Otherwise RANK_NONE.
 enum rank rank_from_role(const char *role);
 

@@ -17,20 +17,33 @@ const char *asker_member(const struct rest_call *c)
     return asker_is_member(c) ? c->request->user : NULL;
 }
 
-static bool owns(const struct rest_call *c, const char *user)
+bool request_is_by_owner(const struct marathon *m, const struct marathon_request *request,
+                         const char *user)
 {
-    return asker_is_member(c) && user != NULL && text_is_equal(user, c->request->user);
+    if (request->rights != MARATHON_MEMBER)
+        return false;
+    const struct standing member = {
+        .rank = RANK_MEMBER,
+        .user = request->user,
+        .projects = roster_find_standing(m->options.roster, request->login).projects,
+    };
+    return standing_acts_for(member, user);
+}
+
+bool asker_owns(const struct rest_call *c, const char *user)
+{
+    return request_is_by_owner(c->marathon, c->request, user);
 }
 
 bool asker_reads(const struct rest_call *c, const char *user)
 {
     enum marathon_rights rights = c->request->rights;
-    return rights == MARATHON_ADMIN || rights == MARATHON_NO_WRITER || owns(c, user);
+    return rights == MARATHON_ADMIN || rights == MARATHON_NO_WRITER || asker_owns(c, user);
 }
 
 bool asker_may_change(struct rest_call *c, const char *user, const char *id)
 {
-    if (c->request->rights == MARATHON_ADMIN || owns(c, user))
+    if (c->request->rights == MARATHON_ADMIN || asker_owns(c, user))
         return true;
     if (user == NULL)
         return asker_refuse(c, "change '%s', which belongs to the admins", id);

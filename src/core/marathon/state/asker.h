@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the one who asks may do with a piece of work. Work belongs to the Unix account that it runs
-// as. `user` below is that account, or NULL if the work names none.
+// What the one who asks may do with a piece of work. `user` below is the work's owner
+// (model/project.h), or NULL if the work names none.
 
 #pragma once
 
@@ -9,6 +9,10 @@
 
 bool asker_is_member(const struct rest_call *c);
 const char *asker_member(const struct rest_call *c); // her Unix account; NULL: no member asks
+// Whether a member asks, and `user` is her own account or a project of hers.
+bool asker_owns(const struct rest_call *c, const char *user);
+bool request_is_by_owner(const struct marathon *m, const struct marathon_request *request,
+                         const char *user);                    // the same
 bool asker_reads(const struct rest_call *c, const char *user); // all of it, not just its outline
 // Returns false after it has answered 403. `id` names the work.
 bool asker_may_change(struct rest_call *c, const char *user, const char *id);

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The owner (model/project.h) for which a command acts.
+
+#pragma once
+
+#include "cli/cli.h"
+
+#define CLI_PROJECT_FLAG                                                                           \
+    {0, "project", "NAME", "Act for this project. Default: $MESOS_PROJECT, then yourself.", NULL, 0}
+
+// The owner string for --project or $MESOS_PROJECT, or NULL if they name no project. It sends no
+// request.
+int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err);
+// The same, but without a project it asks the master for the caller's own `user`. That is NULL in
+// an open cluster, for root on a master, and for a login of a file.
+int cli_owner(struct cli *cli, const char **ret_owner, struct error *err);
