@@ -161,6 +161,8 @@ struct api_common_options {
     // Returns the user of the sandbox that holds the path, in the arena, for the ACLs. NULL:
     // unknown. May be NULL itself.
     const char *(*sandbox_user)(void *ctx, struct arena *arena, const char *path);
+    // Returns the uid of a project's files, or 0 if it has none here. May be NULL itself.
+    uint32_t (*project_uid)(void *ctx, const char *owner);
     // Returns the persistent volumes of the running executor that the path names, in the arena.
     // NULL: there are none. May be NULL itself.
     const struct api_volumes *(*sandbox_volumes)(void *ctx, struct arena *arena, const char *path);
