@@ -12,8 +12,8 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/browser/browser_cookie.h"
 #include "door/caller.h"
+#include "net/browser_request.h"
 #include "net/membership.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

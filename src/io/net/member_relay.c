@@ -37,6 +37,8 @@ struct relay {
     // The request. It has either `request` or `stream` until its end.
     struct http_request *request;
     struct http_stream *stream;
+    const char *request_target;
+    struct http_header spoken_for; // Its name is NULL if the certificate names the client.
     struct http_call *call;
     struct timer retry;
     int64_t give_up_at, pause_ns;
@@ -143,13 +145,15 @@ static bool is_passed_back(const char *name)
     return strncasecmp(name, "Access-Control-", strlen("Access-Control-")) != 0;
 }
 
-// "https://m1:8080/v2/apps/a" becomes "http://localhost:8079/v2/apps/a".
-static const char *point_here(struct http_request *r, const char *location)
+// "https://m1:8080/v2/apps/a" becomes "http://localhost:8079/v2/apps/a". A client over TLS
+// gets only the path.
+static const char *point_here(const struct relay *p, const char *location)
 {
+    struct http_request *r = p->request;
     const char *host = strstr(location, "//");
     if (host == NULL || (host != location && host[-1] != ':') || strchr(location, '/') < host)
         return arena_strdup(http_arena(r), location);
-    const char *own = http_get_header(r, "Host");
+    const char *own = http_origin_tls(r) == NULL ? http_get_header(r, "Host") : NULL;
     return arena_printf(http_arena(r), "%s%s%s", own != NULL ? "http://" : "",
                         own != NULL ? own : "", host + 2 + strcspn(host + 2, "/"));
 }
@@ -169,7 +173,7 @@ static void copy_head(struct relay *p, const struct http_call *call)
         bool is_location = strcasecmp(header.name, "Location") == 0;
         p->headers[p->header_count++] = (struct http_header){
             arena_strdup(arena, header.name),
-            is_location ? point_here(p->request, header.value) : arena_strdup(arena, header.value)};
+            is_location ? point_here(p, header.value) : arena_strdup(arena, header.value)};
     }
 }
 
@@ -268,7 +272,7 @@ static size_t copy_request_headers(const struct http_request *r, struct http_hea
         "Message-Accept",  "Range",           "Message-Content-Type", "User-Agent",
         "Idempotency-Key",
     };
-    _Static_assert(ARRAY_COUNT(passed) < HEADERS_MAX, "they fit, and one more");
+    _Static_assert(ARRAY_COUNT(passed) + 2 <= HEADERS_MAX, "they fit, and two more");
     size_t count = 0;
     for (size_t i = 0; i < ARRAY_COUNT(passed); i++) {
         const char *value = http_get_header(r, passed[i]);
@@ -300,12 +304,14 @@ static void send_request(struct relay *p)
     }
     struct http_header headers[HEADERS_MAX];
     struct http_call_options options = {.method = http_method(p->request),
-                                        .target = http_raw_target(p->request),
+                                        .target = p->request_target,
                                         .headers = headers,
                                         .header_count = copy_request_headers(p->request, headers),
                                         .timeout_ns = ANSWER_NS};
     if (p->map->says_goodbye)
         headers[options.header_count++] = (struct http_header){GOODBYE_HEADER, "1"};
+    if (p->spoken_for.name != NULL)
+        headers[options.header_count++] = p->spoken_for;
     options.body = http_body(p->request, &options.body_size);
     buf_free(&p->held);
     buf_init(&p->held, HELD_SIZE_MAX);
@@ -318,7 +324,7 @@ static void on_retry(struct timer *timer, struct instant now)
     send_request(CONTAINER_OF(timer, struct relay, retry));
 }
 
-void member_relay_send(struct relay *p, struct http_request *r, struct tls_trust *trust)
+static void begin(struct relay *p, struct http_request *r, struct tls_trust *trust)
 {
     if (trust != p->trust) {
         disconnect(p);
@@ -330,6 +336,31 @@ void member_relay_send(struct relay *p, struct http_request *r, struct tls_trust
     p->pause_ns = PAUSE_MIN_NS;
     http_on_abort(r, on_abort, p);
     send_request(p);
+}
+
+void member_relay_send(struct relay *p, struct http_request *r, struct tls_trust *trust)
+{
+    p->request_target = http_raw_target(r);
+    p->spoken_for = (struct http_header){0};
+    begin(p, r, trust);
+}
+
+void member_relay_send_for(struct relay *p, struct http_request *r, const char *target,
+                           struct http_header client)
+{
+    p->request_target = target;
+    p->spoken_for = client;
+    begin(p, r, NULL);
+}
+
+bool member_relay_is_busy(const struct relay *p)
+{
+    return p->request != NULL || p->stream != NULL;
+}
+
+void member_relay_hang_up(struct relay *p)
+{
+    hang_up(p);
 }
 
 static void give_up_server(struct relay *p, const char *why)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Passes the requests of one local connection on to the leading master or to a service, over TLS.
-// The door's ports use it, and so does `mesos dashboard`.
+// The door's ports use it, and so do `mesos dashboard` and the master's portal.
 
 #pragma once
 
@@ -32,6 +32,12 @@ void member_relay_free(struct relay *relay);
 // Takes the request over. The connection to the server shows the certificate of `trust`, or
 // the program's own for NULL.
 void member_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
+// The same with the program's own certificate, another target, and a header that names the client.
+// The strings must live as long as the request.
+void member_relay_send_for(struct relay *relay, struct http_request *r, const char *target,
+                           struct http_header client);
+bool member_relay_is_busy(const struct relay *relay); // It has a request, or sends a response.
+void member_relay_hang_up(struct relay *relay);       // Ends that, as the loss of the server would.
 // Ends what is under way with a master that no longer leads.
 void member_relay_on_leader(struct relay *relay);
 // The same with a service that no longer answers.

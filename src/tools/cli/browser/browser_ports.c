@@ -17,8 +17,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/browser/browser.h"
-#include "cli/browser/browser_cookie.h"
 #include "cli/browser/browser_users.h"
+#include "net/browser_request.h"
 #include "net/http_origin.h"
 #include "net/pki.h"
 
@@ -75,16 +75,11 @@ static bool has_cookie(const struct browser_ports *ports, struct http_request *r
 // The servers cannot check this, since the relay leaves these headers behind. Returns a refusal.
 static const char *find_foreign_cause(const struct http_request *r)
 {
-    const char *site = http_get_header(r, "Sec-Fetch-Site");
-    if (site == NULL)
-        return "This port serves only browsers that say which page asks (Sec-Fetch-Site)";
-    if (strcmp(site, "same-origin") == 0 || strcmp(site, "none") == 0)
-        return NULL;
     // The two ports link to each other's first page.
     if (strcmp(http_method(r), "GET") == 0 && strcmp(http_raw_target(r), "/") == 0 &&
         text_is_equal(http_get_header(r, "Sec-Fetch-Dest"), "document"))
         return NULL;
-    return "A page of another site may neither read nor change anything here";
+    return browser_find_foreign_cause(r);
 }
 
 // ---- in and out ----

@@ -2,8 +2,6 @@
 //
 // Keeps a request for the next roster open at the leader. A removal of the user ends that request
 // at once. So after each failure it asks for a new pass, and a refusal of that is final.
-//
-// It also probes the service in use, since a paused or cut-off one closes no connection by itself.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,15 +12,11 @@
 #include "cli/browser/browser.h"
 #include "net/http_ask.h"
 #include "net/membership_client.h"
+#include "net/service_probe.h"
 #include "replica/follow/list_watch.h"
-#include "wire/json_tree.h"
 
 #define ANSWER_NS (45 * NS_PER_S) // the leader holds the request for 30 s
 #define PAUSE_NS NS_PER_S
-#define PROBE_EVERY_NS (2 * NS_PER_S)
-#define PROBE_ANSWER_NS (10 * NS_PER_S)
-
-enum { PROBE_SIZE_MAX = 4096 };
 
 struct pass_check {
     struct env_work work;
@@ -40,13 +34,7 @@ struct browser_watch {
     struct http_answer answer;
     struct pass_check *check; // under way, or NULL
     struct timer again;
-    struct {
-        struct timer timer;
-        struct http_client *client;
-        struct address address;
-        unsigned turn;
-        struct http_answer answer;
-    } probe;
+    struct service_probe *probe;
 };
 
 // ---- the pass ----
@@ -114,58 +102,6 @@ static void ask(struct timer *timer, struct instant now)
     http_client_ask(w->client, &options, &w->answer, on_answered, w);
 }
 
-// ---- the service ----
-
-// Only the leading service opens shells.
-static void turn_to_leader(struct browser_watch *w, const struct buf *answer)
-{
-    const Meseta__Roster__Roster *message = roster_message(w->roster);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *json;
-    if (answer->size == 0 || json_tree_read(arena, answer->data, answer->size, &json, NULL) < 0)
-        return;
-    for (unsigned i = 0; i < message->n_masters; i++)
-        if (message->masters[i]->service != NULL &&
-            text_is_equal(roster_service_address(message->masters[i]).text,
-                          json_tree_text(json, "leader")))
-            w->map->service_turn = i;
-}
-
-// One that knows no leader is of no use either, but it answers its requests by itself.
-static void on_probed(void *ctx, const struct error *err)
-{
-    struct browser_watch *w = ctx;
-    env_timer_set(w->map->env, &w->probe.timer, PROBE_EVERY_NS);
-    if (err == NULL && w->probe.answer.status == 200) {
-        turn_to_leader(w, &w->probe.answer.body);
-        return;
-    }
-    if (w->map->service_turn == w->probe.turn)
-        w->map->service_turn++;
-    if (err != NULL)
-        w->callbacks.on_lost_service(w->callbacks.ctx, &w->probe.address);
-}
-
-static void probe(struct timer *timer, struct instant now)
-{
-    (void)now;
-    static const struct http_call_options options = {
-        .method = "GET", .target = "/v2/leader", .timeout_ns = PROBE_ANSWER_NS};
-    struct browser_watch *w = CONTAINER_OF(timer, struct browser_watch, probe.timer);
-    struct address address;
-    if (!member_relay_find_service(w->map, &address)) {
-        env_timer_set(w->map->env, timer, PROBE_EVERY_NS);
-        return;
-    }
-    if (w->probe.client == NULL || !address_is_equal(&address, &w->probe.address)) {
-        http_client_free(w->probe.client);
-        w->probe.client = address_new_client(w->map->env, &address);
-    }
-    w->probe.address = address;
-    w->probe.turn = w->map->service_turn;
-    http_client_ask(w->probe.client, &options, &w->probe.answer, on_probed, w);
-}
-
 // ---- the leader ----
 
 static void on_leader(void *ctx, const struct address *leader)
@@ -203,9 +139,7 @@ struct browser_watch *browser_watch_new(struct relay_map *map, struct roster *ro
     w->again.run = ask;
     buf_init(&w->answer.body, ROSTER_SIZE_MAX);
     w->leaders = watch_masters(w);
-    w->probe.timer.run = probe;
-    buf_init(&w->probe.answer.body, PROBE_SIZE_MAX);
-    env_timer_set(map->env, &w->probe.timer, PROBE_EVERY_NS);
+    w->probe = service_probe_new(map, callbacks->on_lost_service, callbacks->ctx);
     return w;
 }
 
@@ -213,9 +147,7 @@ void browser_watch_free(struct browser_watch *w)
 {
     env_timer_cancel(w->map->env, &w->again);
     env_work_forget(w->check != NULL ? &w->check->work : NULL);
-    env_timer_cancel(w->map->env, &w->probe.timer);
-    http_client_free(w->probe.client);
-    buf_free(&w->probe.answer.body);
+    service_probe_free(w->probe);
     list_watch_free(w->leaders);
     http_client_free(w->client);
     buf_free(&w->answer.body);
