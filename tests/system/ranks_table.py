@@ -55,6 +55,8 @@ MASTER = {
     **rows(KEYS, LOGIN_OF_DRIVERS + [name + "Message" for name in OF_OLD_AGENTS], "/mesos.internal."),
     **rows(KEYS, "/meseta/roster /meseta/whoami"),
     "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
+    "/portal": ALL,  # it asks for a session: tests/web/test_invitation.py
+    "/meseta/sessions": ADMIN,
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
     "/troubles/backup": ADMIN, "/usage/backup": ADMIN,

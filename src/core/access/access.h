@@ -57,6 +57,7 @@ enum access_table {
     ACCESS_ACCOUNTS,
     ACCESS_LAPTOPS,
     ACCESS_TOKENS,
+    ACCESS_SESSIONS,
     ACCESS_REVOKED,
     ACCESS_GROUPS,
     ACCESS_ENROLLED,
@@ -89,7 +90,7 @@ size_t access_count_holders(const struct access *a, const char *authority, int64
 int access_check_lifetime(int64_t seconds, struct error *err);
 int access_change_settings(struct access *a, const Meseta__Access__Settings *settings,
                            struct error *err);
-// Drops the authorities, revoked keys and tokens that nobody needs any more.
+// Drops the authorities, revoked keys, tokens and sessions that nobody needs any more.
 void access_tidy(struct access *a, int64_t now);
 
 // ---- tokens (tokens.c) ----

@@ -3,6 +3,8 @@
 // People, named logins and laptops, and who gets a pass.
 
 #include "access/internal.h"
+#include "access/sessions.h"
+#include "auth/guest.h"
 
 // A certificate's name has 64 bytes, and may need room for PRINCIPAL_MEMBER_SUFFIX.
 enum { NAME_SIZE_MAX = 56, ACCOUNTS_MAX = 50000, LAPTOPS_OF_PERSON_MAX = 100 };
@@ -32,6 +34,12 @@ int access_find_person(const struct access *a, const char *name,
 
 // ---- accounts ----
 
+static bool is_guest(const Meseta__Roster__Roster__Account *account)
+{
+    return account->secret_hash == NULL && user_is_guest(account->user) &&
+           strcmp(account->user + strlen(GUEST_PREFIX), account->name) == 0;
+}
+
 static int check_kind(const Meseta__Roster__Roster__Account *account, bool is_login,
                       struct error *err)
 {
@@ -59,7 +67,7 @@ static int check_account(const Meseta__Roster__Roster__Account *account, struct 
     if (strcmp(account->name, "root") == 0)
         return error_set(err, -EINVAL,
                          "root cannot be an account: on a master, root is an admin anyway");
-    if (account->user == NULL)
+    if (account->user == NULL || is_guest(account))
         return 0;
     if (account->secret_hash == NULL)
         return error_set(err, -EINVAL, "A person runs work as herself, so she takes no 'user'");
@@ -137,6 +145,7 @@ void access_close_account(struct access *a, const char *name)
     account.name = (char *)name;
     account.role = (char *)"none";
     access_withdraw_tokens_of(a, name);
+    access_end_sessions_of(a, name);
     access_put(a, ACCESS_ACCOUNTS, name, &account.base);
 }
 
@@ -280,6 +289,11 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
     r = access_find_person(a, wish->user, &account, err);
     if (r < 0)
         return r;
+    if (is_guest(account))
+        return error_set(err, -EACCES,
+                         "The cluster's user '%s' was invited without a Unix account. If that is "
+                         "you, an admin runs `mesos user remove` and `mesos user add`",
+                         account->name);
     bool is_capped = !is_master && rank_from_role(account->role) == RANK_ADMIN;
     *ret_grant = (struct access_grant){
         .kind = MEMBER_KIND_PERSON,

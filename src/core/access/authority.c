@@ -3,6 +3,7 @@
 // Founds the cluster, replaces its authority, changes its settings, and drops what has run out.
 
 #include "access/internal.h"
+#include "access/sessions.h"
 
 enum {
     LIFETIME_MIN_S = 60,
@@ -233,4 +234,5 @@ void access_tidy(struct access *a, int64_t now)
     drop_authorities(a, now);
     drop_ended(a, ACCESS_TOKENS, now);
     drop_ended(a, ACCESS_REVOKED, now);
+    access_drop_ended_sessions(a, now);
 }

@@ -15,6 +15,7 @@ static const struct {
     [ACCESS_ACCOUNTS] = {"access/accounts/", &meseta__roster__roster__account__descriptor, true},
     [ACCESS_LAPTOPS] = {"access/laptops/", &meseta__access__laptop__descriptor, false},
     [ACCESS_TOKENS] = {ACCESS_TOKEN_PREFIX, &meseta__access__token__descriptor, false},
+    [ACCESS_SESSIONS] = {"access/sessions/", &meseta__access__session__descriptor, false},
     [ACCESS_REVOKED] = {"access/revoked/", &meseta__roster__roster__revoked__descriptor, true},
     [ACCESS_GROUPS] = {"access/groups/", &meseta__access__group__descriptor, false},
     [ACCESS_ENROLLED] = {"access/enrolled/", &meseta__access__enrollment__descriptor, false},

@@ -3,6 +3,7 @@
 // Makes, checks and withdraws the tokens with which machines and laptops join.
 
 #include "access/internal.h"
+#include "access/sessions.h"
 
 enum { TOKENS_MAX = 20000, TOKENS_OF_PERSON_MAX = 100, TTL_MAX_S = 366 * ACCESS_DAY_S };
 
@@ -156,9 +157,10 @@ int access_withdraw_token(struct access *a, const char *id, struct error *err)
     return error_set(err, -ENOENT, "No token has this id: 'mesos cluster token --list' shows them");
 }
 
-// A removed admin may have kept the tokens that she has made.
+// A removed admin may have kept the tokens and invitations that she has made.
 void access_withdraw_tokens_of(struct access *a, const char *user)
 {
+    access_withdraw_invitations_by(a, user);
     MAP_FOREACH (&a->tables[ACCESS_TOKENS], entry) {
         const Meseta__Access__Token *token = entry->value;
         if (token->is_withdrawn || (token->uses_max > 0 && token->uses >= token->uses_max))

@@ -157,7 +157,7 @@ static void app(void *ctx, struct http_request *r)
 }
 
 // Standby masters serve the manual too, since it is needed most while no master leads.
-static void manual(void *ctx, struct http_request *r)
+void dashboard_manual(void *ctx, struct http_request *r)
 {
     static const struct http_header to_contents = {"Location", "docs/"};
     const char *path = strstr(http_path(r), "/docs");
@@ -195,7 +195,7 @@ static const struct api_route routes[] = {
     {"/index.html", ACTION_ANYBODY, NULL, front, "The dashboard."},
     {"/assets", ACTION_ANYBODY, NULL, asset, "Parts of the dashboard."},
     {"/app", ACTION_ANYBODY, NULL, app, "Parts of a page from --webui_dir."},
-    {"/docs", ACTION_ANYBODY, NULL, manual, "The manual."},
+    {"/docs", ACTION_ANYBODY, NULL, dashboard_manual, "The manual."},
     {0},
 };
 

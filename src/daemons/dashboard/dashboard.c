@@ -12,6 +12,7 @@
 #include "dashboard/dashboard.h"
 #include "dashboard/history.h"
 #include "dashboard/internal.h"
+#include "dashboard/portal/portal.h"
 
 #include <string.h>
 
@@ -49,6 +50,7 @@ struct listener {
 };
 
 struct master_dashboard {
+    struct portal *portal; // NULL outside a secure cluster
     struct master_server *server;
     struct list listeners;
     size_t listener_count;
@@ -670,6 +672,7 @@ static void open_page(struct master_server *server)
     list_init(&d->audiences);
     env_timer_set(server->env, &d->sampling, NS_PER_S);
     server->dashboard = d;
+    d->portal = portal_new(server);
     dashboard_add_files(server);
     api_router_add(server->router, routes, server);
 }
@@ -684,6 +687,7 @@ static void close_page(struct master_server *server)
     CHECK(d->listener_count == 0);
     env_timer_cancel(server->env, &d->tick);
     env_timer_cancel(server->env, &d->sampling);
+    portal_free(d->portal);
     dashboard_history_free(d->history);
     dashboard_measured_free(d->usage);
     mem_free(d);

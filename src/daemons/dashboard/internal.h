@@ -77,6 +77,7 @@ void dashboard_put_states(struct json_writer *w, const char *key, const uint64_t
 
 // ---- assets.c ----
 void dashboard_add_files(struct master_server *server);
+void dashboard_manual(void *ctx, struct http_request *r); // Serves the path behind "/docs".
 
 // ---- the endpoints, in files of the same names; ctx is the server ----
 void dashboard_tasks(void *ctx, struct http_request *r);

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 dashboard_sources = files(
   'agents.c', 'assets.c', 'dashboard.c', 'frameworks.c', 'heat.c', 'history.c', 'offers.c', 'query.c',
-  'roles.c', 'sums.c', 'task.c', 'tasks.c', 'measured.c')
+  'roles.c', 'sums.c', 'task.c', 'tasks.c', 'measured.c',
+  'portal/invitations.c', 'portal/portal.c', 'portal/relays.c')
 # The pages' files as a table in C, for the master and for mesos-marathon.
 web_assets = custom_target('web-assets', input: ['embed_assets.py', web_vendor], output: 'web_assets.c',
   depfile: 'web_assets.c.d',
