@@ -20,11 +20,20 @@ export const warning = createStore(null);
 /** Who reads: {principal, forbidden, exits}; null until that is known. `forbidden` lists actions, or '*' for all changes. */
 export const reader = createStore(null);
 
-/** The other port of `mesos dashboard`: the service's for the master's, and the reverse. null: it does not serve this page. */
+/** Where a relay has the service's pages, for the master's, and the reverse. null: neither `mesos dashboard` nor the portal serves this page. */
 export const otherSite = createStore(null);
 
-/** Reads from an answer whether `mesos dashboard` has passed it on. */
+/** The portal (src/daemons/dashboard/portal) has the master's pages at `/`, and the service's here. */
+export const PORTAL_SERVICES = '/services/';
+let hasMetPortal = location.pathname === PORTAL_SERVICES;
+export const isPortal = () => hasMetPortal;
+
+/** Reads from an answer whether a relay has passed it on. */
 export function noteRelay(answer) {
+  if (answer.headers.has('Meseta-Portal') && !otherSite.get()) {
+    hasMetPortal = true;
+    otherSite.set(`//${location.host}${location.pathname === PORTAL_SERVICES ? '/' : PORTAL_SERVICES}`);
+  }
   const port = answer.headers.get('Meseta-Other-Port');
   if (port && !otherSite.get()) otherSite.set(`//${location.hostname}:${Number(port)}/`);
 }
@@ -74,12 +83,14 @@ function open() {
 
 async function ask(origin) {
   const answer = await fetch(`${origin}/dashboard/leader`, { signal: AbortSignal.timeout(3000), cache: 'no-store' });
+  noteRelay(answer);
   if (!answer.ok) throw new Error(t('The server responded with status {0}.', answer.status));
   return answer.json();
 }
 
-/** `mesos dashboard` finds the leader by itself, and holds a request until there is one. */
+/** A relay finds the leader by itself. `mesos dashboard` holds a request until there is one. */
 export async function findRelay() {
+  if (isPortal()) return { here: true };
   try {
     await fetch('/meseta/enter', { cache: 'no-store' }); // the command answers this one itself
     return { here: true };
@@ -174,10 +185,17 @@ function leave(text, hint = '') {
 
 /** `refusal` is the text of a 401. That of a secure cluster says how to get in. */
 export function askToSignIn(refusal) {
-  leave(t('Sign in to see this page'), refusal.startsWith('401') ? '' : said(refusal));
+  if (isPortal() && link.get().kind === 'out') return;
+  leave(t('Sign in to see this page'), refusal.startsWith('401') || isPortal() ? '' : said(refusal));
 }
 
 export async function signOut() {
+  if (isPortal()) {
+    const answer = await fetch('/session', { method: 'DELETE' });
+    if (!answer.ok) throw new Error(t('The server responded with status {0}.', answer.status));
+    leave(t('You are signed out'));
+    return;
+  }
   for (const address of reader.get().exits) await forget(address);
   leave(t('You are signed out'), otherSite.get() ? t('`mesos dashboard` has printed a new link') : '');
 }

@@ -3,7 +3,7 @@
 // The master's pages: where each is, what it is called, and the file that draws it. That exports a component which gets
 // {params, query}: its default, or the one that `part` names. `key`: with `g` before it goes there; `css`: a style sheet of its
 // own below assets/; `tab`: its place in sections.js, if its path does not tell. More specific paths need no order: a part
-// never matches a slash.
+// never matches a slash. A page that `isPublic` needs no login.
 import { t } from './words.js';
 
 export const routes = [
@@ -29,7 +29,8 @@ export const routes = [
   { path: '/agents/:agent/frameworks/:framework/executors/:executor/browse', title: t('Sandbox'), css: 'pages/files.css', page: () => import('./pages/browse.js') },
   { path: '/agents/:agent/frameworks/:framework/executors/:executor/tasks/:task/browse', title: t('Sandbox'), css: 'pages/files.css', page: () => import('./pages/browse.js') },
   { path: '/agents/:agent/file', title: t('File'), css: 'pages/files.css', page: () => import('./pages/file.js') },
-  { path: '/manual', title: t('Manual'), page: () => import('./pages/manual.js') },
+  { path: '/invitation', title: t('Invitation'), isPublic: true, page: () => import('./pages/invitation.js') },
+  { path: '/manual', title: t('Manual'), isPublic: true, page: () => import('./pages/manual.js') },
   { path: '/log', title: t('Master’s log'), key: 'l', css: 'pages/files.css', page: () => import('./pages/log.js') },
   { path: '/file', title: t('File'), css: 'pages/files.css', page: () => import('./pages/file.js') },
 ];

@@ -46,7 +46,7 @@ function judge(status) {
 
 /** @param {{children: unknown}} props `children` stand for a daemon that is in no group */
 export function Group({ children }) {
-  const { data, error } = usePoll('/members');
+  const { data, error } = usePoll('members'); // relative, since the portal has both groups at one origin
   if (error?.status === 404) return children;
   if (error) return html`<${Failure} error=${error} />`;
   if (!data) return html`<${Skeleton} lines=${4} />`;

@@ -7,6 +7,7 @@ import { SECTIONS, findTab } from '../sections.js';
 import { link, overview, reader, signOut, warning } from '../live.js';
 import { helpIsOpen } from '../keys.js';
 import { chooseLanguage, language, languages, t } from '../words.js';
+import { SignedOut } from './signed_out.js';
 import { TroubleBadge } from './troubles.js';
 
 const KEYS = [
@@ -70,13 +71,6 @@ function Reader() {
   return html`<span class="signed-in" id="reader"><span class="muted" title=${trouble}>${trouble || principal}</span>
     ${onlyReads && html`<span class="muted">${t('(read only)')}</span>`}
     <button type="button" class="ghost small" id="sign-out" onClick=${leave}>${t('Sign out')}</button></span>`;
-}
-
-function SignedOut() {
-  const { text, hint } = useStore(link);
-  return html`<div class="empty" id="signed-out"><h1 class="empty-title">${text}</h1>
-    ${hint && html`<p>${hint}</p>`}
-    <button type="button" class="primary" onClick=${() => location.reload()}>${t('Sign in')}</button></div>`;
 }
 
 function Status() {
@@ -148,6 +142,6 @@ export function Layout({ site, children }) {
       <a id="to-manual" href=${href('/manual')}>${t('Manual')}</a>
     </div></header>
     <${Notice} />
-    <main id="content" tabindex="-1" ref=${main}>${isOut ? html`<${SignedOut} />` : children}</main>
+    <main id="content" tabindex="-1" ref=${main}>${isOut && !route?.isPublic ? html`<${SignedOut} />` : children}</main>
     <${HelpDialog} search=${route?.search ?? site.search} />`;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One app: its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
+// One app: its state and address, its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
 import { html, useEffect, useLayoutEffect, useMemo, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
@@ -9,6 +9,7 @@ import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
+import { AppAddresses } from './addresses.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
@@ -75,8 +76,11 @@ function App({ app, warnings }) {
   const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
   const pulling = app.tasks.find((task) => task.pull);
   const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
+  const isWell = state === 'running' || state === 'suspended'; // Then its failures are history.
+  const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
+      <${AppAddresses} app=${app} />
       <${AppActions} app=${app} />
     <//>
     <${Warnings} of=${warnings} />
@@ -89,10 +93,11 @@ function App({ app, warnings }) {
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    <${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />
+    ${!isWell && failures}
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>
       <${DataTable} label=${t('Instances')} prefix="instances" rows=${rows} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
         rowHref=${(task) => instanceHref(task.id)} empty=${t('No instance runs')} /><//>
+    ${isWell && failures}
     <${Versions} app=${app} />`;
 }
 
@@ -108,11 +113,11 @@ function NoApp({ id }) {
 export default function OneApp({ params }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
-  const isPulling = data?.app.tasks.some((task) => task.pull);
-  useEffect(() => { // no event tells of a pull's progress
-    const timer = isPulling ? setInterval(reload, PULL_EVERY_MS) : 0;
+  const isPending = data?.app.tasks.some((task) => task.pull) || data?.app.ingressState?.some((route) => route.state !== 'ready');
+  useEffect(() => { // no event tells of a pull's progress, or of a certificate
+    const timer = isPending ? setInterval(reload, PULL_EVERY_MS) : 0;
     return () => clearInterval(timer);
-  }, [isPulling]);
+  }, [isPending]);
   if (error?.status === 404) return html`<${NoApp} id=${id} />`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
   return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;

@@ -19,6 +19,7 @@ export default {
   'The move to {0} has failed, and was cancelled. The agent on {1} says: {2}': 'A mudança para {0} falhou, e foi cancelada. O agente em {1} diz: {2}',
   'The move to {0} was cancelled': 'A mudança para {0} foi cancelada',
   // who may
+  'This browser has no session: open an invitation link': 'Este navegador não tem sessão: abra um link de convite',
   'To get in, open the link that `mesos dashboard` has printed': 'Para entrar, abra o link que `mesos dashboard` mostrou',
   'To get in, run `mesos dashboard` on a machine of the cluster, or on a laptop after `mesos login`, and open its link': 'Para entrar, execute `mesos dashboard` numa máquina do cluster, ou num notebook depois de `mesos login`, e abra o link',
   '403 Forbidden.': '403 Proibido.',

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where an app's users reach it: its host names at the ingress, and its published ports.
+import { html } from '../lib.js';
+import { said, t } from '../words.js';
+import { Pill, webLink } from '../parts/bits.js';
+
+/**
+ * @typedef {{host: string, state: string, url?: string, message?: string}} Route
+ * @typedef {{containerPort: number, protocol: string, port: number, publishedPort?: number, hostIp?: string}} Port
+ * @typedef {{id: string, host: string, nodeName?: string, state: string, published?: Port[]}} Task
+ */
+
+const PORTS_MAX = 6;
+
+/** @type {Record<string, [string, string]>} */
+const NOT_READY = { pending: ['busy', t('Pending')], failed: ['bad', t('Failed')], no_ingress: ['warn', t('No ingress')] };
+
+/** @param {{route: Route}} props */
+function IngressRoute({ route }) {
+  const url = webLink(route.url);
+  const problem = NOT_READY[route.state];
+  return html`<li class="under">${url ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : html`<span>${route.host}</span>`}
+    ${problem && html`<${Pill} kind=${problem[0]}>${problem[1]}<//>`}
+    ${route.message && html`<span class="muted">${said(route.message)}</span>`}</li>`;
+}
+
+/** @param {{task: Task, port: Port}} props */
+function PublishedPort({ task, port }) {
+  const address = `${port.hostIp ?? task.host}:${port.port}`;
+  const isLink = !port.hostIp && port.protocol !== 'udp';
+  return html`<li class="under">${isLink ? html`<a href=${`http://${address}/`} target="_blank" rel="noreferrer">${address}</a>` : html`<span>${address}</span>`}
+    <span class="muted">→ ${port.containerPort}/${port.protocol}</span>
+    ${port.hostIp && html`<span class="muted">${t('on {0}', task.nodeName ?? task.host)}</span>`}
+    ${(port.publishedPort ?? port.port) !== port.port && html`<span class="muted">${t('Port {0} was not available.', String(port.publishedPort))}</span>`}</li>`;
+}
+
+/** @param {{app: {ingressState?: Route[], tasks: Task[]}}} props */
+export function AppAddresses({ app }) {
+  const routes = app.ingressState ?? [];
+  const ports = app.tasks.filter((task) => task.state === 'TASK_RUNNING').flatMap((task) => (task.published ?? []).map((port) => ({ task, port })));
+  if (routes.length + ports.length === 0) return null;
+  return html`<ul class="plain" id="addresses" aria-label=${t('Address')}>
+    ${routes.map((route) => html`<${IngressRoute} route=${route} />`)}
+    ${ports.slice(0, PORTS_MAX).map((one) => html`<${PublishedPort} ...${one} />`)}
+    ${ports.length > PORTS_MAX && html`<li class="muted">${t('and {0} more', ports.length - PORTS_MAX)}</li>`}
+  </ul>`;
+}
