@@ -69,6 +69,19 @@ static void an_app_passes_a_full_cluster(void **state)
     world_close(&w);
 }
 
+static void a_scavenger_starts_again_after_a_node_failure(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    unsigned plain = scavenge(&w, 1, ""), once = scavenge(&w, 1, ",'requeue':false");
+    world_end_task(&w, &w.tasks[0], TASK(GONE));
+    world_end_task(&w, &w.tasks[1], TASK(GONE));
+    world_pass(&w, 60);
+    expect_json(&w, element(&w, plain), "{'state':'RUNNING','attempt':1}");
+    IS(&w, once, "NODE_FAIL");
+    world_close(&w);
+}
+
 static void nothing_else_is_preempted(void **state)
 {
     struct world w;
@@ -414,6 +427,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_app_passes_a_full_cluster),
+        cmocka_unit_test(a_scavenger_starts_again_after_a_node_failure),
         cmocka_unit_test(nothing_else_is_preempted),
         cmocka_unit_test(scavengers_go_last_and_beyond_limits),
         cmocka_unit_test(the_victims_lose_least),

@@ -451,7 +451,9 @@ static void take_settings(struct run *run, const Marathon__Submission *given,
     run->time_limit_s = given->run->max_completion_time;
     run->limit_changed_at = json_tree_integer(record, "limitChanged");
     run->max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX;
-    run->requeues = given->requeue;
+    // A scavenger has agreed to start again.
+    run->requeues =
+        given->has_requeue ? given->requeue : run->is_scavenger && !run_forbids_requeue(given);
     run->needs_any = given->after_any;
     run->is_singleton = given->singleton;
     run->conditions =
