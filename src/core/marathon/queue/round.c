@@ -17,12 +17,12 @@
 #include "model/gpu_share.h"
 
 enum {
-    LOOKS_MAX = 1000000,    // at offers and sites, by lines that then do not start
+    LOOKS_MAX = 500000,     // at offers and sites, by lines that then do not start
     GAP_LOOKS_MIN = 100000, // for the gaps, if the first pass has left fewer
     LOOKS_PER_TRY = 2000,   // reading a definition costs about as much
     LOOKS_PER_SITE = 50,    // and so does counting the tasks of one
     SIEVE_STEPS_MAX = 2000000,
-    VERDICT_LOOKS_MAX = 20000, // at nodes
+    VERDICT_LOOKS_MAX = 10000, // at nodes
     DEPTH_ALL = 20000,         // lines behind the first that waits, divided among the users
     DEPTH_MIN = 16,            // for each
     TRIES_PER_USER_MAX = 2,    // for plans
