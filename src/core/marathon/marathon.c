@@ -74,6 +74,7 @@ static const struct instance_listener instance_listener = {
     .on_check_unanswered = moved_look_for_nodes,
     .on_holding = shares_count_apps,
     .find_allowance = shares_find_allowance,
+    .closing_since = closing_since,
 };
 
 struct marathon *marathon_new(const struct marathon_options *options,

@@ -99,6 +99,26 @@ static void test_an_update_at_the_limit_gets_one_extra_instance(void **state)
     close_cluster(&w);
 }
 
+static void test_an_update_never_exceeds_the_limit_on_gpus(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.options.has_gpus = true;
+    world_crash(&w);
+    world_add_agent_as(&w, "cpus:8;mem:8192;gpus:8;ports:[31000-32000]", NULL);
+    as(&w, "zoe", "PUT", "/v1/queue/users/*", "{'maxGpus':4}", 200, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/ann','cmd':'x','gpus':2,'instances':2}", 201, "");
+    world_pass(&w, 10);
+    change(&w, "{'cmd':'y'}");
+    for (int i = 0; i < 300; i++) {
+        world_turn(&w, 1);
+        assert_in_range(world_count(&w, "/ann"), 1, 2);
+    }
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    assert_int_equal(world_count(&w, "/ann"), 2);
+    close_cluster(&w);
+}
+
 static void test_an_app_counts_in_the_order_of_jobs(void **state)
 {
     struct world w;
@@ -119,6 +139,7 @@ int main(void)
         cmocka_unit_test(test_an_app_stops_at_its_users_limit),
         cmocka_unit_test(test_an_app_above_the_limit_keeps_its_size),
         cmocka_unit_test(test_an_update_at_the_limit_gets_one_extra_instance),
+        cmocka_unit_test(test_an_update_never_exceeds_the_limit_on_gpus),
         cmocka_unit_test(test_an_app_counts_in_the_order_of_jobs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,6 +18,7 @@
 #include "marathon/apps/neighbours.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
+#include "marathon/instances/holding.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/scheduler/vacancy.h"
@@ -377,6 +378,10 @@ static void replace(struct marathon *m, struct app *app)
     bool ends_first = app->current.spec.ends_first || succession != SUCCESSION_ANYWHERE;
     if ((ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
         low = high - 1;
+    if (wanted > 0 && app_lacks_extra_gpus(app)) {
+        low = least(low, wanted - 1);
+        high = wanted;
+    }
     struct mix mix = mix_of(app, target, rest);
     if (rest > 0) { // drop surplus waiting instances that would get the former definition
         size_t surplus = above(mix.old, rest), waiting = mix.old + mix.all.abandoned - mix.all.old;

@@ -125,53 +125,85 @@ void holding_free(struct app *app)
 
 // ---- what may start ----
 
-// An update or a move starts an instance before it ends another. Returns how many may start until
-// the app has one more than its number. A silent instance does not count, so each gets a stand-in.
-static size_t count_up_to_extra(const struct app *app)
-{
-    size_t left = (size_t)app->current.spec.instances + 1;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        left -= left > 0 && i->tenancy != NULL && !i->is_silent;
-    return left;
-}
+// What an app's user's limits leave for one version.
+struct headroom {
+    size_t count;    // of instances; SIZE_MAX: any number
+    size_t kind;     // the resource that allows the fewest
+    bool fits_whole; // the app's number of instances is within the limits
+    bool lacks_gpus; // for another instance
+};
 
-// *ret_kind is the resource that allows the fewest. It stays if there is no limit.
-static size_t count_allowed(const struct app *app, const struct version *version,
-                            struct amounts promised, size_t *ret_kind)
+static struct headroom find_headroom(const struct app *app, const struct version *version,
+                                     struct amounts promised)
 {
     static const struct holding none = {0};
+    struct headroom room = {.count = SIZE_MAX, .fits_whole = !version->spec.is_daemon};
     const char *user = find_user(app);
     if (user == NULL)
-        return SIZE_MAX;
+        return room;
     const struct holding *h = app->holding != NULL ? app->holding : &none;
     const struct amounts left = app->marathon->fleet->listener->find_allowance(app->marathon, user);
     const struct amounts size = amounts_of_spec(&version->spec), whole = find_whole(app, version);
-    bool fits_whole = !version->spec.is_daemon;
-    size_t allowed = SIZE_MAX;
     for (size_t i = 0; i < ROOM_KINDS; i++) {
         if (size.of[i] == 0 || left.of[i] == INT64_MAX)
             continue;
         int64_t held = h->held.of[i], grant = h->grant.of[i];
         int64_t most = (held > grant ? held : grant) + left.of[i] - promised.of[i]; // for this app
         most = most > grant ? most : grant;
-        fits_whole = fits_whole && whole.of[i] <= most;
+        room.fits_whole = room.fits_whole && whole.of[i] <= most;
         size_t count = most > held ? (size_t)((most - held) / size.of[i]) : 0;
-        if (count < allowed) {
-            allowed = count;
-            *ret_kind = i;
+        room.lacks_gpus |= i == ROOM_GPUS && count == 0;
+        if (count < room.count) {
+            room.count = count;
+            room.kind = i;
         }
     }
-    return allowed == 0 && fits_whole ? count_up_to_extra(app) : allowed;
+    return room;
+}
+
+// A silent instance does not count, so each gets a stand-in.
+static size_t count_tasks(const struct app *app)
+{
+    size_t count = 0;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        count += i->tenancy != NULL && !i->is_silent;
+    return count;
+}
+
+static bool is_drained(const struct app *app)
+{
+    const struct marathon *m = app->marathon;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->tenancy != NULL && m->fleet->listener->closing_since(m, i->agent_id) != 0)
+            return true;
+    return false;
+}
+
+// An update or a drain starts an instance before it stops another, and that extra instance may
+// exceed the limits. A user can prolong her update, so only a drain gets extra GPUs.
+static size_t count_allowed(const struct app *app, struct headroom room)
+{
+    if (room.count > 0 || !room.fits_whole)
+        return room.count;
+    size_t most = (size_t)app->current.spec.instances + (!room.lacks_gpus || is_drained(app));
+    size_t count = count_tasks(app);
+    return most > count ? most - count : 0;
 }
 
 size_t app_count_allowed(const struct app *app, const struct version *version)
 {
-    return count_allowed(app, version, (struct amounts){0}, &(size_t){0});
+    return count_allowed(app, find_headroom(app, version, (struct amounts){0}));
 }
 
 size_t app_count_allowed_beside(const struct app *app, struct amounts promised)
 {
-    return count_allowed(app, &app->current, promised, &(size_t){0});
+    return count_allowed(app, find_headroom(app, &app->current, promised));
+}
+
+bool app_lacks_extra_gpus(const struct app *app)
+{
+    const struct headroom room = find_headroom(app, &app->current, (struct amounts){0});
+    return room.lacks_gpus && room.fits_whole && count_tasks(app) <= app->current.spec.instances;
 }
 
 const char *app_tell_limit(const struct app *app)
@@ -184,9 +216,8 @@ const char *app_tell_limit(const struct app *app)
         [ROOM_GPUS] =
             "another instance would exceed its user's limit on GPUs, as `mesos queue shares` shows",
     };
-    size_t kind = 0;
-    if (app->scheduled_count == 0 ||
-        count_allowed(app, &app->current, (struct amounts){0}, &kind) > 0)
+    if (app->scheduled_count == 0)
         return NULL;
-    return texts[kind];
+    const struct headroom room = find_headroom(app, &app->current, (struct amounts){0});
+    return count_allowed(app, room) == 0 ? texts[room.kind] : NULL;
 }

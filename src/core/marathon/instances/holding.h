@@ -25,5 +25,7 @@ void holding_free(struct app *app);
 size_t app_count_allowed(const struct app *app, const struct version *version);
 // The same for its current version, once the user's other apps have got `promised` more.
 size_t app_count_allowed_beside(const struct app *app, struct amounts promised);
+// Returns whether an update must stop an instance first, because of its user's limit on GPUs.
+bool app_lacks_extra_gpus(const struct app *app);
 // Returns which limit the app's instances wait for, as a clause, or NULL.
 const char *app_tell_limit(const struct app *app);

@@ -16,6 +16,7 @@ struct instance_listener {
                        const struct amounts *more_kept);
     // Returns what her limits leave, which may be negative. INT64_MAX stands for no limit.
     struct amounts (*find_allowance)(const struct marathon *m, const char *user);
+    int64_t (*closing_since)(const struct marathon *m, const char *agent_id); // 0: it is open
 };
 
 // `owners` ends with NULL. Both tables must outlive the core.
