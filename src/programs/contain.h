@@ -57,9 +57,11 @@ struct contain_mount {
     const char *sandbox; // on the host
     const char *target;  // absolute, or relative to the sandbox; without empty or "." parts
     bool is_read_only;
-    bool is_shared;   // mounts made inside it also appear at `source` on the host
-    bool is_filled;   // ORDER_MOUNT_FILLED
-    bool is_of_owner; // ORDER_MOUNT_OF_OWNER
+    bool is_shared;       // mounts made inside it also appear at `source` on the host
+    bool is_filled;       // ORDER_MOUNT_FILLED
+    bool is_of_owner;     // ORDER_MOUNT_OF_OWNER
+    mode_t mode;          // ORDER_SECRET_MODE, or 0
+    const char *sub_path; // ORDER_MOUNT_SUB_PATH, or NULL
 };
 // Makes a tree of one file with these bytes. It is in memory that is never swapped, and only its
 // owner can read it.

@@ -137,13 +137,16 @@ int contain_open_source(const struct contain_mount *mount)
 int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
                         size_t size)
 {
+    if (S_ISDIR(mount->mode))
+        return contain_unpack_bundle(data, size, mount->target);
     int context = (int)syscall(SYS_fsopen, "ramfs", FSOPEN_CLOEXEC);
     int place = sandbox_open(mount->sandbox, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (context < 0 || place < 0 ||
         syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         contain_fail("Failed to make a file system for secrets", NULL);
     int root = (int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC,
-                            MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
+                            MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
+                                ((mount->mode & 0111) == 0 ? MOUNT_ATTR_NOEXEC : 0));
     if (root < 0 || syscall(SYS_move_mount, root, "", place, "",
                             MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
         contain_fail("Failed to mount a file system for secrets", NULL);
@@ -153,7 +156,8 @@ int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid,
     if (contain_oci.is_on) {
         uid = contain_host_uid(contain_oci.ids.uid);
         gid = contain_host_gid(contain_oci.ids.gid);
-        (void)fchmod(file, mount->is_read_only ? 0444 : 0644);
+        mode_t usual = mount->is_read_only ? 0444 : 0644;
+        (void)fchmod(file, mount->mode != 0 ? mount->mode & 0777 : usual);
     }
     if (file < 0 || write(file, data, size) != (ssize_t)size || fchown(file, uid, gid) < 0)
         contain_fail("Failed to write a secret", NULL);

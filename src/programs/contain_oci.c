@@ -86,6 +86,7 @@ static void take_numbers(const struct order_record *record)
         return;
     c->has_executor = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_EXECUTOR) != 0;
     c->has_init = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_INIT) != 0;
+    c->is_read_only = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_READ_ONLY) != 0;
     c->has_checks = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_LACKS_CHECKS) == 0;
     c->has_terminal = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_TERMINAL) != 0;
 }

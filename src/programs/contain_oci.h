@@ -16,7 +16,7 @@ struct contain_oci {
     bool is_on;      // all other members are set only then
     bool is_outside; // of the user namespace, so ids are the host's
     bool is_session; // it joins a running container, and has that container's settings
-    bool has_executor, has_terminal, has_checks, has_init;
+    bool has_executor, has_terminal, has_checks, has_init, is_read_only;
     uint32_t first_id;
     uid_t root_uid, owner; // on the host
     gid_t root_gid;
@@ -88,12 +88,24 @@ void contain_shift_owners(const char *path, const char *image);
 void contain_share_sandbox(const char *sandbox);
 // As contain_place, with only the rights of the container's root.
 int contain_oci_place(int root, const char *path, bool is_directory);
-// Mounts the image's VOLUMEs. Call it in the new root, after the other volumes.
+// Mounts the image's VOLUMEs, and then makes the root read-only if the order says so. Call it in
+// the new root, after the other volumes.
 void contain_add_image_volumes(void);
 // Gives the volume `tree` to the container's root, if it is the owner's and that is another user.
 void contain_claim_volume(int tree);
 // If the volume `tree` is empty, copies the image's directory at `path` into it.
 void contain_fill_volume(int root, const char *path, int tree);
+
+// ---- contain_oci_mounts.c: further kinds of mounts ----
+
+// Takes ORDER_SECRET_MODE, ORDER_MOUNT_SUB_PATH and ORDER_TMPFS. Returns false for other records.
+bool contain_oci_take_mount(struct contain_mount *next, const struct order_record *record);
+// Returns a writable tree in memory with the bundle's files. `name` is for error messages.
+int contain_unpack_bundle(const char *data, size_t size, const char *name);
+// Closes `tree`, and returns a tree of `sub_path` in it. Call it in the container's root.
+int contain_narrow_tree(int tree, const char *sub_path);
+// Makes the mount at `path` read-only, but not the mounts below it.
+void contain_protect_mount(const char *path);
 
 // ---- contain_executor.c: a command task, whose executor stays outside (oci/request.h) ----
 

@@ -159,6 +159,10 @@ void contain_add_image_volumes(void)
         contain_bind_place(fd, fd, false, record.data);
         close(fd);
     }
+    if (contain_oci.is_read_only) {
+        close(contain_oci_place(root, contain_oci.directory, true));
+        contain_protect_mount("/");
+    }
     close(root);
 }
 

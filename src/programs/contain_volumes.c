@@ -47,6 +47,12 @@ static struct {
 
 // ---- the list ----
 
+// A bundle may get mount points, and a sub-path may have to be created. Both happen in step 5.
+static bool is_completed_late(const struct contain_mount *mount)
+{
+    return S_ISDIR(mount->mode) || mount->sub_path != NULL;
+}
+
 static void take_tree(struct volume *volume, int tree)
 {
     const struct contain_mount *mount = &volume->mount;
@@ -59,7 +65,7 @@ static void take_tree(struct volume *volume, int tree)
     }
     if (mount->is_filled)
         contain_claim_volume(tree);
-    if (mount->is_read_only)
+    if (mount->is_read_only && !is_completed_late(mount))
         contain_make_read_only(tree, mount->target);
     if (fstat(tree, &volume->shown) < 0)
         contain_fail("Failed to look at the volume", mount->target);
@@ -164,7 +170,8 @@ void contain_fill_sandbox(const char *sandbox, const char *inside)
         const char *rest = seen != NULL ? below(volume->path, seen) : NULL;
         // A volume inside one of step 5 has to wait for that.
         volume->is_early = rest != NULL && rest[0] != '\0' && volume->tree >= 0 &&
-                           !volume->mount.is_of_owner && strstr(volume->path, "/../") == NULL &&
+                           !volume->mount.is_of_owner && !is_completed_late(&volume->mount) &&
+                           strstr(volume->path, "/../") == NULL &&
                            (outer == NULL || outer->is_early || outer->is_special);
         if (volume->is_early)
             attach(volume, contain_place_beneath(sandbox, rest, S_ISDIR(volume->shown.st_mode)));
@@ -217,6 +224,14 @@ static void check_seen(const struct volume *volume)
                    " is hidden by another volume. Name both by paths without links");
 }
 
+// All sub-paths are taken before any volume is mounted in the root.
+static void narrow(struct volume *volume)
+{
+    int part = contain_narrow_tree(volume->tree, volume->mount.sub_path);
+    volume->mount.sub_path = NULL;
+    take_tree(volume, part);
+}
+
 void contain_show_volumes(void)
 {
     if (list.count == 0)
@@ -225,6 +240,9 @@ void contain_show_volumes(void)
     bool has_volumes = false; // then a path may lead through the host's directories
     for (size_t i = 0; i < list.count; i++)
         has_volumes |= !list.all[i].is_special;
+    for (size_t i = 0; i < list.count; i++)
+        if (list.all[i].mount.sub_path != NULL)
+            narrow(&list.all[i]);
     for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
         bool is_directory = S_ISDIR(volume->shown.st_mode);
         if (volume->is_early)
@@ -240,6 +258,9 @@ void contain_show_volumes(void)
     }
     for (size_t i = 0; i < list.count; i++)
         check_seen(&list.all[i]);
+    for (const struct volume *volume = list.all; volume < list.all + list.count; volume++)
+        if (S_ISDIR(volume->mount.mode) && volume->mount.is_read_only && !volume->is_replaced)
+            contain_protect_mount(volume->path);
     if (root >= 0)
         close(root);
 }

@@ -317,6 +317,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         plan->mount.is_shared = (number_of(record, 0) & ORDER_MOUNT_SHARED) != 0;
         plan->mount.is_filled = (number_of(record, 0) & ORDER_MOUNT_FILLED) != 0;
         add_volume(&plan->mount, number_of(record, 0));
+        plan->mount.sub_path = NULL;
         return true;
     case ORDER_SECRET_OWNER:
         plan->mount.is_read_only = number_of(record, 0) != 0;
@@ -329,9 +330,10 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         contain_add_volume(&plan->mount,
                            contain_make_secret(&plan->mount, plan->secret_uid, plan->secret_gid,
                                                record->data, record->size));
+        plan->mount.mode = 0;
         return true;
     default:
-        return false;
+        return contain_oci_take_mount(&plan->mount, record);
     }
 }
 

@@ -10,6 +10,9 @@
 #include "proto/image.pb-c.h"
 #include "proto/mesos.pb-c.h"
 
+// Docker's default capabilities, one bit each. They count only in the container's user namespace.
+#define OCI_CAPABILITIES UINT64_C(0xa80425fb)
+
 // In the sandbox of a group's task: a part of its image's configuration as JSON, for the executor.
 #define OCI_HEALTH_CHECK_FILE ".mesos-health-check"
 

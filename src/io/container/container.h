@@ -69,8 +69,9 @@ struct container_mount {
     const char *source;
     // A volume driver mounts this first, which gives `source` (isolators/docker_volume.c); or NULL.
     const Mesos__V1__Volume__Source__DockerVolume *docker;
-    const char *target; // relative to the sandbox, or absolute
-    mode_t kind;        // the file type of a host path, such as S_IFDIR; 0: not checked yet
+    const char *target;   // relative to the sandbox, or absolute
+    const char *sub_path; // the only directory of a named volume that is shown; or NULL
+    mode_t kind;          // the file type of a host path, such as S_IFDIR; 0: not checked yet
     bool is_read_only;
     bool is_shared; // mounts made inside it also appear on the host
     bool is_link;   // a symbolic link instead of a mount

@@ -108,6 +108,10 @@ enum order_tag {
     ORDER_OCI_ACCOUNT,   // text: the owner's line for /etc/passwd; the program then has her ids
     // Two numbers, repeated: a mapped port of the host, and 1 for UDP. It precedes ORDER_NETWORK.
     ORDER_HOLD_PORT,
+    // These three need ORDER_OCI.
+    ORDER_SECRET_MODE,    // number: of the next ORDER_SECRET; with S_IFDIR, that is a bundle
+    ORDER_MOUNT_SUB_PATH, // text: the next ORDER_MOUNT shows only this directory of its source
+    ORDER_TMPFS,          // two numbers: bytes or 0, and the mode; mounted like ORDER_MOUNT
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 
@@ -126,6 +130,7 @@ enum order_oci_option {
     ORDER_OCI_HAS_TERMINAL = 2,
     ORDER_OCI_LACKS_CHECKS = 4, // that executor will run no command check
     ORDER_OCI_HAS_INIT = 8,     // that executor's program is process 2
+    ORDER_OCI_READ_ONLY = 16,   // the image's files
 };
 // The supervisor of such a container keeps its order here. Sessions take their settings from it.
 enum { ORDER_KEPT_FD = 41 };

@@ -27,6 +27,7 @@
 #include "container/order_write.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
+#include "model/file_bundle.h"
 #include "model/volume_labels.h"
 #include "model/volume_path.h"
 
@@ -183,12 +184,20 @@ static int read_named_volume(struct container *container, const Mesos__V1__Volum
 {
     const struct container_spec *spec = container->spec;
     const char *id = volume_find_named_id(volume);
+    const char *sub_path = volume->source->named_volume->sub_path;
+    if (sub_path != NULL &&
+        (container_oci_of(spec->info) == NULL || !bundle_path_is_plain(sub_path)))
+        return error_set(err, -EINVAL,
+                         "A volume's sub-path needs the runtime 'oci', and must be a relative path "
+                         "without '..'");
     for (size_t i = 0; i < spec->named_count; i++) {
         if (strcmp(spec->named[i].target, id) != 0)
             continue;
         int code = add_volume(container, volume, CONTAINER_MOUNT_HOST, spec->named[i].source, err);
-        if (code == 0) // container_volumes.c checks the directory
+        if (code == 0) { // container_volumes.c checks the directory
             container->mounts[container->mount_count - 1].kind = S_IFDIR;
+            container->mounts[container->mount_count - 1].sub_path = sub_path;
+        }
         return code;
     }
     return error_set(err, -EINVAL, "Only a task or an executor can name the volume '%s'", id);
@@ -387,6 +396,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
             CHECK(parent != NULL);
             base = parent->spec->sandbox;
         }
+        if (mount->sub_path != NULL)
+            order_put_text(order, ORDER_MOUNT_SUB_PATH, mount->sub_path);
         order_put_mount(order, base, mount->source, container->spec->sandbox, mount->target,
                         (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
                             (mount->is_shared ? ORDER_MOUNT_SHARED : 0) |

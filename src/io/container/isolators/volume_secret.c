@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "container/isolators/isolator.h"
+#include "container/oci/oci.h"
 #include "container/order_write.h"
 #include "container/secrets.h"
 
@@ -53,6 +54,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
         order_put_text(order, ORDER_MOUNT_SANDBOX, container->spec->sandbox);
         order_put_text(order, ORDER_MOUNT_TARGET, secret->target);
         order_put_numbers(order, ORDER_SECRET_OWNER, numbers, ARRAY_COUNT(numbers));
+        oci_put_secret_mode(container, secret->target, order);
         order_put_data(order, ORDER_SECRET, secret->data, secret->size);
     }
     return 0;

@@ -17,6 +17,7 @@
 #include "container/oci/accounts.h"
 #include "container/oci/oci.h"
 #include "container/order_write.h"
+#include "model/file_bundle.h"
 #include "model/id_range.h"
 #include "model/image_runtime.h"
 #include "model/oci_rules.h"
@@ -83,6 +84,13 @@ static int check(struct container *container, struct error *err)
         return error_set(err, -EINVAL,
                          "With the runtime 'oci' the program is process 1, so it cannot share a "
                          "pid namespace");
+    if (oci->init && !spec->is_command_task)
+        return error_set(err, -EINVAL, "Only a command task can have an init");
+    for (size_t i = 0; i < oci->n_tmpfs; i++)
+        if (oci->tmpfs[i]->path[0] != '/' || !bundle_path_is_plain(oci->tmpfs[i]->path + 1))
+            return error_set(err, -EINVAL,
+                             "A tmpfs needs an absolute path without '..', unlike '%s'",
+                             oci->tmpfs[i]->path);
     container->is_oci = true;
     return containerizer_isolates(container->owner, "namespaces/ipc")
                ? 0
@@ -295,12 +303,41 @@ static void put_image_volumes(const struct container *container, struct buf *ord
     }
 }
 
+static void put_tmpfs(const Mesos__V1__OciInfo *oci, struct buf *order)
+{
+    for (size_t i = 0; i < oci->n_tmpfs; i++) {
+        const int64_t numbers[] = {(int64_t)oci->tmpfs[i]->size << 20, oci->tmpfs[i]->mode & 07777};
+        order_put_text(order, ORDER_MOUNT_TARGET, oci->tmpfs[i]->path);
+        order_put_numbers(order, ORDER_TMPFS, numbers, ARRAY_COUNT(numbers));
+    }
+}
+
+void oci_put_secret_mode(const struct container *container, const char *target, struct buf *order)
+{
+    const Mesos__V1__OciInfo *oci = container_oci_of(container->spec->info);
+    for (size_t i = 0; oci != NULL && i < oci->n_secret_files; i++) {
+        const Mesos__V1__OciInfo__SecretFile *file = oci->secret_files[i];
+        if (strcmp(file->path, target) == 0)
+            order_put_number(order, ORDER_SECRET_MODE,
+                             file->is_directory ? S_IFDIR : S_IFREG | (file->mode & 0777));
+    }
+}
+
+// The image's configuration, with the task's own stop signal.
+static Meseta__ImageRuntime find_runtime(const struct container *container)
+{
+    Meseta__ImageRuntime runtime = *container->image->runtime;
+    if (container->spec->info->oci->stop_signal != NULL)
+        runtime.stopsignal = container->spec->info->oci->stop_signal;
+    return runtime;
+}
+
 // The executor completes the command, and runs the health check. It is on the host, so it must
 // never have the image's variables as its own.
 static void tell_executor(struct container *container)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    Meseta__ImageRuntime bare = *container->image->runtime;
+    Meseta__ImageRuntime bare = find_runtime(container);
     bare.n_labels = bare.n_env = bare.n_volumes = 0;
     wire_json_encode(&bare.base, &text);
     container_set_variable(container, IMAGE_RUNTIME_VARIABLE "=%s", text.data);
@@ -352,7 +389,8 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
         [ORDER_OCI_OPTIONS] = (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
                               (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0) |
                               (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS) |
-                              (oci->as_owner ? ORDER_OCI_HAS_INIT : 0),
+                              (oci->read_only ? ORDER_OCI_READ_ONLY : 0) |
+                              (oci->as_owner || oci->init ? ORDER_OCI_HAS_INIT : 0),
     };
     order_put_numbers(order, ORDER_OCI, numbers, ARRAY_COUNT(numbers));
     return 0;
@@ -391,8 +429,9 @@ static int enter(struct container *container, struct buf *order, struct error *e
         return 0;
     if (spec->is_session)
         return put_join(container, order, err);
-    const Meseta__ImageRuntime *runtime = container->image->runtime;
-    uint64_t capabilities = container_capabilities(container);
+    const Meseta__ImageRuntime own = find_runtime(container), *runtime = &own;
+    uint64_t capabilities =
+        container_capabilities(container) & ~spec->info->oci->dropped_capabilities;
     int code = oci_stop_signal(runtime, &container->stop_signal, err);
     if (code == 0 && !spec->is_command_task)
         code = oci_complete_command(runtime, spec->command, spec->arena, &spec->command, err);
@@ -409,6 +448,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
     code = put_namespaces(container, capabilities, order, err);
     if (code == 0)
         put_owner(container, order);
+    put_tmpfs(spec->info->oci, order);
     return code;
 }
 

@@ -6,13 +6,13 @@
 #pragma once
 
 #include "container/container.h"
-
-// Docker's default capabilities, one bit each. They count only in the container's user namespace.
-#define OCI_CAPABILITIES UINT64_C(0xa80425fb)
+#include "model/oci_rules.h"
 
 // Adds the program's environment to the order, and takes the task's variables from an executor.
 // Call it after the isolators, which set variables.
 void oci_put_variables(struct container *container, struct buf *order);
+// Adds ORDER_SECRET_MODE, if the container has an OciInfo that describes the secret at `target`.
+void oci_put_secret_mode(const struct container *container, const char *target, struct buf *order);
 
 // ---- filter.c ----
 // Appends the built-in seccomp filter (struct sock_filter) for a container with these capabilities.
