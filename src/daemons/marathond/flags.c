@@ -103,6 +103,10 @@ static const struct flag rows[] = {
         "Not in Marathon. The size at which agents rotate stdout and stderr of apps and pods: at "
         "least 64KB. They keep four older files of each. 0B: never. `mesos cluster init` sets "
         "10MB."),
+    ROW(auto_mem_limit, FLAG_BYTES, "0B", FLAG_CLUSTER,
+        "Not in Marathon. The memory limit of an app with `autoMem`, such as a Compose service "
+        "that names none. The app reserves 128MB. With 0B, or if its owner has a limit on memory, "
+        "it reserves 512MB and gets no more. `mesos cluster init` sets 4GB."),
     ROW(launch_ports, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The TCP ports of srun, salloc and MPI in their jobs, as FIRST-LAST or "
         "'any', unless the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT

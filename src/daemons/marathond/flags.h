@@ -39,8 +39,9 @@ struct marathon_flags {
     char *http_users;       // a file of logins, instead of that
     char *http_writers;     // names; NULL: all users may change something
     uint64_t app_log_size;  // 0: no rotation
-    int64_t dns_port;       // 0: off
-    char *dns_address;      // NULL: http_address
+    uint64_t auto_mem_limit;
+    int64_t dns_port;  // 0: off
+    char *dns_address; // NULL: http_address
     char *dns_domain;
     int64_t dns_ttl; // seconds
     char *hostname;

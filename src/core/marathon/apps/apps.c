@@ -25,6 +25,7 @@ static void free_deployed(struct app *app)
     steps_set_former(app, NULL, 0);
     autoscale_end(app);
     move_free(app);
+    once_clear(&own->once);
     mem_free(own->unknown);
     mem_free(own->undone);
     mem_free(own);

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/apps/once.h"
 #include "marathon/apps/watch.h"
 
 enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
@@ -35,6 +36,7 @@ struct deployed {
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
+    struct once once;
 };
 
 static inline struct deployed *deployed(const struct app *app)

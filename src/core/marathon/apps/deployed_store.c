@@ -6,6 +6,7 @@
 //   "former", "part"   during a change in steps: the former version in the same form, and the step
 //   "unknown"          the unknown fields of its last request
 //   "undone"           what the service has undone since
+//   "once"             with `runOnce`: how its tasks have ended
 
 #include <errno.h>
 
@@ -42,6 +43,7 @@ char *app_store_whole(const struct app *app)
         json_begin(&w, &whole);
         json_string(&w, own->undone);
     }
+    once_store(&own->once, &whole);
     buf_putc(&whole, '}');
     return buf_take(&whole);
 }
@@ -72,6 +74,7 @@ static int read_app(struct marathon *m, const struct stored_record *record, stru
     own->unknown = doc_print(json_tree_get(json, "unknown"));
     mem_free(own->undone);
     own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
+    once_load(&own->once, json);
     steps_read_former(app, json);
     marathon_note_version(m, app->current.time);
     return 0;

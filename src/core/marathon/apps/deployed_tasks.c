@@ -171,6 +171,10 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     status_note_end(i, status);
     if (status->state == TASK(GONE_BY_OPERATOR))
         deployed_leave_volumes(i);
+    if (once_take_end(i, status)) {
+        instance_remove(m, i);
+        return;
+    }
     // A daemon's instance is removed with its agent.
     if (i->is_stopping || (is_agent_gone && i->app->current.spec.is_daemon)) {
         retire(i);

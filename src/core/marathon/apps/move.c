@@ -56,7 +56,8 @@ static bool is_proven(const struct instance *i)
 bool app_can_move(const struct app *app)
 {
     const struct spec *spec = &app->current.spec;
-    return !spec->is_daemon && !spec->ends_first && spec->volume_count + spec->mount_count == 0;
+    return !spec->is_daemon && app->current.definition->run_once == NULL && !spec->ends_first &&
+           spec->volume_count + spec->mount_count == 0;
 }
 
 size_t app_least_ready(const struct app *app)

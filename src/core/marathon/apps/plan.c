@@ -14,6 +14,7 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/digests.h"
 #include "marathon/volumes/reservation.h"
+#include "model/stack_label.h"
 
 // ---- the order ----
 
@@ -373,6 +374,8 @@ void plan_set_number(Marathon__App *definition, int64_t count, struct arena *are
 {
     struct problems problems = {.arena = arena};
     int64_t own = definition->instances;
+    if (definition->run_once != NULL)
+        return;
     definition->instances = count;
     definition_check_number(&problems, definition, NULL);
     if (problems.details != NULL)
@@ -386,6 +389,7 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
     bool is_same = plan_is_scaling_only(app->current.definition, change->definition) &&
                    plan_has_digest(app, change, app->current.configured_at);
     change->sets_number = change->definition->instances != app->current.spec.instances;
+    change->is_restart |= once_state(app) == ONCE_FAILED && !change->is_scaling && !keeps_tasks;
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))
         return;
@@ -400,6 +404,22 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
     }
     change->sets_definition = !is_same;
     change->type = !is_same || change->sets_number ? PLAN_SCALE : PLAN_NONE;
+}
+
+// A forced change of a stack also takes over the unchanged apps that an earlier deployment has not
+// finished. One deployment then has all that is left to do, in the order of the dependencies.
+static void take_over(const struct app *app, struct change *change)
+{
+    const struct deployed *own = deployed(app);
+    const Marathon__App *next = change->definition;
+    if (change->is_scaling || own->change == NULL ||
+        definition_find_text(next->labels, next->n_labels, STACK_LABEL) == NULL)
+        return;
+    if (own->plan != PLAN_NONE && own->change->action->is_done)
+        return;
+    change->sets_definition = change->sets_number = true;
+    change->configured_at = app->current.configured_at;
+    change->type = own->former != NULL || has_outdated(app) ? PLAN_RESTART : PLAN_SCALE;
 }
 
 void plan_changes(const struct marathon *m, struct change_set *set)
@@ -418,5 +438,8 @@ void plan_changes(const struct marathon *m, struct change_set *set)
             change->type = has_instances || has_steps ? PLAN_RESTART : PLAN_START;
         else
             plan_update(app, change, set->keeps_tasks);
+        if (app != NULL && change->definition != NULL && !change->sets_definition &&
+            set->is_forced && !set->keeps_tasks)
+            take_over(app, change);
     }
 }

@@ -9,6 +9,7 @@
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 #include "marathon/instances/digests.h"
+#include "marathon/instances/holding.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
@@ -275,9 +276,28 @@ static void warn_of_kept_image(struct rest_call *c, const struct app *app,
               app->id, container->docker->image, digest, app->id);
 }
 
+// For `autoMem`. The figures become part of the definition, so only a deploy changes them.
+static void choose_memory(struct rest_call *c, const struct change *change)
+{
+    enum { RESERVED_MB = 512 }; // for an app that gets no more than it reserves
+    Marathon__App *app = change->definition;
+    if (app == NULL || !app->auto_mem || change->is_scaling || change->is_restart)
+        return;
+    double limit = holding_find_auto_limit(c->marathon, definition_user(app));
+    if (limit == 0 && app->mem < RESERVED_MB) {
+        app->mem = RESERVED_MB;
+        rest_warn(c, "%s: it names no memory limit, and gets %d MB", change->id, RESERVED_MB);
+    }
+    if (app->resource_limits == NULL)
+        app->resource_limits = WIRE_NEW(c->arena, Marathon__Limits, marathon__limits);
+    WIRE_SET(app->resource_limits, mem, limit > app->mem ? limit : app->mem);
+}
+
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
+    for (size_t i = 0; i < count; i++)
+        choose_memory(c, &changes[i]);
     if (!rights_check_changes(c, changes, count))
         return false;
     for (size_t i = 0; i < count; i++) {

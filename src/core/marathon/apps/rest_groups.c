@@ -13,6 +13,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/pod.h"
+#include "marathon/instances/digests.h"
 
 // ---- reading ----
 
@@ -512,8 +513,12 @@ static bool roll_back(struct group_wish *wish, const char *time)
         struct change change = {.id = arena_strdup(c->arena, entry->key),
                                 .definition = app_parse(entry->value, c->arena)};
         const struct app *app = app_find(c->marathon, change.id);
-        if (change.definition != NULL && app != NULL)
-            plan_set_number(change.definition, app->current.spec.instances, c->arena);
+        if (change.definition != NULL && app != NULL) {
+            int64_t configured = json_tree_integer(doc_parse(c->arena, entry->value), "configured");
+            change.digest = arena_strdup(c->arena, app_digest(app, configured));
+            if (!app_runs_once(app))
+                plan_set_number(change.definition, app->current.spec.instances, c->arena);
+        }
         add_change(wish, change);
     }
     MAP_FOREACH (&c->marathon->apps->by_id, entry) {

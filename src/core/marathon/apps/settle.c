@@ -496,6 +496,10 @@ void app_settle(struct marathon *m, struct app *app)
     // While the app waits for its step, its instances only replace tasks that end.
     if (waits_for_step(app) && !is_scaled_meanwhile(app))
         return;
+    if (app_runs_once(app)) {
+        once_settle(app);
+        return;
+    }
     if (own->plan == PLAN_RESTART && waits_for_maker(app)) {
         if (app->current.spec.is_daemon)
             return;
@@ -529,6 +533,8 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return app->instance_count == 0;
     if (type != PLAN_SCALE && type != PLAN_RESTART)
         return true;
+    if (app_runs_once(app))
+        return once_state(app) == ONCE_SUCCEEDED && app->instance_count == 0;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
     if (type == PLAN_SCALE) // it does not wait for a move

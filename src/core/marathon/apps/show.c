@@ -212,6 +212,7 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     put_lock(own->scaling, w);
     json_array_close(w);
     show_autoscale(app, w);
+    once_show(app, w);
     if (what & SHOW_READINESS) {
         JSON_KEY(w, "readinessCheckResults");
         show_readiness(app, w);

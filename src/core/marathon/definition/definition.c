@@ -159,6 +159,11 @@ static void fit_checks(struct arena *arena, Marathon__App *app)
     WIRE_FOREACH (app, health_checks, check)
         if (!check->has_port && !app_health_is_command(check))
             check->has_port_index = true;
+    // Earlier releases have ignored `shell` and `arguments`.
+    WIRE_FOREACH (app, health_checks, check)
+        if (check->command != NULL && !runtime_is_oci(app->container))
+            *check->command = (Marathon__HealthCommand){.base = check->command->base,
+                                                        .value = check->command->value};
     WIRE_FOREACH (app, readiness_checks, check) {
         WIRE_RESERVE(arena, check, http_status_codes_for_ready, 1);
         if (check->n_http_status_codes_for_ready == 0)
@@ -184,6 +189,8 @@ static void fit(struct problems *p, const struct definition_rules *rules, Marath
             WIRE_SET(app->upgrade_strategy, minimum_health_capacity, 0);
         }
     }
+    if (app->run_once != NULL && !app->has_instances)
+        WIRE_SET(app, instances, 0);
     volumes_fit(p->arena, app);
 }
 

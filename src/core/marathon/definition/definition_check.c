@@ -6,6 +6,7 @@
 
 #include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/oci_options.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
@@ -264,6 +265,7 @@ void definition_check(struct problems *p, const struct definition_rules *rules, 
     check_command(p, app, at);
     check_container(p, rules, app, at);
     runtime_check(p, app, at);
+    oci_options_check(p, app, at);
     secret_check_environment(p, app, WIRE_LIST(app, env), PLACE(at, "env"));
     check_limits(p, app, at);
     definition_check_networks(p, app, at);

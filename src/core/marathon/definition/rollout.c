@@ -44,6 +44,19 @@ static void check_sticky(struct problems *p, const Marathon__App *app, const str
                            "must have a maximumOverCapacity of 0 with 'sticky'");
 }
 
+static void check_run_once(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    if (app->instances != 0)
+        problem_add_member(
+            p, at, "instances",
+            "must be left out with 'runOnce', which runs one task. A restart runs it again");
+    if (rollout_is_daemon(app) || app->autoscale != NULL || rollout_count(app) > 0 ||
+        volumes_have_persistent(app))
+        problem_add_member(p, at, "runOnce",
+                           "is not for an app with 'scheduler', 'autoscale', upgrade steps or "
+                           "'persistent' volumes");
+}
+
 void rollout_check(struct problems *p, Marathon__App *app, const struct place *at)
 {
     WIRE_FOREACH (app->upgrade_strategy, steps, step) {
@@ -61,6 +74,8 @@ void rollout_check(struct problems *p, Marathon__App *app, const struct place *a
     if (rollout_limit_ms(app) > 0 && rollout_trial_ms(app, 0) >= rollout_limit_ms(app))
         problem_add_member(p, at, "upgradeStrategy/minReadySeconds",
                            "must be less than timeoutSeconds");
+    if (app->run_once != NULL)
+        check_run_once(p, app, at);
     if (app->autoscale != NULL)
         check_autoscale(p, app, PLACE(at, "autoscale"));
     if (rollout_is_sticky(app))

@@ -34,6 +34,8 @@ struct spec_volume {
 struct spec_mount {
     const char *name;
     int64_t size; // MB, if it has to be created
+    size_t n_beside;
+    char **beside; // it is created on the node of these volumes
 };
 
 struct spec {

@@ -93,18 +93,22 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
                       (app->sticky == NULL && runtime_publishes(app->container));
     WIRE_FOREACH (app->container, volumes, one)
         if (one->secret != NULL)
-            *one = (Marathon__Volume){
-                .base = one->base, .container_path = one->container_path, .secret = one->secret};
+            *one = (Marathon__Volume){.base = one->base,
+                                      .container_path = one->container_path,
+                                      .secret = one->secret,
+                                      .file_mode = one->file_mode,
+                                      .has_directory = one->directory,
+                                      .directory = one->directory};
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
     WIRE_FOREACH (app->container, volumes, one)
-        one->has_size &= one->volume != NULL; // earlier releases have ignored it elsewhere
+        one->has_size &= one->volume != NULL || one->tmpfs; // earlier releases have ignored it
     split_absolute(arena, app->container);
     if (!upgrade->has_minimum_health_capacity && ends_first)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);
     if (!upgrade->has_maximum_over_capacity && ends_first)
         WIRE_SET(upgrade, maximum_over_capacity, 0);
-    if (app->unreachable_strategy == NULL && volumes_bind_to_node(app)) {
+    if (app->unreachable_strategy == NULL && (volumes_bind_to_node(app) || app->run_once != NULL)) {
         app->unreachable_strategy = WIRE_NEW(arena, Marathon__Unreachable, marathon__unreachable);
         app->unreachable_strategy->disabled = TEXT("disabled");
     }
@@ -162,7 +166,7 @@ static void check_volume(struct problems *p, const Marathon__App *app,
 {
     const Marathon__External *external = volume->external;
     int count = (volume->host_path != NULL) + (volume->persistent != NULL) + (external != NULL) +
-                (volume->volume != NULL);
+                (volume->volume != NULL) + (volume->tmpfs != 0);
     if (volume->volume != NULL && !volume_name_is_valid(volume->volume))
         problem_add_member(p, at, "volume", VOLUME_NAME_RULE);
     if (volume->volume != NULL && has_parent_step(volume->container_path))
@@ -176,7 +180,9 @@ static void check_volume(struct problems *p, const Marathon__App *app,
         problem_add_member(p, at, "hostPath", "error.path.missing");
     if (count > 1)
         problem_add(p, at, "must have one of %s'hostPath', 'persistent' and 'external'",
-                    volume->volume != NULL ? "'volume', " : "");
+                    volume->tmpfs            ? "'tmpfs', 'volume', "
+                    : volume->volume != NULL ? "'volume', "
+                                             : "");
     if (volume->persistent != NULL)
         check_persistent(p, volume, at);
     if (external != NULL && driver_of(external) == NULL)
@@ -284,6 +290,7 @@ static Mesos__V1__Volume *make_volume(const Marathon__App *app, const Marathon__
         volume->source->named_volume = WIRE_NEW(arena, Mesos__V1__Volume__Source__NamedVolume,
                                                 mesos__v1__volume__source__named_volume);
         volume->source->named_volume->persistence_id = one->volume;
+        volume->source->named_volume->sub_path = one->sub_path;
     } else if (one->external != NULL) {
         volume->source = make_external(one->external, arena);
     } else {
@@ -296,6 +303,6 @@ void volumes_add(Mesos__V1__ContainerInfo *container, const Marathon__App *app, 
 {
     WIRE_RESERVE(arena, container, volumes, WIRE_GET(app->container, n_volumes));
     WIRE_FOREACH (app->container, volumes, one)
-        if (one->persistent == NULL)
+        if (one->persistent == NULL && !one->tmpfs)
             WIRE_PUSH(container, volumes, make_volume(app, one, arena));
 }

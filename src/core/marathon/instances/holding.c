@@ -23,6 +23,13 @@ bool holding_counts_user(const struct marathon *m, const char *user)
     return strcmp(user, m->options.user) != 0;
 }
 
+double holding_find_auto_limit(const struct marathon *m, const char *user)
+{
+    bool has_limit = holding_counts_user(m, user) &&
+                     m->fleet->listener->find_allowance(m, user).of[ROOM_MEM] != INT64_MAX;
+    return has_limit ? 0 : (double)(m->options.auto_mem_limit >> 20);
+}
+
 static const char *find_user(const struct app *app)
 {
     const char *user = app->current.spec.user;
@@ -137,7 +144,9 @@ static struct headroom find_headroom(const struct app *app, const struct version
                                      struct amounts promised)
 {
     static const struct holding none = {0};
-    struct headroom room = {.count = SIZE_MAX, .fits_whole = !version->spec.is_daemon};
+    struct headroom room = {.count = SIZE_MAX,
+                            .fits_whole =
+                                !version->spec.is_daemon && version->definition->run_once == NULL};
     const char *user = find_user(app);
     if (user == NULL)
         return room;

@@ -15,6 +15,9 @@
 // Returns whether limits and partitions apply to that user's apps, cron jobs and frameworks. They
 // do not apply to the cluster's own services. `user` may be NULL.
 bool holding_counts_user(const struct marathon *m, const char *user);
+// Returns the MB that the user's apps with `autoMem` may use without reserving them. Her limit on
+// memory counts only what is reserved, so with such a limit the result is 0.
+double holding_find_auto_limit(const struct marathon *m, const char *user);
 
 void holding_count_task(struct app *app, struct amounts size, int sign); // it begins, or has ended
 void holding_keep_place(struct app *app); // for a stored instance that has lost its task

@@ -13,6 +13,7 @@
 #include "marathon/definition/check.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
+#include "marathon/instances/holding.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/asker.h"
@@ -148,6 +149,9 @@ static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App 
 {
     if (!WIRE_GET(app->resource_limits, has_mem) || app->resource_limits->mem <= app->mem)
         return false;
+    if (app->auto_mem)
+        return app->resource_limits->mem >
+               holding_find_auto_limit(c->marathon, definition_user(app));
     if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
         !text_is_equal(definition_user(stored), c->request->user))
         return true;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/definition/id.h"
+#include "marathon/definition/oci_options.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
@@ -337,6 +338,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const ch
         container->oci = WIRE_NEW(arena, Mesos__V1__OciInfo, mesos__v1__oci_info);
         container->oci->user = app->container->user;
         container->oci->working_dir = app->container->working_dir;
+        oci_options_add(container, app->container, arena);
     }
     // Docker's own bridge has no name.
     if (l->version->spec.mode != NETWORK_HOST &&
@@ -392,7 +394,7 @@ static void add_image_variables(const struct launch *l, Mesos__V1__Environment *
         return;
     // An app's own checks replace the image's. A job would be killed for not being the image's
     // server.
-    if (!app->owner->is_lasting || definition->n_health_checks > 0)
+    if (!app->owner->is_lasting || definition->n_health_checks > 0 || definition->run_once != NULL)
         add_variable(environment, IMAGE_CHECK_VARIABLE, IMAGE_CHECK_NONE, arena);
     if (!app_lacks_digest(app, l->version) || definition->container->docker->force_pull_image)
         return;

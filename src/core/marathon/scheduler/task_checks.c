@@ -85,13 +85,26 @@ void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status)
 
 // ---- health checks ----
 
+static Marathon__Command read_health_command(const Marathon__HealthCommand *from,
+                                             struct arena *arena)
+{
+    if (from == NULL || !from->has_shell || from->shell)
+        return (Marathon__Command){.shell = WIRE_GET(from, value)};
+    Marathon__Command command = MARATHON__COMMAND__INIT;
+    WIRE_RESERVE(arena, &command, argv, from->n_arguments + 1);
+    WIRE_PUSH(&command, argv, from->value);
+    WIRE_FOREACH (from, arguments, word)
+        WIRE_PUSH(&command, argv, word);
+    return command;
+}
+
 Mesos__V1__HealthCheck *app_health_make(const struct launch *l, struct arena *arena)
 {
     WIRE_FOREACH (l->version->definition, health_checks, from) {
         const struct check_kind *kind = app_health_kind(from);
         if (kind == NULL)
             continue;
-        Marathon__Command command = {.shell = WIRE_GET(from->command, value)};
+        Marathon__Command command = read_health_command(from->command, arena);
         struct check_target target = {
             .kind = kind,
             .command = kind->is_network ? NULL : task_command(&command, arena),

@@ -52,7 +52,7 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
         if (entry->volume == NULL)
             continue;
         const struct volume *v = find(c->marathon, entry->volume);
-        if (v == NULL && text_is_equal(entry->mode, "RO")) {
+        if (v == NULL && text_is_equal(entry->mode, "RO") && entry->n_beside == 0) {
             marathon_answer_error(c->answer, 422,
                                   "'%s' mounts the volume '%s' read-only, which does not exist. "
                                   "`mesos volume list` shows the volumes",
@@ -110,6 +110,8 @@ bool volumes_allow_agent(const struct marathon *m, const struct spec *spec, cons
 {
     for (size_t at = 0; at < spec->mount_count; at++) {
         const struct volume *v = find(m, spec->mounts[at].name);
+        for (size_t i = 0; v == NULL && i < spec->mounts[at].n_beside; i++)
+            v = find(m, spec->mounts[at].beside[i]);
         if (v != NULL && strcmp(v->current->agent_id, agent_id) != 0)
             return false;
     }

@@ -47,6 +47,9 @@ const struct cluster_default cluster_defaults[] = {
                "the node's root. Existing ones, their updates and packages keep their rules."},
     {"marathon", "app_log_size", "10MB",
      .effect = "New instances of apps and pods keep only the last 50MB of stdout, and of stderr."},
+    {"marathon", "auto_mem_limit", "4GB",
+     .effect = "A Compose service without a memory limit reserves 128MB, and may use up to 4GB, "
+               "unless its owner has a limit on memory. A role's quota counts only the 128MB."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",
