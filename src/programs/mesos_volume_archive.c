@@ -32,6 +32,7 @@
 #include "container/archive/volume_archive.h"
 #include "container/oci/ranges.h"
 #include "container/volume_staging.h"
+#include "model/project.h"
 
 enum { WORDS_AT = 7, SYNC_INTERVAL_MS = 500 };
 
@@ -66,6 +67,15 @@ static int find_owner(const char *name, struct order *o, struct error *err)
     o->owner = (struct volume_owner){.user = name, .uid = user->pw_uid, .gid = user->pw_gid};
     const struct group *group = getgrgid(o->owner.gid);
     o->owner.group = group != NULL ? group->gr_name : name;
+    return 0;
+}
+
+static int find_project(const char *name, uint32_t first_id, struct order *o, struct error *err)
+{
+    if (first_id == 0)
+        return error_set(err, -EACCES, "This node knows no range of ids for '%s'", name);
+    o->is_users = true;
+    o->owner = (struct volume_owner){.user = name, .group = name, .uid = first_id, .gid = first_id};
     return 0;
 }
 
@@ -295,7 +305,8 @@ int main(int argc, char **argv)
     if (!unpacks && setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         (void)setlocale(LC_CTYPE, "en_US.UTF-8");
     struct error err;
-    int r = find_owner(argv[4], &o, &err);
+    int r = owner_is_project(argv[4]) ? find_project(argv[4], find_first_id(words), &o, &err)
+                                      : find_owner(argv[4], &o, &err);
     if (o.owner.user != NULL && !o.is_move)
         o.owner.first_id = find_first_id(words);
     if (r == 0)

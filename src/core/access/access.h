@@ -62,6 +62,7 @@ enum access_table {
     ACCESS_GROUPS,
     ACCESS_ENROLLED,
     ACCESS_SETTINGS,
+    ACCESS_PROJECTS,
     ACCESS_TABLE_COUNT,
 };
 // The table's messages by their keys.
@@ -189,6 +190,13 @@ struct access_pass_wish {
 };
 int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
                       struct access_grant *ret_grant, struct error *err);
+
+// ---- projects (projects.c) ----
+
+// A named login whose `user` is the project is removed when it leaves, and with the project.
+int access_change_project(struct access *a, const Meseta__Access__ProjectChange *change,
+                          struct error *err);
+int access_delete_project(struct access *a, const char *name, struct error *err);
 
 // ---- Unix groups (groups.c) ----
 

@@ -5,6 +5,7 @@
 #include "access/internal.h"
 #include "access/sessions.h"
 #include "auth/guest.h"
+#include "model/project.h"
 
 // A certificate's name has 64 bytes, and may need room for PRINCIPAL_MEMBER_SUFFIX.
 enum { NAME_SIZE_MAX = 56, ACCOUNTS_MAX = 50000, LAPTOPS_OF_PERSON_MAX = 100 };
@@ -71,6 +72,8 @@ static int check_account(const Meseta__Roster__Roster__Account *account, struct 
         return 0;
     if (account->secret_hash == NULL)
         return error_set(err, -EINVAL, "A person runs work as herself, so she takes no 'user'");
+    if (owner_is_project(account->user))
+        return 0;
     if (strcmp(account->user, "root") == 0 && rank != RANK_ADMIN)
         return error_set(err, -EINVAL, "Only an admin may run work as root: add --role=admin");
     return access_check_user_name(account->user, "a Unix account", NAME_SIZE_MAX, err);
@@ -106,6 +109,8 @@ int access_store_account(struct access *a, const Meseta__Access__NewAccount *wis
     int r = check_kind(former, wish->is_login, err);
     if (r == 0)
         r = check_account(&account, err);
+    if (r == 0 && wish->is_login && owner_is_project(account.user))
+        r = access_check_project(a, project_from_owner(account.user), err);
     if (r == 0 && (former == NULL || wish->user != NULL))
         r = check_not_services_role(a, account.user != NULL ? account.user : account.name, err);
     if (r < 0)
@@ -163,6 +168,7 @@ int access_remove_account(struct access *a, const char *name, bool is_login, int
     const Meseta__Roster__Roster__Account *former = find_live(a, name);
     if (former == NULL && !is_login && access_get(a, ACCESS_ENROLLED, name) != NULL) {
         end_enrollment(a, name); // Her account is closed, but a group could open it again.
+        access_leave_projects(a, name);
         return 0;
     }
     if (former == NULL)
@@ -177,6 +183,7 @@ int access_remove_account(struct access *a, const char *name, bool is_login, int
             remove_laptop(a, laptop, now);
     }
     end_enrollment(a, name);
+    access_leave_projects(a, name);
     access_close_account(a, name);
     if (access_cluster(a)->is_locking)
         access_delete(a, ACCESS_ACCOUNTS, name);

@@ -68,6 +68,10 @@ void access_withdraw_tokens_of(struct access *a, const char *user);
 // machines.c
 int access_check_new_key(const struct access *a, const char *key, struct error *err);
 
+// projects.c
+int access_check_project(const struct access *a, const char *name, struct error *err); // it exists
+void access_leave_projects(struct access *a, const char *account);
+
 // accounts.c
 int access_check_role(const char *role, struct error *err);
 // As access_put_account, but the account keeps its enrollment.

@@ -13,6 +13,7 @@ static const struct {
     [ACCESS_CLUSTER] = {"access/cluster", &meseta__access__cluster__descriptor, true},
     [ACCESS_MACHINES] = {"access/machines/", &meseta__access__machine__descriptor, false},
     [ACCESS_ACCOUNTS] = {"access/accounts/", &meseta__roster__roster__account__descriptor, true},
+    [ACCESS_PROJECTS] = {"access/projects/", &meseta__roster__roster__project__descriptor, true},
     [ACCESS_LAPTOPS] = {"access/laptops/", &meseta__access__laptop__descriptor, false},
     [ACCESS_TOKENS] = {ACCESS_TOKEN_PREFIX, &meseta__access__token__descriptor, false},
     [ACCESS_SESSIONS] = {"access/sessions/", &meseta__access__session__descriptor, false},
@@ -313,6 +314,7 @@ void access_put_roster(const struct access *a, struct buf *out)
             roster.masters[roster.n_masters++] = show_master(arena, machine);
     }
     roster.accounts = list_table(arena, &a->tables[ACCESS_ACCOUNTS], &roster.n_accounts);
+    roster.projects = list_table(arena, &a->tables[ACCESS_PROJECTS], &roster.n_projects);
     roster.revoked = list_table(arena, &a->tables[ACCESS_REVOKED], &roster.n_revoked);
     wire_json_encode(&roster.base, out);
 }

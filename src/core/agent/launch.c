@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "model/framework.h"
 #include "model/gpu_share.h"
+#include "model/project.h"
 #include "model/resources.h"
 #include "model/task_start.h"
 #include "wire/shape.h"
@@ -112,7 +113,7 @@ bool agent_is_members_user(const struct agent *agent, const char *user)
         roster_find_member_by_user(acls_roster(agent->options.acls), user);
     uintptr_t use = user != NULL ? (uintptr_t)map_get(&agent->members, user) : USE_NONE;
     if (account == NULL && use == USE_NONE)
-        return false;
+        return owner_is_project(user);
     if (use == USE_BY_LOGIN || (account != NULL && account->secret_hash != NULL))
         return true;
     return !text_is_equal(user, agent->options.own_user);

@@ -183,6 +183,7 @@ void agent_apply_operation(struct agent *agent, const Meseta__Link__ToAgent__App
         operation_send(o, now); // a duplicate
         return;
     }
+    agent_ids_note(agent, apply->id_ranges, apply->n_id_ranges);
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
     Mesos__V1__Offer__Operation *info = WIRE_COPY(arena, Mesos__V1__Offer__Operation, apply->info);
     struct error err;

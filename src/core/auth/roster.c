@@ -225,3 +225,17 @@ bool standing_acts_for(struct standing standing, const char *owner)
     return text_is_equal(owner, standing.user) ||
            (standing.projects != NULL && map_has(standing.projects, owner));
 }
+
+const char **standing_list_owners(struct standing standing, struct arena *arena)
+{
+    static const struct map none;
+    const struct map *projects = standing.projects != NULL ? standing.projects : &none;
+    const char **owners = arena_calloc(arena, projects->count + 2, sizeof(*owners));
+    size_t count = 0;
+    if (standing.rank != RANK_MEMBER)
+        return owners;
+    owners[count++] = arena_strdup(arena, standing.user);
+    MAP_FOREACH (projects, entry)
+        owners[count++] = arena_strdup(arena, entry->key);
+    return owners;
+}

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/arena.h"
 #include "base/error.h"
 #include "base/map.h"
 #include "proto/roster.pb-c.h"
@@ -73,6 +74,8 @@ struct standing roster_find_standing(const struct roster *roster, const char *pr
 // Whether it may read and change what `owner` has. An admin acts for every owner, a member for her
 // own account and her projects, and no other rank for any. `owner` may be NULL.
 bool standing_acts_for(struct standing standing, const char *owner);
+// All owners for which a member acts, as a list that ends with NULL. It is empty for other ranks.
+const char **standing_list_owners(struct standing standing, struct arena *arena);
 // The rank that an account's role names: "admin", "member" or "viewer". Otherwise RANK_NONE.
 enum rank rank_from_role(const char *role);
 

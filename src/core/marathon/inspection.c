@@ -12,6 +12,7 @@
 #include "marathon/recovery/loss.h"
 #include "marathon/runs/runs.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 #include "model/trouble_machine.h"
@@ -92,18 +93,23 @@ bool inspection_go_on(struct inspection *inspection, struct instant now)
     return true;
 }
 
+struct reader {
+    const struct marathon *marathon;
+    const struct marathon_request *request;
+};
+
 static bool is_hers(void *ctx, const struct trouble *trouble)
 {
-    const struct marathon_request *asker = ctx;
+    const struct reader *reader = ctx;
     if (trouble->user != NULL)
-        return text_is_equal(trouble->user, asker->user);
+        return request_is_by_owner(reader->marathon, reader->request, trouble->user);
     return !trouble_is_of_any_work(trouble->kind);
 }
 
 void inspection_put_json(const struct inspection *inspection, const struct marathon_request *asker,
                          size_t listed_max, struct buf *out)
 {
-    struct marathon_request member = *asker;
+    struct reader member = {inspection->findings.marathon, asker};
     bool is_member = asker->rights == MARATHON_MEMBER;
     const struct trouble_view view = {.is_visible = is_member ? is_hers : NULL,
                                       .ctx = &member,

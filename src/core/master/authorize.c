@@ -151,7 +151,7 @@ static const char *find_gaining_member(const struct framework *f, const Mesos__V
         return NULL;
     const char *named = executor->command != NULL ? executor->command->user : NULL;
     const char *user = named != NULL ? named : f->info->user;
-    if (roster_find_member_by_user(acls_roster(f->master->options.acls), user) == NULL)
+    if (!roster_is_members_owner(acls_roster(f->master->options.acls), user))
         return NULL;
     if (names_other(task->command, user))
         return user;

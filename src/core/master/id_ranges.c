@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "master/internal.h"
 #include "model/bridge.h"
+#include "model/project.h"
+#include "model/volume_labels.h"
 
 // The messages to one agent that wait for the registry.
 struct outbox {
@@ -256,6 +258,22 @@ static const char *find_obstacle(const struct agent *a, const Mesos__V1__Contain
     return NULL;
 }
 
+static void list_range(struct master *m, const struct id_range *range, size_t capacity,
+                       struct launch_ranges *ranges)
+{
+    if (ranges->count > 0 && ranges->all[ranges->count - 1]->first_id == range->first_id)
+        return;
+    if (ranges->all == NULL)
+        ranges->all = arena_calloc(m->scratch, capacity, sizeof(*ranges->all));
+    Meseta__Link__IdRange *told =
+        WIRE_NEW(m->scratch, Meseta__Link__IdRange, meseta__link__id_range);
+    told->owner = arena_strdup(m->scratch, range->owner);
+    told->first_id = range->first_id;
+    ranges->all[ranges->count++] = told;
+    if (range->number > ranges->newest_number)
+        ranges->newest_number = range->number;
+}
+
 static const char *assign(const struct agent *a, Mesos__V1__ContainerInfo *container,
                           const char *owner, size_t capacity, struct launch_ranges *ranges)
 {
@@ -273,17 +291,7 @@ static const char *assign(const struct agent *a, Mesos__V1__ContainerInfo *conta
                             owner, (unsigned)m->ids->area.range_count);
     container->oci->has_first_id = true;
     container->oci->first_id = range->first_id;
-    if (ranges->count > 0 && ranges->all[ranges->count - 1]->first_id == range->first_id)
-        return NULL;
-    if (ranges->all == NULL)
-        ranges->all = arena_calloc(m->scratch, capacity, sizeof(*ranges->all));
-    Meseta__Link__IdRange *told =
-        WIRE_NEW(m->scratch, Meseta__Link__IdRange, meseta__link__id_range);
-    told->owner = arena_strdup(m->scratch, owner);
-    told->first_id = range->first_id;
-    ranges->all[ranges->count++] = told;
-    if (range->number > ranges->newest_number)
-        ranges->newest_number = range->number;
+    list_range(m, range, capacity, ranges);
     return NULL;
 }
 
@@ -305,4 +313,22 @@ const char *master_ids_assign(struct framework *f, const struct agent *a,
                      &ranges);
     *ret_ranges = ranges;
     return why;
+}
+
+void master_ids_send_operation(struct agent *a, Meseta__Link__ToAgent *message)
+{
+    Meseta__Link__ToAgent__ApplyOperation *apply = message->apply_operation;
+    const Mesos__V1__Offer__Operation__Create *create = apply->info->create;
+    struct launch_ranges ranges = {0};
+    for (size_t i = 0; create != NULL && i < create->n_volumes; i++) {
+        const char *owner = volume_find_owner(create->volumes[i]);
+        if (!owner_is_project(owner) || !is_owner(owner))
+            continue;
+        const struct id_range *range = find_or_make_range(a->master, owner);
+        if (range != NULL)
+            list_range(a->master, range, create->n_volumes, &ranges);
+    }
+    apply->id_ranges = ranges.all;
+    apply->n_id_ranges = ranges.count;
+    master_ids_send_launch(a, &ranges, message);
 }

@@ -56,6 +56,9 @@ const char *master_ids_assign(struct framework *f, const struct agent *a,
 // Sends a launch, as soon as its ranges are durable.
 void master_ids_send_launch(struct agent *a, const struct launch_ranges *ranges,
                             Meseta__Link__ToAgent *message);
+// Sends an operation likewise. A project has no ids but those of its range, so a node gets that
+// range with the project's volume.
+void master_ids_send_operation(struct agent *a, Meseta__Link__ToAgent *message);
 
 // Returns whether the message is held back, and will be sent later.
 bool master_ids_hold_message(struct agent *a, const Meseta__Link__ToAgent *message);

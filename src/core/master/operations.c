@@ -15,6 +15,7 @@
 
 #include <string.h>
 
+#include "master/id_ranges.h"
 #include "master/internal.h"
 #include "model/causes.h"
 
@@ -247,7 +248,7 @@ void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Off
     apply->info = info;
     apply->uuid = bytes_of(o->uuid);
     message->apply_operation = apply;
-    master_agent_send(a, message);
+    master_ids_send_operation(a, message);
 }
 
 static void send_acknowledgement(struct agent *a, const uint8_t *operation_uuid,

@@ -107,7 +107,8 @@ static const char *find_privilege(const struct api_v1_request *q, const Mesos__V
     struct standing standing = acls_find_standing(acls, who->name);
     if (standing.rank != RANK_MEMBER)
         return NULL;
-    return agent_member_find_privilege(e, standing.user, is_in_other, command, container);
+    const char *owner = standing_acts_for(standing, user_of(e)) ? user_of(e) : standing.user;
+    return agent_member_find_privilege(e, owner, is_in_other, command, container);
 }
 
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
@@ -190,6 +191,12 @@ static const struct agent_framework *find_framework(const struct agent *agent, c
         if (f == NULL && strcmp(ended->id, id) == 0)
             f = ended;
     return f;
+}
+
+uint32_t agent_project_uid(void *ctx, const char *owner)
+{
+    const struct agent_daemon *d = ctx;
+    return agent_find_first_id(d->agent, owner);
 }
 
 const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path)

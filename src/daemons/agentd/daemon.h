@@ -318,6 +318,7 @@ bool agent_is_stranger(const struct agent_daemon *daemon, struct http_request *r
 // ---- authorize.c ----
 // api_common_options.sandbox_user: the user who owns the sandbox at `path`, or NULL.
 const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path);
+uint32_t agent_project_uid(void *ctx, const char *owner);
 const struct api_volumes *agent_sandbox_volumes(void *ctx, struct arena *arena, const char *path);
 // Whether the ACLs let `who` see the object. They decide by the user that it runs as.
 bool agent_sees_framework(const struct principal *who, const struct agent_framework *framework);

@@ -76,6 +76,7 @@ struct api_file_look {
     // files.c's own.
     const char *path, *rest;
     const char *owner;                 // the sandbox must belong to this user; NULL: to anybody
+    const uint32_t *project_uids;      // or to a project of hers; it ends with 0, or is NULL
     bool is_of_owner;                  // its executor does; the sandbox may not be made yet
     const struct attached *attached;   // a copy; NULL: there is none
     const struct api_volumes *volumes; // NULL: there are none

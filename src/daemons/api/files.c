@@ -28,6 +28,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/project.h"
 #include "wire/wire.h"
 
 // Most bytes that one /files/read gives: 16 pages.
@@ -215,15 +216,20 @@ static bool find_root(const struct attached *a, const char *rest, char ret_root[
     return true;
 }
 
-// Whether the sandbox is that user's. Another name of root does not count.
-static bool belongs_to(const char *folder, const char *user)
+// Whether the sandbox is that of the look's owner. Another name of root does not count.
+static bool belongs_to(const char *folder, const struct api_file_look *l)
 {
     char space[4096];
     struct passwd entry, *found = NULL;
     struct stat st;
-    if (getpwnam_r(user, &entry, space, sizeof(space), &found) != 0 || found == NULL)
+    if (stat(folder, &st) < 0 || st.st_uid == 0)
         return false;
-    return stat(folder, &st) == 0 && st.st_uid == entry.pw_uid && st.st_uid != 0;
+    for (const uint32_t *uid = l->project_uids; uid != NULL && *uid != 0; uid++)
+        if (st.st_uid == *uid)
+            return true;
+    if (getpwnam_r(l->owner, &entry, space, sizeof(space), &found) != 0 || found == NULL)
+        return false;
+    return st.st_uid == entry.pw_uid;
 }
 
 // Finds the look's canonical path and the root that it must stay beneath, each of PATH_MAX bytes.
@@ -239,7 +245,7 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
     bool is_unit = find_root(a, rest, ret_root);
     if (l->owner != NULL && !is_unit && l->is_of_owner)
         return refuse(err, 404, "There is no '%s'", virtual_path);
-    if (l->owner != NULL && (!is_unit || !belongs_to(ret_root, l->owner)))
+    if (l->owner != NULL && (!is_unit || !belongs_to(ret_root, l)))
         return refuse(err, 403,
                       "'%s' is in no sandbox of the user '%s'. The sandbox may have been removed: "
                       "after --gc_delay, or when the disk filled",
@@ -254,7 +260,7 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
             l->volumes->is_shown ? "" : ", and the agent's --browse_volumes");
     if (volume != NULL && realpath(volume, ret_root) == NULL)
         return refuse(err, 404, "The volume at '%s' is missing on its disk", virtual_path);
-    if (volume != NULL && l->owner != NULL && !belongs_to(ret_root, l->owner))
+    if (volume != NULL && l->owner != NULL && !belongs_to(ret_root, l))
         return refuse(err, 403, "'%s' is in a volume of another user", virtual_path);
     const char *base = volume != NULL ? volume : a->real_path;
     AUTO_FREE char *path = *rest == '\0' ? mem_strdup(base) : mem_printf("%s/%s", base, rest);
@@ -409,6 +415,20 @@ bool api_files_owner(struct arena *arena, const char *path, const char **ret_fra
     return true;
 }
 
+static const uint32_t *list_project_uids(const struct api_common_options *o,
+                                         struct standing standing, struct arena *arena)
+{
+    size_t count = 0, most = 1 + (standing.projects != NULL ? standing.projects->count : 0);
+    uint32_t *uids = arena_calloc(arena, most + 1, sizeof(*uids));
+    for (const char **owner = standing_list_owners(standing, arena); *owner != NULL; owner++) {
+        uint32_t uid =
+            o->project_uid != NULL && owner_is_project(*owner) ? o->project_uid(o->ctx, *owner) : 0;
+        if (uid != 0)
+            uids[count++] = uid;
+    }
+    return uids;
+}
+
 static bool pass_to_sandbox(const struct api_common *common, struct api_file_look *l)
 {
     const struct api_common_options *o = &common->options;
@@ -419,6 +439,7 @@ static bool pass_to_sandbox(const struct api_common *common, struct api_file_loo
     if (standing.rank == RANK_MEMBER) {
         // The folder's owner decides. The agent forgets old executors, and their ids are reused.
         l->owner = arena_strdup(arena, standing.user);
+        l->project_uids = list_project_uids(o, standing, arena);
         l->is_of_owner = user != NULL;
         user = user != NULL ? user : l->owner;
     } else if (user == NULL && strstr(l->path, "..") != NULL &&

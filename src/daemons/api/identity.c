@@ -35,6 +35,7 @@ struct identity {
     char *name, *hash;
     enum rank rank;
     char *user;
+    struct map projects; // the owner strings of all projects that it has been in, as keys
 };
 
 struct identities {
@@ -49,6 +50,14 @@ struct identities {
 static char *make_key(enum proof proof, const char *hash, const char *name)
 {
     return mem_printf("%d %s %s", (int)proof, hash, name);
+}
+
+static void note_projects(const struct roster *roster, struct identity *one)
+{
+    struct standing standing = roster_find_standing(roster, one->name);
+    if (standing.rank == RANK_MEMBER && standing.projects != NULL)
+        MAP_FOREACH (standing.projects, entry)
+            map_put(&one->projects, entry->key, one);
 }
 
 static const struct principal *get(struct identities *all, enum proof proof, const char *hash,
@@ -67,6 +76,7 @@ static const struct principal *get(struct identities *all, enum proof proof, con
     one->hash = mem_strdup(hash);
     one->rank = standing.rank;
     one->user = mem_strdup(standing.user);
+    note_projects(all->roster, one);
     api_set_view(&one->base, all->acls, one->view);
     list_append(&all->all, &one->link);
     map_put(&all->current, key, one);
@@ -78,6 +88,9 @@ static bool still_counts(const struct roster *roster, const struct identity *one
     struct standing standing = roster_find_standing(roster, one->name);
     if (standing.rank != one->rank || !text_is_equal(standing.user, one->user))
         return false;
+    MAP_FOREACH (&one->projects, entry)
+        if (!standing_acts_for(standing, entry->key))
+            return false;
     if (one->proof == PROOF_MASTER || one->proof == PROOF_HEARSAY)
         return roster_find_master(roster, one->hash) != NULL;
     if (one->proof == PROOF_KEY || one->proof == PROOF_VOUCHER)
@@ -109,6 +122,7 @@ void identities_refresh(struct identities *all)
 {
     LIST_FOREACH (&all->all, struct identity, link, one) {
         take_promotion(all, one);
+        note_projects(all->roster, one);
         api_set_view(&one->base, all->acls, one->view);
         if (still_counts(all->roster, one))
             continue;
@@ -287,6 +301,7 @@ static void free_list(struct list *list)
         mem_free(one->name);
         mem_free(one->hash);
         mem_free(one->user);
+        map_free(&one->projects);
         mem_free(one);
     }
 }

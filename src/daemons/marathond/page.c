@@ -61,8 +61,16 @@ static void respond_status(struct marathon_server *server, struct http_request *
     ranks_describe(server, r, &asker);
     json_key_bool(&w, "mayChange",
                   asker.rights == MARATHON_ADMIN || asker.rights == MARATHON_MEMBER);
-    if (asker.rights == MARATHON_MEMBER)
+    if (asker.rights == MARATHON_MEMBER) {
         json_key_string(&w, "member", asker.user);
+        json_key(&w, "owners");
+        json_array_open(&w);
+        for (const char **owner =
+                 standing_list_owners(ranks_find(server, asker.login), http_arena(r));
+             *owner != NULL; owner++)
+            json_string(&w, *owner);
+        json_array_close(&w);
+    }
     json_key_bool(&w, "hasMaster",
                   server->scheduler != NULL && scheduler_master(server->scheduler, &master));
     json_key_bool(&w, "showsCluster", may_show_cluster(server, r));

@@ -29,6 +29,7 @@
 #include "container/output_handover.h"
 #include "container/places.h"
 #include "container/secrets.h"
+#include "model/project.h"
 #include "model/task_wishes.h"
 
 // ---- the sandbox ----
@@ -474,10 +475,16 @@ static void on_user(struct lookup *lookup, const void *user, const struct error 
 
 void container_start(struct container *container)
 {
+    if (owner_is_project(container->spec->user) && !container->is_oci) {
+        container_fail(
+            container,
+            "A project has no Unix account, so its tasks need an image and the runtime 'oci'");
+        return;
+    }
     if (container->spec->user != NULL && !container->is_user_known) {
         container->lookup.on_found = on_user;
-        lookup_begin(container->owner->lookups, &user_lookup, container->spec->user, 0,
-                     &container->lookup);
+        lookup_begin(container->owner->lookups, &user_lookup, container->spec->user,
+                     container->spec->first_id, &container->lookup);
         return;
     }
     if (!container_has_free_ids(container) || !container_resolve_secrets(container) ||

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "env/machine.h"
+#include "model/project.h"
 
 enum { PASSWD_TEXT_SIZE = 16 * 1024, GROUPS_MAX = 65536 };
 
@@ -43,9 +44,23 @@ static struct user *find_own(const char *name)
     return user;
 }
 
-static void *find(const char *name, uint64_t how, struct error *err)
+static struct user *make_project_user(const char *owner, gid_t first_id, struct error *err)
 {
-    (void)how;
+    if (first_id == 0) {
+        error_set(err, -EINVAL, "This node knows no range of ids for '%s'", owner);
+        return NULL;
+    }
+    return user_copy(&(struct user){.uid = first_id,
+                                    .gid = first_id,
+                                    .groups = &first_id,
+                                    .group_count = 1,
+                                    .home = (char *)"/"});
+}
+
+static void *find(const char *name, uint64_t first_id, struct error *err)
+{
+    if (owner_is_project(name))
+        return make_project_user(name, (gid_t)first_id, err);
     char text[PASSWD_TEXT_SIZE];
     struct passwd entry, *found = NULL;
     int code = getpwnam_r(name, &entry, text, sizeof(text), &found);

@@ -17,7 +17,8 @@ struct user {
     char *home;
 };
 
-// Finds a struct user by its name.
+// Finds a struct user by its name. The lookup's number is the first id of the owner's range, or 0.
+// A project has that id as its uid and gid.
 extern const struct lookup_kind user_lookup;
 struct user *user_copy(const struct user *user);
 struct user *user_free(struct user *user); // NULL is fine; returns NULL

@@ -70,10 +70,22 @@ static const char *path_of(const struct cli_sandbox *sandbox, const char *file)
                            : sandbox->path;
 }
 
+// The agents of a secure cluster refuse service accounts, since an agent could reuse the secret.
+static bool is_service_account(const struct cli_config *config)
+{
+    return config->principal != NULL && config->agent_principal == NULL &&
+           (config->ssl_ca_file != NULL || membership_is_used());
+}
+
 // Switches to the master if `r` says that the agent is unreachable, or to mesos-marathon if the
 // agent refuses. Returns true if it did.
 static bool goes_by_master(struct cli_sandbox *sandbox, int r, const struct error *direct)
 {
+    if (!sandbox->is_by_master && r == CLI_ERROR_DENIED &&
+        is_service_account(&sandbox->cli->config)) {
+        sandbox->is_by_master = true;
+        return true;
+    }
     if (sandbox->is_by_master || (r != CLI_ERROR_UNREACHABLE && !may_ask_service(sandbox, r)))
         return false;
     sandbox->is_by_master = true;

@@ -130,10 +130,10 @@ export function useForce(isChanging) {
   };
 }
 
-/** Whether the reader may change the work of that user. A member changes only her own. */
+/** Whether the reader may change the work of that user. A member changes only her own, and her projects'. */
 export function useMayChange(user) {
-  const member = useStore(reader)?.member;
-  return useMay() && (member === undefined || member === user);
+  const owners = useStore(reader)?.owners;
+  return useMay() && (owners === undefined || owners.includes(user));
 }
 
 /** Its children, for a reader who may change the work of that user. Without a user, that is an admin. */

@@ -132,8 +132,8 @@ const contentOf = (group) => ({
 });
 
 function GroupActions({ group, apps }) {
-  const member = useStore(reader)?.member;
-  if (group === '/' || (member !== undefined && apps.some((app) => app.user !== member))) return null;
+  const owners = useStore(reader)?.owners;
+  if (group === '/' || (owners !== undefined && apps.some((app) => !owners.includes(app.user)))) return null;
   return html`<${ChangeButton} id=${group} text=${t('Delete this group')} title=${t('Delete {0}?', group)} submit=${t('Delete this group')} method="DELETE"
     path=${`/v2/groups${group}`} subject=${contentOf(group)} done=${() => { location.hash = groupHref(parentOf(group)); }} />`;
 }

@@ -21,10 +21,10 @@ const readDeployment = async (id) => (await getJson('/v2/deployments')).find((on
 
 /** Its children, unless a member is known to be refused: the deployment has a pod, or another user's app. */
 function ForOwners({ deployment, children }) {
-  const member = useStore(reader)?.member;
+  const owners = useStore(reader)?.owners;
   const apps = useStore(store, (state) => state.apps);
-  const isOthers = deployment.affectedPods?.length > 0 || deployment.affectedApps.some((id) => apps?.has(id) && apps.get(id).user !== member);
-  return member !== undefined && isOthers ? null : children;
+  const isOthers = deployment.affectedPods?.length > 0 || deployment.affectedApps.some((id) => apps?.has(id) && !owners?.includes(apps.get(id).user));
+  return owners !== undefined && isOthers ? null : children;
 }
 
 /** The steps of a plan; `at` is the one under way, from 1 on, or null where none is. */

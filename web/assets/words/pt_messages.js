@@ -28,7 +28,7 @@ export default {
   'a viewer changes nothing and reads no secrets; ask an admin': 'um observador não altera nada nem lê segredos; peça a um administrador',
   'only an admin of the cluster may do this': 'só um administrador do cluster pode fazer isto',
   'this account or machine is no longer in the cluster; ask an admin': 'esta conta ou máquina não está mais no cluster; fale com um administrador',
-  'a member may only run, read and stop work of her own account': 'um membro só pode executar, ler e parar o trabalho da própria conta',
+  'a member may only run, read and stop work of her own account and her projects': 'um membro só pode executar, ler e parar o trabalho da própria conta e dos seus projetos',
   'Only an admin may do this: run it as root on a master': 'Só um administrador pode fazer isto: execute como root num master',
   'The user \'{0}\' may only read, and may not {1}. See --http_writers': 'O usuário \'{0}\' só pode ler, e não pode fazer isto: {1}. Veja --http_writers',
   'The {0} \'{1}\' may not {2}. An admin may': '\'{1}\' ({0}) não pode fazer isto: {2}. Um administrador pode',

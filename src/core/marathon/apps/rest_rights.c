@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ids are first come, first served. A member takes a new id only if nothing of another user is in
-// its top-level group, or has its name in the DNS.
+// its top-level group, or has its name in the DNS. A top-level group with an owner's namespace as
+// its name is kept for that owner.
 
 #include "marathon/apps/rest_rights.h"
 
@@ -11,6 +12,7 @@
 #include "marathon/recovery/loss.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/volumes/reservation.h"
+#include "model/project.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app)
 {
@@ -45,6 +47,17 @@ bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
 
 // ---- ids ----
 
+static bool refuse_other_owner(struct rest_call *c, const char *id, const char *owner,
+                               const char *next)
+{
+    marathon_answer_error(
+        c->answer, 409,
+        "'%s' belongs to '%s', but this definition is for '%s'. Check --project and "
+        "`user`, or choose another top-level id",
+        id, owner, next);
+    return false;
+}
+
 bool rights_check_group(struct rest_call *c, const char *id)
 {
     if (!asker_is_member(c))
@@ -60,11 +73,31 @@ bool rights_check_group(struct rest_call *c, const char *id)
     return true;
 }
 
+// A member may act for several owners, and one owner's app would close the group to the other.
+static bool check_top(struct rest_call *c, const char *id, const char *owner)
+{
+    const char *top = id_top(c->arena, id);
+    bool is_in_use = false;
+    if (!asker_is_member(c))
+        return true;
+    if (!rights_check_group(c, id))
+        return false;
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
+        if (!id_is_in(entry->key, top))
+            continue;
+        if (!text_is_equal(app_user(entry->value), owner))
+            return refuse_other_owner(c, entry->key, app_user(entry->value), owner);
+        is_in_use = true;
+    }
+    return is_in_use || asker_check_namespace(c, owner, top + 1, id);
+}
+
 // What a request has learnt about ids, so that many new apps cost one pass over the others.
 struct taken {
-    struct map names; // a name in the DNS -> the app that has it, and must not share it
-    struct map tops;  // the top-level groups that the asker may use, as keys
-    struct map lost;  // the top-level group, and the name, of another user's lost app -> its id
+    struct map names;  // a name in the DNS -> the app that has it, and must not share it
+    struct map tops;   // the top-level groups that the asker may use, as keys
+    struct map lost;   // the top-level group, and the name, of another user's lost app -> its id
+    const char *owner; // of all definitions, if a member asks
     bool has_names, has_lost;
 };
 
@@ -75,8 +108,9 @@ static const struct app *find_namesake(struct rest_call *c, struct taken *taken,
         MAP_FOREACH (&c->marathon->apps->by_id, entry) {
             const struct app *app = entry->value;
             bool is_foreign = asker_is_member(c)
-                                  ? !asker_reads(c, app_user(app))
-                                  : definition_maker(app->current.definition) != NULL;
+                                  ? !text_is_equal(app_user(app), taken->owner)
+                                  : definition_maker(app->current.definition) != NULL ||
+                                        owner_is_project(app_user(app));
             if (is_foreign)
                 map_put(&taken->names, names_key(c->arena, app->id), entry->value);
         }
@@ -88,7 +122,7 @@ static const struct app *find_namesake(struct rest_call *c, struct taken *taken,
 static void note_lost(struct rest_call *c, struct taken *taken)
 {
     struct map ids = MAP_INIT;
-    inherit_find_others_ids(c->marathon, c->request->user, &ids);
+    inherit_find_others_ids(c->marathon, taken->owner, &ids);
     MAP_FOREACH (&ids, entry) {
         char *id = arena_strdup(c->arena, entry->key);
         map_put(&taken->lost, id_top(c->arena, id), id);
@@ -144,7 +178,8 @@ static bool refuse_namesake(struct rest_call *c, const struct change *change,
 static bool check_new_id(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const char *id = change->id;
-    if (map_put(&taken->tops, id_top(c->arena, id), taken) == NULL && !rights_check_group(c, id))
+    if (map_put(&taken->tops, id_top(c->arena, id), taken) == NULL &&
+        !check_top(c, id, taken->owner))
         return false;
     if (!check_lost_neighbours(c, taken, id))
         return false;
@@ -192,7 +227,7 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
                             "use the id '%s', under which tasks of a lost state run, until their "
                             "user has ended them with `mesos task kill`",
                             id);
-    const char *user = asker_is_member(c) ? c->request->user : definition_user(change->definition);
+    const char *user = asker_choose_owner(c, definition_user(change->definition));
     struct former_user former = inherit_find_former_user(c->marathon, id, user);
     bool names_user = user != NULL || change->is_copy;
     bool is_pod = definition_is_pod(change->definition); // each container may have another user
@@ -259,6 +294,9 @@ static bool check_number(struct rest_call *c, const struct app *app, const Marat
 static bool check_definition(struct rest_call *c, const char *id, const Marathon__App *next)
 {
     const struct app *app = app_find(c->marathon, id);
+    if (owner_is_project(definition_user(next)) && !is_as_it_stands(c, app, next) &&
+        !member_check(c, next))
+        return false;
     if (!asker_is_member(c))
         return true;
     if (is_as_it_stands(c, app, next))
@@ -303,6 +341,24 @@ static bool check_restart(struct rest_call *c, const struct app *app)
     return false;
 }
 
+// A member's request is for one owner, and moves no app between her owners: the app's versions
+// would go with it. `app` may be NULL.
+static bool check_owner(struct rest_call *c, struct taken *taken, const struct app *app,
+                        const Marathon__App *next)
+{
+    if (!asker_is_member(c))
+        return true;
+    if (!asker_check_project(c, definition_user(next)))
+        return false;
+    const char *owner = asker_choose_owner(c, definition_user(next));
+    if (app != NULL && !text_is_equal(app_user(app), owner))
+        return refuse_other_owner(c, app->id, app_user(app), owner);
+    if (taken->owner != NULL && !text_is_equal(taken->owner, owner))
+        return asker_refuse(c, "change apps of '%s' and '%s' in one request", taken->owner, owner);
+    taken->owner = owner;
+    return true;
+}
+
 static bool check_change(struct rest_call *c, struct taken *taken, const struct change *change)
 {
     const struct app *app = deployed_find(c->marathon, change->id); // also one that is ending
@@ -310,6 +366,8 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
         return false;
     if (change->definition == NULL)
         return true;
+    if (!check_owner(c, taken, app, change->definition))
+        return false;
     if (app == NULL && !check_new_id(c, taken, change))
         return false;
     if (!check_definition(c, change->id, change->definition)) // before she ends lost tasks for it
@@ -327,8 +385,12 @@ bool rights_check_changes(struct rest_call *c, const struct change *changes, siz
 {
     struct taken taken = {0};
     bool is_good = true;
-    if (c->marathon->options.roster == NULL && !asker_is_member(c))
-        return true;
+    if (c->marathon->options.roster == NULL && !asker_is_member(c)) {
+        for (size_t i = 0; i < count && is_good; i++)
+            is_good = changes[i].definition == NULL ||
+                      asker_check_project(c, definition_user(changes[i].definition));
+        return is_good;
+    }
     for (size_t i = 0; i < count && is_good; i++)
         is_good = check_change(c, &taken, &changes[i]);
     map_free(&taken.names);

@@ -19,7 +19,7 @@ bool holding_counts_user(const struct marathon *m, const char *user)
     if (user == NULL || strcmp(user, "root") == 0 || strcmp(user, "*") == 0)
         return false;
     if (m->options.roster != NULL)
-        return roster_find_member_by_user(m->options.roster, user) != NULL;
+        return roster_is_members_owner(m->options.roster, user);
     return strcmp(user, m->options.user) != 0;
 }
 

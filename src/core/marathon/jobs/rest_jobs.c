@@ -13,6 +13,7 @@
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
+#include "model/project.h"
 
 enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actions/stop"
 
@@ -91,7 +92,7 @@ bool job_check_parents(struct marathon *m, const Marathon__Job *definition, stru
 static bool check_member(struct rest_call *c, const Marathon__Job *definition)
 {
     struct problems p = {.arena = c->arena};
-    if (!asker_is_member(c))
+    if (!asker_is_member(c) && !owner_is_project(definition->run->user))
         return true;
     const Marathon__App *app = job_app_read(c->marathon, &p, definition, "/job", NULL);
     return !rest_refuse(c, &p) && member_may_pass_queue(c) && member_check(c, app);
@@ -102,6 +103,13 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
                             const Marathon__Job *definition)
 {
     const char *user = job_user(former), *next = doc_filled(definition->run->user);
+    if (asker_is_member(c) && !text_is_equal(user, asker_choose_owner(c, next))) {
+        marathon_answer_error(
+            c->answer, 409,
+            "The job '%s' belongs to '%s'. Check --project and `user`, or choose another id",
+            former->id, user);
+        return false;
+    }
     if (!member_would_lose(c, job_maker(former), user, next))
         return true;
     marathon_answer_error(

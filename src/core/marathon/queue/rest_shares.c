@@ -11,6 +11,7 @@
 #include "marathon/queue/round.h"
 #include "marathon/runs/run_partition.h"
 #include "marathon/state/asker.h"
+#include "model/project.h"
 
 enum {
     BODY_SIZE_MAX = 512 * 1024, // one record of the store
@@ -58,7 +59,7 @@ static bool is_name(const char *name, const char *others)
 
 static bool is_user(const char *name)
 {
-    return is_name(name, "._-@$+\\");
+    return is_name(name, owner_is_project(name) ? "._-@:" : "._-@$+\\");
 }
 
 void queue_check_name(struct problems *p, const char *what, const char *name)
@@ -137,7 +138,8 @@ void queue_warn_of_strangers(struct rest_call *c, const char *const *users, size
 {
     const struct marathon *m = c->marathon;
     for (size_t i = 0; m->options.roster != NULL && i < count; i++) {
-        if (roster_find_member_by_user(m->options.roster, users[i]) != NULL)
+        if (roster_find_member_by_user(m->options.roster, users[i]) != NULL ||
+            roster_has_project(m->options.roster, users[i]))
             continue;
         if (!map_has(&m->runs->backlogs, users[i]))
             rest_warn(c, "'%.100s' is no member of this cluster, and has no runs", users[i]);

@@ -14,6 +14,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/outcome.h"
 #include "marathon/state/asker.h"
+#include "model/project.h"
 #include "model/upload.h"
 
 #define LOOK_NS (2 * NS_PER_S)
@@ -383,6 +384,8 @@ void upload_check(struct rest_call *c, struct problems *p, Marathon__Submission 
         return;
     const struct node *node = nodes_find(m, u->agent_id);
     u->owner = TEXT(asker_is_member(c) ? c->request->user : UPLOAD_NO_MEMBER);
+    if (owner_is_project(given->run->user))
+        u->owner = given->run->user;
     AUTO_FREE char *key = mem_printf("%s %s", u->id, u->owner);
     if (!upload_is_id(u->id))
         problem_add_member(p, NULL, "upload/id", "must be the id that the agent has answered");

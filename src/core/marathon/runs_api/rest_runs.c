@@ -329,7 +329,7 @@ static bool is_askers_own(const struct rest_call *c, const struct run *run)
 {
     const char *login = c->request->login;
     if (c->request->user != NULL)
-        return strcmp(c->request->user, run->user) == 0;
+        return strcmp(c->request->user, run->user) == 0 || asker_owns(c, run->user);
     return login == NULL || strcmp(login, run->user) == 0 || text_is_equal(login, run->owner);
 }
 

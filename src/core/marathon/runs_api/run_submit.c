@@ -12,6 +12,7 @@
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
+#include "model/project.h"
 
 enum { DEFINITION_SIZE_MAX = 768 * 1024 };
 
@@ -45,7 +46,7 @@ static bool may_have_ports(struct rest_call *c, const Marathon__Submission *give
 
 bool run_may_ask_for(struct rest_call *c, const Marathon__Submission *given)
 {
-    if (asker_is_member(c))
+    if (asker_is_member(c) || owner_is_project(given->run->user))
         return member_check(c, run_sample_app(c->marathon, given, c->arena));
     bool is_submitter = c->request->rights == MARATHON_NO_WRITER;
     const char *forbidden = is_submitter ? find_forbidden(c, given) : NULL;

@@ -25,11 +25,12 @@ void member_warn_unnamed(struct rest_call *c, const char *ids); // tells an admi
 void member_warn_of_takeover(struct rest_call *c, const char *id, const char *maker,
                              const char *next);
 
-// These do nothing unless a member asks.
-// Makes her the user of a definition that names none, and names her in its labels.
+// These do nothing unless a member asks. But a project's definition is checked whoever asks.
+// Makes her the user of a definition that names none, and names her in its labels unless it is a
+// project's.
 void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***labels,
                  size_t *label_count);
-// Returns false after it has answered 403. `definition` is normalized.
+// Returns false after it has answered. `definition` is normalized.
 bool member_check(struct rest_call *c, const Marathon__App *definition);
 // For work that the queue does not count. Returns false after it has answered 403.
 bool member_may_pass_queue(struct rest_call *c);

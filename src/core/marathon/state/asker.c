@@ -6,6 +6,7 @@
 
 #include "auth/roster.h"
 #include "marathon/state/outline.h"
+#include "model/project.h"
 
 bool asker_is_member(const struct rest_call *c)
 {
@@ -33,6 +34,46 @@ bool request_is_by_owner(const struct marathon *m, const struct marathon_request
 bool asker_owns(const struct rest_call *c, const char *user)
 {
     return request_is_by_owner(c->marathon, c->request, user);
+}
+
+const char *asker_choose_owner(const struct rest_call *c, const char *named)
+{
+    return asker_is_member(c) && !asker_owns(c, named) ? c->request->user : named;
+}
+
+bool asker_check_project(struct rest_call *c, const char *user)
+{
+    const struct roster *roster = c->marathon->options.roster;
+    const char *name = project_from_owner(user);
+    if (name == NULL || asker_owns(c, user))
+        return true;
+    if (roster == NULL)
+        marathon_answer_error(c->answer, 422,
+                              "Only a secure cluster has projects. See `mesos help cluster init`");
+    else if (!roster_has_project(roster, user) && roster_find_member_by_user(roster, user) == NULL)
+        marathon_answer_error(
+            c->answer, 422, "There is no project '%.80s'. `mesos project list` shows the projects",
+            name);
+    else if (c->request->rights != MARATHON_ADMIN)
+        marathon_answer_error(
+            c->answer, 403,
+            "'%s' may not act for the project '%s'. An admin adds people with `mesos project add`",
+            c->request->login, name);
+    else
+        return true;
+    return false;
+}
+
+bool asker_check_namespace(struct rest_call *c, const char *user, const char *space,
+                           const char *name)
+{
+    const char *holder = roster_find_namespace_owner(c->marathon->options.roster, space);
+    if (!asker_is_member(c) || holder == NULL || text_is_equal(holder, user))
+        return true;
+    marathon_answer_error(
+        c->answer, 403, "'%s' may not use '%s': names below '%s' belong to '%s'. %s", user, name,
+        space, holder, asker_owns(c, holder) ? "Check --project" : "Choose another name");
+    return false;
 }
 
 bool asker_reads(const struct rest_call *c, const char *user)
@@ -75,6 +116,8 @@ void asker_trim(struct rest_call *c, const char *user, size_t start)
 bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
 {
     struct standing standing = roster_find_standing(m->options.roster, principal);
+    if (owner_is_project(user)) // its work outlasts the people who have started it
+        return false;
     if (standing.user == NULL) // a machine, or a login of a file
         return false;
     if (standing.rank == RANK_MEMBER) // a named login can get another user

@@ -12,7 +12,16 @@ const char *asker_member(const struct rest_call *c); // her Unix account; NULL: 
 // Whether a member asks, and `user` is her own account or a project of hers.
 bool asker_owns(const struct rest_call *c, const char *user);
 bool request_is_by_owner(const struct marathon *m, const struct marathon_request *request,
-                         const char *user);                    // the same
+                         const char *user); // the same
+// The owner by which a request is judged: `named`, or a member's own account if she does not own
+// that.
+const char *asker_choose_owner(const struct rest_call *c, const char *named);
+// These two return false after they have answered. If `user` is a project, it must exist, and the
+// asker must act for it.
+bool asker_check_project(struct rest_call *c, const char *user);
+// A member takes no new `name` for `user` in the namespace `space` of another owner.
+bool asker_check_namespace(struct rest_call *c, const char *user, const char *space,
+                           const char *name);
 bool asker_reads(const struct rest_call *c, const char *user); // all of it, not just its outline
 // Returns false after it has answered 403. `id` names the work.
 bool asker_may_change(struct rest_call *c, const char *user, const char *id);

@@ -73,7 +73,7 @@ bool reservation_is_withheld(const struct reservation *r, const struct app *app)
     if (r->user != NULL)
         return !is_same_user(m, r->user, reservation_user_of(app));
     const char *account = app_user(app) != NULL ? app_user(app) : m->options.user;
-    return roster_find_member_by_user(m->options.roster, account) != NULL;
+    return roster_is_members_owner(m->options.roster, account);
 }
 
 static int read_seen_user(struct marathon *m, const struct stored_record *record, struct error *err)

@@ -44,9 +44,10 @@ static const char *pass_person(const struct agent_daemon *d, struct http_request
                                const char *named)
 {
     struct standing standing = find_standing(d, r);
-    if (standing.rank == RANK_MEMBER && (named == NULL || text_is_equal(named, standing.user))) {
-        api_let(r, ADMIN, standing.user);
-        return standing.user;
+    const char *owner = named != NULL ? named : standing.user;
+    if (standing.rank == RANK_MEMBER && standing_acts_for(standing, owner)) {
+        api_let(r, ADMIN, owner);
+        return owner;
     }
     if (!api_pass(r, ADMIN))
         return NULL;

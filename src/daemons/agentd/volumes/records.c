@@ -24,6 +24,7 @@ struct record {
     struct volume_place place;
     const char *text;  // of volume.json
     const char *owner; // of a named volume, or NULL
+    uint32_t first_id; // of the owner's range, or 0
     bool is_named;
     bool has_failed;
 };
@@ -53,7 +54,7 @@ static int give_to_owner(const struct record *record, struct error *err)
     struct stat there;
     if (geteuid() != 0 || record->owner == NULL || stat(path, &there) < 0 || there.st_uid != 0)
         return 0;
-    struct user *user = user_lookup.find(record->owner, 0, err);
+    struct user *user = user_lookup.find(record->owner, record->first_id, err);
     int r = 0;
     if (user != NULL && (chown(path, user->uid, user->gid) < 0 ||
                          (record->place.is_mount && chmod(path, 0700) < 0)))
@@ -166,6 +167,7 @@ void agent_contents_record(struct agent_daemon *d)
             .place = records_place(d, volume, arena),
             .text = arena_strdup(arena, text.data),
             .owner = volume->name != NULL ? volume->user : NULL,
+            .first_id = agent_find_first_id(d->agent, volume->user),
             .is_named = volume->name != NULL,
         };
     }

@@ -284,8 +284,7 @@ static void serve_list(void *ctx, struct http_request *r)
     size_t count = job->count;
     job->count = 0;
     for (size_t i = 0; i < count; i++) {
-        bool is_own = standing.rank == RANK_MEMBER && volumes[i].user != NULL &&
-                      text_is_equal(volumes[i].user, standing.user);
+        bool is_own = standing_acts_for(standing, volumes[i].user);
         if ((is_own || !rank_is_member_or_viewer(standing.rank)) &&
             principal_sees_resource(api_principal(r), volumes[i].resource))
             volumes[job->count++] = volumes[i];
@@ -300,11 +299,12 @@ static bool pass_archive(const struct agent_daemon *d, struct http_request *r, b
 {
     if (!is_member)
         return api_pass(r, ADMIN);
-    const char *id = http_query(r, "id"), *user = find_standing(d, r).user;
+    const char *id = http_query(r, "id");
     struct agent_volume *volumes;
     if (id != NULL && agent_list_volumes(d->agent, id, http_arena(r), &volumes) == 1 &&
-        volumes->user != NULL && text_is_equal(volumes->user, user) &&
-        !agent_lends_own_user(d->agent, user) && api_volumes_may_exec(d->router, r, user)) {
+        standing_acts_for(find_standing(d, r), volumes->user) &&
+        !agent_lends_own_user(d->agent, volumes->user) &&
+        api_volumes_may_exec(d->router, r, volumes->user)) {
         api_let(r, ADMIN, id);
         return true;
     }

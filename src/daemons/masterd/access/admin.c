@@ -502,6 +502,27 @@ static void serve_accounts(void *ctx, struct http_request *r)
     }
 }
 
+// The roster lists the projects, so this route only changes them.
+static void serve_projects(void *ctx, struct http_request *r)
+{
+    struct master_access *s = ctx;
+    const Meseta__Access__ProjectChange *change;
+    AUTO_BUF struct buf what = BUF_INIT;
+    struct error err;
+    if (!admit(s, r, "name", "name"))
+        return;
+    if (is_method(r, "DELETE")) {
+        const char *name = http_query(r, "name");
+        buf_printf(&what, "delete the project %.80s", name);
+        finish_change(s, r, access_delete_project(s->core, name, &err), &err, what.data);
+    } else if (access_read_body(r, http_arena(r), &meseta__access__project_change__descriptor, true,
+                                &change)) {
+        buf_puts(&what, "change the project ");
+        wire_json_encode(&change->base, &what);
+        finish_change(s, r, access_change_project(s->core, change, &err), &err, what.data);
+    }
+}
+
 // Anybody may remove the laptop whose key she shows.
 static void serve_logout(void *ctx, struct http_request *r)
 {
@@ -581,6 +602,8 @@ const struct api_route access_admin_routes[] = {
      "Lists and removes the machines of a secure cluster, and lets them vouch."},
     {"/meseta/accounts", ACTION_ADMINISTER, "GET,POST,DELETE", serve_accounts,
      "Lists, adds and removes the people and named logins of a secure cluster."},
+    {"/meseta/projects", ACTION_ADMINISTER, "POST,DELETE", serve_projects,
+     "Creates, changes and deletes the projects of a secure cluster."},
     {"/meseta/logout", ACTION_ANY_RANK, "POST", serve_logout,
      "Removes the client's own laptop from a secure cluster."},
     {"/meseta/settings", ACTION_ADMINISTER, "GET,POST", serve_settings,

@@ -3,6 +3,7 @@
 #include "cli/access/cli_owner.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/access/cli_access.h"
 #include "model/project.h"
@@ -30,5 +31,23 @@ int cli_owner(struct cli *cli, const char **ret_owner, struct error *err)
         return cli->status == 404 ? 0 : r; // an open cluster lacks the route
     if (json_tree_text(who, "user")[0] != '\0')
         *ret_owner = json_tree_text(who, "user");
+    return 0;
+}
+
+int cli_project_assign(struct cli *cli, struct json_tree *definition, const char *key,
+                       struct error *err)
+{
+    const char *owner;
+    int r = cli_project_owner(cli, &owner, err);
+    if (r < 0 || owner == NULL || definition == NULL || definition->type != JSON_TREE_OBJECT)
+        return r;
+    const char *named = json_tree_text(definition, key);
+    if (named[0] == '\0')
+        json_tree_set(definition, key, json_tree_new(cli->arena, JSON_TREE_TEXT, owner));
+    else if (cli_has_flag(cli, "project") && strcmp(named, owner) != 0)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "The user '%.80s' contradicts --project. Leave one of them out. The user "
+                         "inside an image is `container.user`",
+                         named);
     return 0;
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "cli/cli.h"
+#include "wire/json_tree.h"
 
 #define CLI_PROJECT_FLAG                                                                           \
     {0, "project", "NAME", "Act for this project. Default: $MESOS_PROJECT, then yourself.", NULL, 0}
@@ -15,3 +16,7 @@ int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err
 // The same, but without a project it asks the master for the caller's own `user`. That is NULL in
 // an open cluster, for root on a master, and for a login of a file.
 int cli_owner(struct cli *cli, const char **ret_owner, struct error *err);
+// Makes the project, if there is one, the value of `key` in a definition. An owner that the
+// definition names wins over $MESOS_PROJECT, and must agree with --project.
+int cli_project_assign(struct cli *cli, struct json_tree *definition, const char *key,
+                       struct error *err);

@@ -9,10 +9,40 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/access/cli_owner.h"
+#include "cli/cli_parts.h"
 #include "cli/document/document.h"
 #include "cli/service/cli_app.h"
 
 static struct document file; // a command reads at most one; its `root` is NULL until then
+
+// `json` is an app, a pod, a group, or a list of these.
+static int assign_apps(struct cli *cli, struct json_tree *json, struct error *err)
+{
+    static const char *const keys[] = {"apps", "pods", "groups"};
+    bool is_group = false;
+    int r = 0;
+    if (json->type == JSON_TREE_ARRAY) {
+        JSON_TREE_FOREACH (json, item)
+            r = r != 0 ? r : assign_apps(cli, item, err);
+        return r;
+    }
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(keys); i++) {
+        struct json_tree *list = json_tree_find(json, keys[i]);
+        is_group |= list != NULL;
+        r = list != NULL ? assign_apps(cli, list, err) : 0;
+    }
+    return is_group ? r : cli_project_assign(cli, json, "user", err);
+}
+
+static int assign_project(struct cli *cli, enum document_kind kind, struct error *err)
+{
+    if (kind == DOCUMENT_APPS)
+        return assign_apps(cli, file.root, err);
+    struct json_tree *run = json_tree_find(file.root, "run"); // Chronos' format has none
+    return run != NULL ? cli_project_assign(cli, run, "user", err)
+                       : cli_project_assign(cli, file.root, "runAsUser", err);
+}
 
 static int read_file(struct cli *cli, enum document_kind kind, size_t size_max, char **ret_text,
                      struct json_tree **ret_json, struct error *err)
@@ -25,7 +55,10 @@ static int read_file(struct cli *cli, enum document_kind kind, size_t size_max, 
         return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", name);
     if (document_read(cli->arena, name, text, kind, &file, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "%s", name);
-    *ret_text = mem_strdup(file.json);
+    const char *project;
+    if ((r = cli_project_owner(cli, &project, err)) < 0 || (r = assign_project(cli, kind, err)) < 0)
+        return r;
+    *ret_text = mem_strdup(project != NULL ? cli_json_text(cli, file.root) : file.json);
     *ret_json = file.root;
     return 0;
 }

@@ -2,6 +2,7 @@
 //
 // The table of the `mesos job` commands: their words, flags and help.
 
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_run_files.h"
@@ -75,6 +76,7 @@ const struct cli_command cli_job_commands[] = {
            "--image, NAME may be a directory of the node.",
            NULL, CLI_TEXTS},
           {0, "user", "USER", "Run as this user.", NULL, 0},
+          CLI_PROJECT_FLAG,
           {0, "role", "ROLE", "Use this role's resources.", NULL, CLI_ROLE},
           {0, "qos", "scavenger",
            "Use idle room beyond your limits. When other work needs it, the job gets SIGTERM and "
@@ -228,7 +230,7 @@ const struct cli_command cli_job_commands[] = {
      .help = "FILE contains a job as JSON or YAML, in the format of Metronome or Chronos. Give a "
              "dash to read standard input. Omitted fields get their defaults.",
      .words = {ONE("FILE", CLI_FILE)},
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG},
      .examples = {{"job add report.json", "the job then runs on its schedule"}},
      .has_output = true,
      .has_ids = true,

@@ -14,6 +14,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_run_files.h"
 #include "cli/service/cli_runs.h"
@@ -550,9 +551,12 @@ int cli_run_submit(struct cli *cli, struct error *err)
     o.env = add_member(&o, o.run, "env", JSON_TREE_OBJECT);
     o.files = add_member(&o, o.body, "files", JSON_TREE_ARRAY);
     o.after = add_member(&o, o.body, "after", JSON_TREE_ARRAY);
-    o.is_in_sandbox = cli_has_flag(cli, "sandbox") || cli_has_flag(cli, "copy") ||
-                      cli_has_flag(cli, "fetch") || cli_has_flag(cli, "image") ||
-                      mounts_in_sandbox(cli);
+    const char *project = NULL;
+    if (!cli_has_flag(cli, "user") && cli_project_owner(cli, &project, err) < 0)
+        return CLI_ERROR_USAGE;
+    o.is_in_sandbox = project != NULL || cli_has_flag(cli, "sandbox") ||
+                      cli_has_flag(cli, "copy") || cli_has_flag(cli, "fetch") ||
+                      cli_has_flag(cli, "image") || mounts_in_sandbox(cli);
     int r = set_amounts(&o, err);
     if (r == 0 && !o.is_in_sandbox)
         r = take_surroundings(&o, err);
@@ -569,6 +573,8 @@ int cli_run_submit(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     set_plain_flags(&o);
+    if ((r = cli_project_assign(cli, o.run, "user", err)) != 0)
+        return r;
     if (o.directory != NULL && (r = cli_run_upload(cli, o.directory, o.body, err)) != 0)
         return r;
     r = send_submission(&o, &answer, err);

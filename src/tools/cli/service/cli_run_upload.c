@@ -12,11 +12,13 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_run_files.h"
 #include "env/machine.h"
 #include "env/program.h"
+#include "model/project.h"
 #include "model/upload.h"
 
 enum { NODES_TRIED_MAX = 5, SILENCE_S = 600, BUSY_PAUSE_US = 300000, BUSY_S = 600 };
@@ -83,6 +85,14 @@ static ssize_t read_archive(void *ctx, void *data, size_t size)
     return got;
 }
 
+// The files of a project's job are the project's, so that colleagues can fetch its results.
+static const char *name_owner(struct cli *cli, const char *target,
+                              const struct json_tree *submission)
+{
+    const char *user = json_tree_text(json_tree_get(submission, "run"), "user");
+    return owner_is_project(user) ? cli_access_query(cli, target, "owner", user) : target;
+}
+
 static int send_to(struct sending *s, const char *agent_id, struct json_tree *submission,
                    struct error *err)
 {
@@ -91,7 +101,7 @@ static int send_to(struct sending *s, const char *agent_id, struct json_tree *su
     struct cli_answer answer;
     struct cli_request request = {.method = "PUT",
                                   .address = &agent,
-                                  .target = "/uploads",
+                                  .target = name_owner(cli, "/uploads", submission),
                                   .content_type = "application/gzip",
                                   .body_size = s->size,
                                   .silence_s = SILENCE_S,
@@ -178,7 +188,9 @@ void cli_run_withdraw_upload(struct cli *cli, const struct json_tree *submission
     struct cli_request request = {
         .method = "DELETE",
         .address = &agent,
-        .target = arena_printf(cli->arena, "/uploads?id=%s", json_tree_text(upload, "id"))};
+        .target =
+            name_owner(cli, cli_access_query(cli, "/uploads", "id", json_tree_text(upload, "id")),
+                       submission)};
     if (cli_find_agent_address(cli, json_tree_text(upload, "agentId"), &agent, &ignored) == 0)
         (void)cli_agent_ask(cli, &request, &answer, &ignored);
     cli->status = status;

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 #include "marathon/definition/volume.h"
@@ -118,7 +119,9 @@ int cli_volume_make(struct cli *cli, int64_t megabytes, const struct json_tree *
             json_tree_set(body, flags[i],
                           json_tree_new(cli->arena, JSON_TREE_TEXT, cli_flag_value(cli, flags[i])));
     struct volume_change change = {.method = "POST", .body = body};
-    int r = cli_volume_change(cli, &change, NULL, err);
+    int r = cli_project_assign(cli, body, "user", err);
+    if (r == 0)
+        r = cli_volume_change(cli, &change, NULL, err);
     if (r == 0)
         r = await_size(cli, name, megabytes, err);
     return r != 0 ? r : cli_volume_find(cli, ret_row, err);

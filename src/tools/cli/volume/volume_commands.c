@@ -2,6 +2,7 @@
 //
 // The table of `mesos volume`.
 
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/volume/cli_volume.h"
 
@@ -41,7 +42,8 @@ const struct cli_command cli_volume_commands[] = {
                {0, "size", "SIZE", "Reserve this much disk, in MB or like 10G. Default: 1G.", NULL,
                 0},
                NEW_NODE,
-               NEW_USER},
+               NEW_USER,
+               CLI_PROJECT_FLAG},
      .examples = {{"volume create pgdata --size=10G", "on the node with the most free disk"}},
      .has_output = true,
      .has_ids = true,
@@ -83,7 +85,8 @@ const struct cli_command cli_volume_commands[] = {
                 "Create it with this size. Default: enough for the archive, or 1G for a pipe.",
                 NULL, 0},
                NEW_NODE,
-               NEW_USER},
+               NEW_USER,
+               CLI_PROJECT_FLAG},
      .examples = {{"volume import --replace pgdata pgdata.tar.gz", "return to a backup"},
                   {"volume import site - < site.tar", "from standard input"}},
      .has_output = true,

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// $MESOS_TOKEN: all that a project's service account needs to reach its cluster, as one word. It is
+// a JSON object in base64, with "name", "secret", "project", "masters" and "authorities".
+
+#pragma once
+
+#include "cli/cli.h"
+#include "wire/json_tree.h"
+
+#define CLI_TOKEN_VARIABLE "MESOS_TOKEN"
+
+// Adds "token" to the master's response for a new service account of a project.
+int cli_login_token_add(struct cli *cli, struct json_tree *account, struct error *err);
+// If the variable is set, its content replaces the masters, logins and CA in `cli->config`, and its
+// project becomes the default. The variable is then unset, so that no job inherits it.
+int cli_login_token_apply(struct cli *cli, struct error *err);

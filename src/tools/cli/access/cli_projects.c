@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos project`.
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/access/cli_access.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+#include "model/project.h"
+#include "proto/access.pb-c.h"
+
+static const char path[] = "/meseta/projects";
+
+// ---- listing ----
+
+static bool is_in_project(const struct json_tree *account, const struct json_tree *project)
+{
+    JSON_TREE_FOREACH (json_tree_get(project, "accounts"), name)
+        if (text_is_equal(name->text, json_tree_text(account, "name")))
+            return true;
+    return text_is_equal(project_from_owner(json_tree_text(account, "user")),
+                         json_tree_text(project, "name"));
+}
+
+static struct json_tree *describe(struct arena *arena, const struct json_tree *roster,
+                                  const struct json_tree *project)
+{
+    const char *name = json_tree_text(project, "name");
+    struct json_tree *row = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *people = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *logins = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (json_tree_get(roster, "accounts"), account)
+        if (is_in_project(account, project))
+            json_tree_add(json_tree_has(account, "secret_hash") ? logins : people,
+                          json_tree_new(arena, JSON_TREE_TEXT, json_tree_text(account, "name")));
+    json_tree_set(row, "name", json_tree_new(arena, JSON_TREE_TEXT, name));
+    json_tree_set(row, "user", json_tree_new(arena, JSON_TREE_TEXT, project_to_owner(arena, name)));
+    json_tree_set(row, "people", people);
+    json_tree_set(row, "service_accounts", logins);
+    return row;
+}
+
+static void add_names(struct cli_table *table, const struct json_tree *names)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (names, name)
+        buf_printf(&text, "%s%s", text.size > 0 ? ", " : "", name->text);
+    cli_table_add(table, text.size > 0 ? text.data : "-");
+}
+
+static int run_list(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {{"NAME", CLI_COLUMN_TEXT},
+                                                {"PEOPLE", CLI_COLUMN_TEXT},
+                                                {"SERVICE ACCOUNTS", CLI_COLUMN_TEXT}};
+    struct json_tree *roster, *rows = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    int r = cli_access_ask(cli, "GET", "/meseta/roster", NULL, &roster, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
+        if (!json_tree_is_true(project, "is_deleted"))
+            json_tree_add(rows, describe(cli->arena, roster, project));
+    if (cli_access_put_plainly(cli, rows, "name"))
+        return 0;
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (rows, row) {
+        cli_table_add(table, json_tree_text(row, "name"));
+        add_names(table, json_tree_get(row, "people"));
+        add_names(table, json_tree_get(row, "service_accounts"));
+    }
+    cli_table_print_or(table, "There are no projects. An admin runs `mesos project create NAME`.");
+    return 0;
+}
+
+// ---- changing ----
+
+// The next command may rely on the change. The agents are too many to ask, and get a second.
+static int send_change(struct cli *cli, const char *target, const ProtobufCMessage *body,
+                       const char *verb, struct error *err)
+{
+    struct json_tree *answer;
+    int r = cli_access_ask(cli, body != NULL ? "POST" : "DELETE", target, body, &answer, err);
+    if (r != 0)
+        return r;
+    sleep(1);
+    cli_access_await_roster(cli);
+    cli_done(cli, "project", cli->words[0], verb, "The project %s is %s.", cli->words[0], verb);
+    return 0;
+}
+
+// Also `mesos project create`.
+static int run_add(struct cli *cli, struct error *err)
+{
+    Meseta__Access__ProjectChange change = MESETA__ACCESS__PROJECT_CHANGE__INIT;
+    change.name = cli->words[0];
+    change.has_create = change.create = strcmp(cli_command_word(cli->command), "create") == 0;
+    change.has_reuse = change.reuse = cli_has_flag(cli, "reuse");
+    change.add = cli->words + 1;
+    change.n_add = cli->word_count - 1;
+    return send_change(cli, path, &change.base, change.create ? "created" : "changed", err);
+}
+
+static int run_remove(struct cli *cli, struct error *err)
+{
+    Meseta__Access__ProjectChange change = MESETA__ACCESS__PROJECT_CHANGE__INIT;
+    change.name = cli->words[0];
+    change.remove = cli->words + 1;
+    change.n_remove = cli->word_count - 1;
+    return send_change(cli, path, &change.base, "changed", err);
+}
+
+// ---- deleting ----
+
+// What mesos-marathon keeps for an owner.
+static const struct kind {
+    const char *target;
+    const char *list_key; // NULL: the response is the list
+    const char *id_key, *noun, *removal;
+} kinds[] = {
+    {"/v2/apps", "apps", "id", "app", "app delete"},
+    {"/v1/jobs", NULL, "id", "cron job", "job remove"},
+    {"/v1/runs?state=active", "runs", "number", "job", "job cancel"},
+    {"/v2/volumes", "volumes", "name", "volume", "volume remove"},
+};
+
+static int check_has_none(struct cli *cli, const struct kind *kind, struct error *err)
+{
+    const char *owner = project_to_owner(cli->arena, cli->words[0]), *target = kind->target;
+    struct json_tree *answer;
+    if (text_is_equal(kind->list_key, "runs")) // they come in pages
+        target = cli_access_query(cli, target, "user", owner);
+    int r = cli_app_ask(cli, "GET", target, NULL, &answer, err);
+    if (r != 0)
+        return cli_wrap(err, r, "Cannot check that the project is empty (--force skips that)");
+    const struct json_tree *list =
+        kind->list_key != NULL ? json_tree_get(answer, kind->list_key) : answer;
+    JSON_TREE_FOREACH (list, item) {
+        const struct json_tree *work =
+            json_tree_has(item, "user") ? item : json_tree_get(item, "run");
+        if (strcmp(json_tree_text(work, "user"), owner) == 0)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "The project still has the %s %s. Run `mesos %s` first", kind->noun,
+                             json_tree_text(item, kind->id_key), kind->removal);
+    }
+    return 0;
+}
+
+static int run_delete(struct cli *cli, struct error *err)
+{
+    for (size_t i = 0; !cli_has_flag(cli, "force") && i < ARRAY_COUNT(kinds); i++) {
+        int r = check_has_none(cli, &kinds[i], err);
+        if (r != 0)
+            return r;
+    }
+    return send_change(cli, cli_access_query(cli, path, "name", cli->words[0]), NULL, "deleted",
+                       err);
+}
+
+const struct cli_command cli_project_commands[] = {
+    {.name = "project create",
+     .summary = "Create a project, whose people share apps, jobs, volumes and secrets.",
+     .help = "Each ACCOUNT is a user or a service account. The project's work has the user "
+             "project:NAME, and needs no Unix account.",
+     .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, true)},
+     .flags = {{0, "reuse", NULL, "Inherit what a deleted project of this name has left.", NULL,
+                0}},
+     .examples = {{"project create shop ann bob", "a project of two people"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_add},
+    {.name = "project list",
+     .summary = "List the projects, with their people and service accounts.",
+     .help = "Each user also has a project of her own, which is not listed.",
+     .examples = {{"project list", "all projects"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_list},
+    {.name = "project add",
+     .summary = "Add users or service accounts to a project.",
+     .help = "They can then read and change all of the project's work.",
+     .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, false)},
+     .examples = {{"project add shop carol", "a new colleague"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_add},
+    {.name = "project remove",
+     .summary = "Remove users or service accounts from a project.",
+     .help = "Their open sessions are closed, and the project's work keeps running. A service "
+             "account that was created with --project is revoked.",
+     .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, false)},
+     .examples = {{"project remove shop bob", "bob leaves the team"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_remove},
+    {.name = "project delete",
+     .summary = "Delete an empty project.",
+     .help = "The command revokes the project's own service accounts, and destroys no data.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {{'f', "force", NULL,
+                "Leave its apps, jobs and volumes to the admins. Its work keeps running.", NULL,
+                0}},
+     .examples = {{"project delete shop", "after its apps and volumes were removed"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_delete},
+    {0},
+};
