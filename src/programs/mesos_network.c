@@ -6,6 +6,7 @@
 // the letter of its log level; after a failure, the last line says why.
 //
 // "hold DIRECTORY" is for the unit mesos-ports (container/network/port_set.h).
+// "repair" restores the rules of all containers (container/network/repair.h).
 
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #include "base/text.h"
 #include "container/network/network.h"
 #include "container/network/port_set.h"
+#include "container/network/repair.h"
 #include "env/program.h"
 #include "wire/wire.h"
 
@@ -71,7 +73,8 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     bool attaches = argc == 2 && strcmp(argv[1], "attach") == 0;
-    if (!attaches && (argc != 2 || strcmp(argv[1], "detach") != 0)) {
+    bool repairs = argc == 2 && strcmp(argv[1], "repair") == 0;
+    if (!attaches && !repairs && (argc != 2 || strcmp(argv[1], "detach") != 0)) {
         fputs("mesos-network is started by mesos-agent only\n", stderr);
         return 2;
     }
@@ -89,7 +92,7 @@ int main(int argc, char **argv)
             puts(text.data);
         }
     } else if (r == 0) {
-        r = network_detach(order, &err);
+        r = repairs ? network_repair(order, &err) : network_detach(order, &err);
     }
     if (r != 0)
         log_error("%s", err.text);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Images of PostgreSQL, nginx, Redis and Java, from Debian's packages. They are made once, and kept in the cache.
+"""Images of PostgreSQL, nginx, Redis, Java and PHP, from Debian's packages. They are made once, and kept in the cache.
 
 Like the images that people use, the servers start as root, prepare their directories, and drop root.
 """
@@ -35,7 +35,7 @@ for row in $PACKAGES; do
     pack /mnt/$name/upper $name
 done
 """
-PACKAGES = "postgres=postgresql,gosu nginx=nginx redis=redis-server,gosu java=default-jre-headless"
+PACKAGES = "postgres=postgresql,gosu nginx=nginx redis=redis-server,gosu java=default-jre-headless php=php-cli,php-pgsql"
 LEFT_OUT = (r"^\./(out|usr/share/(doc|man|locale|i18n)|var/(cache/apt|lib/apt|lib/dpkg)|etc/ssh|usr/lib/(python3[^/]*|systemd))(/|$)"
             r"|/(libLLVM|libz3|llvmjit|bitcode|gconv/)")
 
@@ -47,8 +47,11 @@ if [ "$(id -u)" = 0 ]; then
     exec gosu postgres "$0" "$@"
 fi
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
+    [ -z "$POSTGRES_PASSWORD_FILE" ] || POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE")
     echo "${POSTGRES_PASSWORD:?}" >/tmp/password
     initdb --no-sync --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password
+    echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
+    echo "host all all all scram-sha-256" >>"$PGDATA/pg_hba.conf"
 fi
 exec "$@"
 """
@@ -69,6 +72,13 @@ http {
 }
 """
 SITE = "server {\n    listen 80;\n    root /usr/share/nginx/html;\n}\n"
+# It counts its visits in the database.
+SHOP = """<?php
+$db = pg_connect("host=db user=postgres password=" . trim(file_get_contents("/run/secrets/db_password")));
+if ($_SERVER["REQUEST_URI"] == "/health")
+    exit(pg_query($db, "create sequence if not exists visits") ? "well" : throw new Exception());
+echo "Shop ", getenv("VERSION"), ", visit ", pg_fetch_result(pg_query($db, "select nextval('visits')"), 0), "\\n";
+"""
 
 
 def script(text):
@@ -85,6 +95,9 @@ IMAGES = {
     "redis:latest": ([("usr/local/bin/start", script(START_REDIS)), ("data", None)], {
         "Entrypoint": ["start"], "Cmd": ["redis-server"], "WorkingDir": "/data", "Volumes": {"/data": {}}}),
     "eclipse-temurin:17": ([], {"Cmd": ["java", "-version"]}),
+    **{f"shop:{version}": ([("srv/shop.php", SHOP)], {
+        "Cmd": ["php", "-S", "0.0.0.0:8000", "/srv/shop.php"], "User": "www-data", "StopSignal": "SIGINT", "Env": [f"VERSION={version}"]})
+       for version in (1, 2)},
 }
 
 
@@ -104,6 +117,6 @@ def push(target, layers):
     """`target` is a registry.Registry, and `layers` is the result of make_layers()."""
     for name, (files, config) in IMAGES.items():
         repository, tag = name.split(":")
-        packages = layers / repository.replace("eclipse-temurin", "java")
+        packages = layers / {"eclipse-temurin": "java", "shop": "php"}.get(repository, repository)
         own = [(layers / "base").read_bytes(), packages.read_bytes(), registry.make_layer(files)]
         target.push(repository, tag, own, **{**config, "Env": ["PATH=" + PATH, *config.get("Env", [])]})

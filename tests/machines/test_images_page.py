@@ -93,13 +93,13 @@ def check_networks(node):
         for host in "localhost", address:
             status, output = node.run(f"{start}bash -c 'echo >/dev/tcp/{host}/6379'", "bob")
             assert status != 0 and "Connection refused" in output, (start, host, output)
-        node.check(f"{start}bash -c 'echo >/dev/tcp/{task['host']}/31080'", "bob")
-    node.check("mesos app exec db2 bash -c 'echo >/dev/tcp/web.marathon.mesos/31080'; mesos app delete db2 --yes --wait", "bob")
+        node.check(f"{start}bash -c 'echo >/dev/tcp/{task['host']}/8081'", "bob")
+    node.check("mesos app exec db2 bash -c 'echo >/dev/tcp/web.marathon.mesos/8081'; mesos app delete db2 --yes --wait", "bob")
 
 
 def check_published_port(node):
     """Ann's port stays hers while her app has no task, also while the agent is down, and from the first login after a reboot."""
-    listen = "python3 -c 'import socket; socket.create_server((\"{}\", 31080), family=socket.{}, reuse_port=True)'"
+    listen = "python3 -c 'import socket; socket.create_server((\"{}\", 8081), family=socket.{}, reuse_port=True)'"
     node.check("mesos app scale web 0 --wait", "ann")
 
     def check_closed():
@@ -115,7 +115,7 @@ def check_published_port(node):
     check_closed()
     node.wait("srun -w m1 true", "bob")
     his = {"id": "taker", "cpus": 0.1,
-           "container": {"docker": {"image": "nginx"}, "portMappings": [{"containerPort": 80, "hostPort": 31080}]}}
+           "container": {"docker": {"image": "nginx"}, "portMappings": [{"containerPort": 80, "hostPort": 8081}]}}
     node.check(f"echo '{json.dumps(his)}' | mesos app deploy -", "bob")
     node.wait("mesos app info taker | grep \"another user's app\"", "bob")
     node.check("mesos app scale web 1 --wait; mesos app restart web --wait", "ann")

@@ -22,6 +22,7 @@
 
 #include "base/text.h"
 #include "model/bridge.h"
+#include "model/published_port.h"
 
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
 #define RLIMIT(name) MESOS__V1__RLIMIT_INFO__RLIMIT__TYPE__RLMT_##name
@@ -177,6 +178,15 @@ static const char *find_in_mapping(const Mesos__V1__NetworkInfo__PortMapping *ma
                : "a port mapping of a host port that is not among the task's resources";
 }
 
+static bool has_labels_for_plugins(const Mesos__V1__NetworkInfo *network)
+{
+    for (size_t i = 0; network->labels != NULL && i < network->labels->n_labels; i++)
+        if (i >= network->n_port_mappings ||
+            strcmp(network->labels->labels[i]->key, PUBLISHED_LABEL_LOCAL) != 0)
+            return true;
+    return false;
+}
+
 // A network's plugins run as root, and a port mapping can take over any port of the machine.
 // `oci_task` is the container's task, if that has the runtime `oci`.
 static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
@@ -190,8 +200,7 @@ static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
                    : "another network than the host's, except for a task with the runtime oci";
     if (!bridge_is_named(network))
         return "another network than the host's or " BRIDGE_NETWORK;
-    if (network->n_ip_addresses > 0 || network->n_groups > 0 ||
-        (network->labels != NULL && network->labels->n_labels > 0))
+    if (network->n_ip_addresses > 0 || network->n_groups > 0 || has_labels_for_plugins(network))
         return "a network's labels, groups or addresses";
     if (network->n_port_mappings > MAPPING_COUNT_MAX)
         return "more than 2000 port mappings";

@@ -589,7 +589,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     default_limits_report(d->containerizer);
     features_report(d->containerizer);
     d->name_servers = name_servers_new(env, d->containerizer);
-    d->published_ports = published_ports_new(env, d->work_dir);
+    d->published_ports = published_ports_new(d);
     published_ports_follow(d->published_ports, d->agent->total);
     agent_address_start(d);
     agent_identity_note(d);

@@ -14,6 +14,7 @@
 
 #include "agentd/fitness/gpus.h"
 #include "agentd/fitness/health.h"
+#include "agentd/published_ports.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -78,6 +79,9 @@ static const struct flag rows[] = {
     CONTAINER(bridge_subnet, FLAG_TEXT, "10.213.0.0/22", FLAG_CLUSTER | FLAG_NOT_EMPTY,
               "Not in Mesos. With the feature 'bridge': the addresses of the network mesos-bridge. "
               "All nodes may have the same."),
+    ROW(publishable_ports, FLAG_TEXT, NULL, FLAG_CLUSTER,
+        "Not in Mesos. The ports that any user's app may get as its `publishedPort`, such as "
+        "[1024-9999]. The ports of the cluster's daemons, and those in use, are never given."),
     CONTAINER(dns_port, FLAG_INT, "0", FLAG_CLUSTER,
               "Not in Mesos. With the feature 'dns': the --dns_port of the masters' "
               "mesos-marathon."),
@@ -637,6 +641,8 @@ static int check_values(struct agent_flags *f, struct error *err)
         r = default_limits_check(&f->container, err);
     if (r == 0)
         r = features_check(&f->container, err);
+    if (r == 0)
+        r = published_ports_check_flag(f->publishable_ports, err);
     if (r < 0)
         return r;
     if (strcmp(f->recover, "reconnect") != 0 && strcmp(f->recover, "cleanup") != 0 &&

@@ -22,6 +22,7 @@ struct agent_flags {
     struct agent_options core;
     char *master, *credential;
     char *resources, *default_role, *attributes;
+    char *publishable_ports;
     char *recover, *reconfiguration_policy;
     bool strict;
     bool give_back, dry_run, serve_only_executors;

@@ -9,7 +9,10 @@
 #include "env/env.h"
 #include "model/resources.h"
 
-struct published_ports *published_ports_new(struct env *env, const char *work_dir);
+struct agent_daemon;
+
+int published_ports_check_flag(const char *publishable_ports, struct error *err); // NULL is fine
+struct published_ports *published_ports_new(struct agent_daemon *d);
 void published_ports_free(struct published_ports *ports); // NULL is fine
 // Call whenever the agent's resources may have changed.
 void published_ports_follow(struct published_ports *ports, const struct resources *total);

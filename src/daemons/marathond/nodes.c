@@ -105,7 +105,8 @@ static void holds_free(struct node_holds *holds)
 
 bool node_query_hold(struct marathon_server *server, struct http_request *r)
 {
-    const struct marathon_request request = {.method = http_method(r), .path = http_own_path(r)};
+    struct marathon_request request = {.method = http_method(r), .path = http_own_path(r)};
+    request.body = http_body(r, &request.size);
     if (!marathon_awaits_nodes(server->core, &request, env_now(server->env)))
         return false;
     if (server->node_holds == NULL)

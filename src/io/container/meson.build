@@ -85,6 +85,9 @@ container_lib = static_library('meseta-container', files(
     'lookup.c',
     'machine.c',
     'network/networks.c',
+    'network/port_aliases.c',
+    'network/port_hold.c',
+    'network/repair_timer.c',
     'oci/filter.c',
     'oci/isolator.c',
     'order_write.c',
@@ -158,5 +161,6 @@ network_lib = static_library('meseta-network', files(
     'network/network_files.c',
     'network/network_reach.c',
     'network/port_set.c',
-  ) + port_hold_source, include_directories: inc, dependencies: [env_dep, wire_dep])
+    'network/repair.c',
+  ) + port_hold_source, include_directories: inc, dependencies: [env_dep, model_dep, wire_dep])
 network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, wire_dep])

@@ -116,6 +116,114 @@ static void test_an_app_with_its_own_volume_publishes_too(void **state)
     close_cluster(&w);
 }
 
+// ---- ports outside the nodes' range ----
+
+static void test_a_port_outside_the_range_becomes_an_alias(void **state)
+{
+    (void)state;
+    struct world w;
+    AUTO_BUF struct buf left = BUF_INIT;
+    begin(&w, 1);
+    change(&w, "ann", "POST", "/v2/apps", APP("/hers", 8081, ""));
+    change(&w, "bob", "POST", "/v2/apps", APP("/his", 8081, ""));
+    assert_int_equal(world_count(&w, NULL), 2);
+    as(&w, "ann", "GET", "/v2/apps/hers", "", 200, "\"publishedPort\":8081");
+    world_crash(&w);
+    change(&w, "ann", "PUT", "/v2/apps/hers", APP("/hers", 8081, ""));
+    assert_int_equal(w.task_count, 2); // the same file restarts nothing
+    change(&w, "bob", "DELETE", "/v2/apps/his", "");
+    change(&w, "ann", "PUT", "/v2/apps/hers", APP("/hers", 5432, ""));
+    change(&w, "ann", "PUT", "/v2/apps/hers", "{'instances':0}");
+    resources_put_text(w.agents[0].left, &left);
+    assert_non_null(strstr(left.data, "5432"));
+    assert_null(strstr(left.data, "8081"));
+    close_cluster(&w);
+}
+
+static void test_an_owner_has_a_hundred_ports(void **state)
+{
+    (void)state;
+    struct world w;
+    AUTO_BUF struct buf app = BUF_INIT;
+    begin(&w, 1);
+    buf_puts(&app, "{'id':'/many','instances':0,'container':{'runtime':'oci',"
+                   "'docker':{'image':'x'},'portMappings':[");
+    for (int port = 1; port <= 100; port++)
+        buf_printf(&app, "{'containerPort':1,'publishedPort':%d}%s", port,
+                   port < 100 ? "," : "]}}");
+    as(&w, "ann", "POST", "/v2/apps", app.data, 201, "");
+    as(&w, "ann", "POST", "/v2/apps", APP("/more", 31000, ""), 422, "may publish 100");
+    as(&w, "bob", "POST", "/v2/apps", APP("/his", 31000, ""), 201, "");
+    as(&w, "zoe", "POST", "/v2/apps",
+       "{'id':'/plain','cmd':'x','networks':[{'mode':'container/bridge'}],"
+       "'container':{'portMappings':[{'hostIp':'127.0.0.1'}]}}",
+       422, "needs the runtime oci");
+    close_cluster(&w);
+}
+
+// ---- a new image ----
+
+static void deploy_tag(struct world *w, const char *tag, const char *more, int status)
+{
+    as(w, "zoe", "PUT", "/v2/apps/db?force=true",
+       FORMAT(w, "{'cpus':0.1,'container':{'runtime':'oci','docker':{'image':'x:%s'},%s}}", tag,
+              more),
+       status, "");
+    world_pass(w, 10);
+}
+
+static void test_an_app_stops_only_for_an_image_that_exists(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {
+        "'portMappings':[{'containerPort':80,'hostPort':31000}]",
+        "'volumes':[{'containerPath':'/data','persistent':{'size':10}}]",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        struct world w;
+        begin(&w, 2);
+        deploy_tag(&w, "1", kinds[i], 201);
+        deploy_tag(&w, "typo", kinds[i], 200);
+        assert_int_equal(w.tasks[1].agent, w.tasks[0].agent);
+        assert_int_equal(w.tasks[1].info->container->n_volumes, 0);
+        w.tasks[1].message = "no such tag";
+        world_end_task(&w, &w.tasks[1], MESOS__V1__TASK_STATE__TASK_FAILED);
+        world_pass(&w, 10);
+        world_crash(&w);
+        world_pass(&w, 30);
+        as(&w, "zoe", "GET", "/v2/apps/db", "", 200, "no such tag");
+        deploy_tag(&w, "2", kinds[i], 200);
+        assert_false(w.tasks[0].is_killed);
+
+        struct world_task *pull = &w.tasks[w.task_count - 1];
+        pull->digest = FORMAT(&w, "sha256:%064d", 2);
+        world_end_task(&w, pull, MESOS__V1__TASK_STATE__TASK_FAILED); // the image lacks `true`
+        world_pass(&w, 30);
+        assert_int_equal(world_count(&w, "/db"), 1);
+        const struct world_task *next = world_task(&w, "/db", 0);
+        assert_non_null(strstr(next->info->container->mesos->image->docker->name, "x:2@sha256"));
+        assert_int_equal(next->agent, w.tasks[0].agent);
+        assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+        assert_false(w.wants_offers);
+        close_cluster(&w);
+    }
+}
+
+static void test_a_full_cluster_updates_without_a_pull(void **state)
+{
+    (void)state;
+    static const char port[] = "'portMappings':[{'containerPort':80,'hostPort':31000}]";
+    struct world w;
+    begin(&w, 1);
+    deploy_tag(&w, "1", port, 201);
+    world_use(&w, 0, "cpus:3.9", false);
+    deploy_tag(&w, "2", port, 200);
+    world_pass(&w, 30);
+    assert_string_equal(world_task(&w, "/db", 0)->info->container->mesos->image->docker->name,
+                        "x:2");
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +231,10 @@ int main(void)
         cmocka_unit_test(test_a_port_passes_between_a_users_apps),
         cmocka_unit_test(test_an_app_restarts_on_the_node_of_its_port),
         cmocka_unit_test(test_an_app_with_its_own_volume_publishes_too),
+        cmocka_unit_test(test_a_port_outside_the_range_becomes_an_alias),
+        cmocka_unit_test(test_an_owner_has_a_hundred_ports),
+        cmocka_unit_test(test_an_app_stops_only_for_an_image_that_exists),
+        cmocka_unit_test(test_a_full_cluster_updates_without_a_pull),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

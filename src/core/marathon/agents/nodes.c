@@ -660,13 +660,23 @@ static bool brings_work(const struct marathon_request *request)
     return is_post && text_starts_with(request->path, "/v1/runs");
 }
 
+// Whether the request may need the nodes' ports (apps/host_ports.h).
+static bool names_fixed_port(const struct marathon_request *request)
+{
+    static const char *const fields[] = {"\"hostPort\"", "\"publishedPort\""};
+    for (size_t i = 0; request->size > 0 && i < ARRAY_COUNT(fields); i++)
+        if (memmem(request->body, request->size, fields[i], strlen(fields[i])) != NULL)
+            return true;
+    return false;
+}
+
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
                            struct instant now)
 {
     struct nodes *all = m->nodes;
     int64_t lasts_ns = (int64_t)all->by_id.count * REQUEST_NS_PER_NODE;
     m->now = now;
-    if (brings_work(request))
+    if (brings_work(request) || names_fixed_port(request))
         lasts_ns += SUBMISSION_NS;
     else if (!text_starts_with(request->path, "/v1/queue/") &&
              !text_starts_with(request->path, "/v2/volumes"))

@@ -10,6 +10,7 @@
 #include "base/codes.h"
 #include "base/text.h"
 #include "marathon/apps/group.h"
+#include "marathon/apps/host_ports.h"
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
@@ -346,7 +347,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
         answer_invalid(answer, err.text);
         return false;
     }
-    if (plan_ports(m, set, &err) < 0 || plan_keep_volumes(m, set, &err) < 0 ||
+    if (plan_ports(m, set, &err) < 0 || host_ports_assign(m, set, &err) < 0 ||
+        plan_keep_volumes(m, set, &err) < 0 ||
         (set->keeps_tasks && plan_keep_tasks(m, set, &err) < 0)) {
         marathon_answer_error(answer, 422, "%s", err.text);
         if (err.cause != CODE_NONE)

@@ -11,6 +11,8 @@
 #include "marathon/apps/former.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
+#include "marathon/apps/prepull.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/scheduler/status.h"
@@ -63,6 +65,9 @@ static size_t place(struct app *app, const struct version *version, size_t count
 // During a change in steps, some instances get the former version.
 size_t deployed_place(struct app *app, size_t *room)
 {
+    prepull_place(app);
+    if (app->scheduled_count == 0)
+        return 0;
     size_t waiting = app->scheduled_count, fresh = steps_room(app);
     size_t looks = place(app, &app->current, fresh, room);
     if (waiting > fresh && *room > 0)
@@ -153,8 +158,25 @@ void deployed_lose_task(struct instance *i)
     instance_start_again(i);
 }
 
+// The image need not have `true`, so only its digest tells of success.
+static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (app_digest(i->app, i->configured_at) == NULL && !instance_is_outdated(i) &&
+        is_apps_fault(i, status)) {
+        note_failure(i, status);
+        watch_note_failure(i, status);
+        app_delay(i->app);
+    }
+    status_note_end(i, status);
+    instance_remove(i->marathon, i);
+}
+
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
+    if (i->only_pulls) {
+        end_pull(i, status);
+        return;
+    }
     struct marathon *m = i->marathon;
     bool is_fault = is_apps_fault(i, status), is_pod = i->task_count > 0;
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);

@@ -16,6 +16,7 @@
 #include "marathon/apps/former.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
+#include "marathon/apps/prepull.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
@@ -487,6 +488,7 @@ void app_settle(struct marathon *m, struct app *app)
     replace_inherited(app);
     neighbours_settle(app);
     sticky_settle(app);
+    bool awaits_image = !app_runs_once(app) && prepull_settle(app);
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
     move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
     if (is_stopped) {
@@ -500,6 +502,8 @@ void app_settle(struct marathon *m, struct app *app)
         once_settle(app);
         return;
     }
+    if (awaits_image)
+        return;
     if (own->plan == PLAN_RESTART && waits_for_maker(app)) {
         if (app->current.spec.is_daemon)
             return;

@@ -49,6 +49,8 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     show_time(w, "stagedAt", i->staged_at);
     JSON_KEY_STRING(w, "state", task_state_name(instance_task_state(i)));
     show_ports(i, w);
+    if (i->published != NULL)
+        DOC_KEY_RAW(w, "published", i->published);
     show_time(w, "startedAt", i->started_at);
     show_time(w, "version", i->version);
     JSON_KEY_STRING(w, "id", id.data);

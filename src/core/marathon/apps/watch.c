@@ -254,8 +254,8 @@ const char *watch_tell_lacking_runtime(const struct app *app)
                "and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";
     if (app->current.spec.publishes && app->last_offers[WHY_PORTS] > 0 &&
         app->stopping_count == 0 && sticky_count_waiting(app) == 0)
-        return "no node with room offers its hostPort: a task or another user's app has that port, "
-               "or it is outside the nodes' ports, by default 31000 to 32000";
+        return "no node with room offers its hostPort: a task or another user's app has that port. "
+               "An app with a fixed port has at most one instance on each node";
     return NULL;
 }
 

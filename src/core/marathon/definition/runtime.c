@@ -31,7 +31,7 @@ static bool asks_for_engine(const Marathon__Container *container)
 bool runtime_publishes(const Marathon__Container *container)
 {
     WIRE_FOREACH (container, port_mappings, one)
-        if (one->has_host_port && one->host_port > 0)
+        if (one->host_port > 0 || one->has_published_port)
             return runtime_is_oci(container);
     return false;
 }
@@ -134,12 +134,26 @@ void runtime_check_owner(struct problems *p, const Marathon__App *app, const str
                            "is 'container.user'");
 }
 
+static void check_mappings(struct problems *p, const Marathon__App *app, const struct place *at)
+{
+    bool is_bridged = runtime_is_oci(app->container) && definition_mode(app) == NETWORK_BRIDGE;
+    WIRE_FOREACH (app->container, port_mappings, one) {
+        const struct place *item = PLACE_ITEM(at, "portMappings", one_index);
+        if (!is_bridged && (one->has_published_port || one->host_ip != NULL))
+            problem_add_member(p, item, one->has_published_port ? "publishedPort" : "hostIp",
+                               "needs the runtime oci and the network mode container/bridge");
+        else if (one->has_published_port && one->container_port == 0)
+            problem_add_member(p, item, "publishedPort", "needs a 'containerPort'");
+    }
+}
+
 void runtime_check(struct problems *p, const Marathon__App *app, const struct place *at)
 {
     const Marathon__Container *container = app->container;
     const struct place *inner = PLACE(at, "container");
     if (container == NULL)
         return;
+    check_mappings(p, app, inner);
     if (container->runtime != NULL && definition_is_docker(app))
         problem_add_member(p, inner, "runtime",
                            "is for containers of type MESOS; leave 'type' out, since DOCKER asks "

@@ -40,6 +40,8 @@ static void read_ports(struct arena *arena, const Marathon__App *app, struct spe
             add_port(spec, (struct spec_port){.host_port = one->has_host_port ? one->host_port : -1,
                                               .container_port = one->container_port,
                                               .service_port = one->service_port,
+                                              .alias = one->published_port,
+                                              .is_local = one->host_ip != NULL,
                                               .name = one->name,
                                               .protocol = one->protocol});
         WIRE_SHARE(port, labels, one, labels);

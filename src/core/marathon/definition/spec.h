@@ -14,6 +14,8 @@ struct spec_port {
     int32_t host_port; // 0: any; -1: none is needed
     int32_t container_port;
     int32_t service_port;
+    int32_t alias;    // its `publishedPort`; 0: none
+    bool is_local;    // its `hostIp` is 127.0.0.1
     const char *name; // NULL: none
     const char *protocol;
     size_t n_labels, n_network_names;

@@ -110,8 +110,6 @@ enum health health_read(const struct json_tree *json);
 
 // ---- queue.c ----
 void queue_begin(struct marathon *m);
-void queue_enter(struct app *app);              // it has a new SCHEDULED instance
-void queue_leave(struct app *app);              // it has none any more
 void queue_note_freed_room(struct marathon *m); // an instance is gone
 void queue_wake(struct marathon *m);            // makes a step due if offers are wanted
 // The app may have given up published ports. Asks for the offers that can unreserve them.

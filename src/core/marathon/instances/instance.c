@@ -12,6 +12,7 @@
 #include "marathon/instances/freed.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/queue.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
@@ -117,6 +118,7 @@ void instance_clear_task(struct instance *i)
     mem_free(i->probe_body);
     mem_free(i->check_result);
     mem_free(TAKE_PTR(i->pull));
+    mem_free(TAKE_PTR(i->published));
     i->probe_type = i->probe_body = i->check_result = NULL;
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;

@@ -54,6 +54,7 @@ struct instance {
     enum instance_state state;
     enum health health; // good when all its checks pass
     bool is_stopping;   // it is removed when its task has ended
+    bool only_pulls;    // its task only pulls the image (apps/prepull.h)
     bool is_killing;    // the master was asked to end the task
     bool has_ended;     // its task has, and cannot come back
     bool is_torn_down;  // its task went with our framework. Not stored: it only words the cause
@@ -96,6 +97,7 @@ struct instance {
     size_t address_count; // of the container
     char **addresses;
     char *pull;                      // the progress of its image's pull; NULL: none. Not stored
+    char *published;                 // the task's `published` as JSON; NULL: none
     char *check_result;              // `checkResult` as JSON; NULL: none yet
     struct reservation *reservation; // with its persistent volumes; NULL: none yet
     size_t task_count;               // a pod's containers; 0 for an app, or if SCHEDULED

@@ -25,6 +25,8 @@ static char *store_instance(const struct instance *i)
     JSON_KEY_I64(&w, "incarnation", i->incarnation);
     if (i->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
+    if (i->only_pulls)
+        JSON_KEY_BOOL(&w, "onlyPulls", true);
     if (i->skips_ids)
         JSON_KEY_BOOL(&w, "skipsIds", true);
     if (i->wish != NULL) {
@@ -70,6 +72,7 @@ static char *store_instance(const struct instance *i)
         DOC_KEY_OPTIONAL(&w, "node", i->node_name);
         DOC_KEY_OPTIONAL(&w, "region", i->region);
         DOC_KEY_OPTIONAL(&w, "zone", i->zone);
+        DOC_KEY_OPTIONAL(&w, "published", i->published);
         DOC_OPEN_ARRAY(&w, "ports");
         for (size_t at = 0; at < i->port_count; at++)
             json_i64(&w, i->ports[at]);
@@ -117,6 +120,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     struct instance *i = instance_new(m, app, id);
     i->incarnation = (uint32_t)json_tree_integer(json, "incarnation");
     i->is_stopping = json_tree_is_true(json, "stopping");
+    i->only_pulls = json_tree_is_true(json, "onlyPulls");
     i->is_killing = json_tree_is_true(json, "killing");
     i->killed_at = json_tree_integer(json, "killed");
     i->due_at = json_tree_integer(json, "due");
@@ -145,6 +149,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->node_name = read_text(json, "node");
     i->region = read_text(json, "region");
     i->zone = read_text(json, "zone");
+    i->published = read_text(json, "published");
     i->values = doc_copy_texts(json_tree_get(json, "values"), &i->value_count);
     i->addresses = doc_copy_texts(json_tree_get(json, "addresses"), &i->address_count);
     i->ports = mem_calloc(ports->count + 1, sizeof(*i->ports));

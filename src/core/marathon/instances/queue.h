@@ -8,6 +8,8 @@
 #include "marathon/instances/app.h"
 
 struct list *queue_apps(const struct marathon *m); // struct app, by its member `waiting`
+void queue_enter(struct app *app);                 // it has something new to place
+void queue_leave(struct app *app);                 // it has no SCHEDULED instance any more
 void queue_put_first(struct app *app);             // it must be in the queue
 // Returns true for a daemon app in which only the spare instance waits.
 bool queue_has_only_spare(const struct app *app);

@@ -3,6 +3,7 @@
 #include "marathon/scheduler/published.h"
 
 #include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/scheduler/blame_place.h"
 #include "marathon/scheduler/offer_parts.h"
@@ -60,14 +61,34 @@ static bool may_use(const struct version *version, const Mesos__V1__Resource *re
            text_is_equal(reservation_role_of(reserved), version->spec.role);
 }
 
+// Returns the value of PUBLISHED_LABEL_ALIAS, or NULL.
+static char *name_alias(const struct spec *spec, int32_t port, struct arena *arena)
+{
+    for (size_t i = 0; i < spec->port_count; i++)
+        if (spec->ports[i].host_port == port && spec->ports[i].alias != 0)
+            return arena_printf(arena, "%d", spec->ports[i].alias);
+    return NULL;
+}
+
+static bool has_labels_for(const struct placing *p, const Mesos__V1__Resource *reserved,
+                           int32_t port, struct arena *arena)
+{
+    return text_is_equal(reservation_find_label(reserved, PUBLISHED_LABEL_APP), p->app->id) &&
+           text_is_equal(reservation_find_label(reserved, PUBLISHED_LABEL_ALIAS),
+                         name_alias(&p->version->spec, port, arena));
+}
+
 static Mesos__V1__Resource *make_reserved(const struct placing *p, int32_t port,
                                           struct arena *arena)
 {
     Mesos__V1__Resource *resource = make_port(port, NULL, arena);
     Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    WIRE_RESERVE(arena, labels, labels, 2);
+    WIRE_RESERVE(arena, labels, labels, 3);
     task_add_label(labels, PUBLISHED_LABEL_APP, arena_strdup(arena, p->app->id), arena);
     task_add_label(labels, USER_LABEL, arena_strdup(arena, name_user(p->version)), arena);
+    char *alias = name_alias(&p->version->spec, port, arena);
+    if (alias != NULL)
+        task_add_label(labels, PUBLISHED_LABEL_ALIAS, alias, arena);
     resource->role = arena_strdup(arena, p->version->spec.role);
     resource->reservation = WIRE_NEW(arena, Mesos__V1__Resource__ReservationInfo,
                                      mesos__v1__resource__reservation_info);
@@ -161,7 +182,7 @@ struct offer *published_choose(struct placing *p)
     const struct spec_port *port = p->version->spec.ports;
     if (!p->version->spec.publishes)
         return NULL;
-    while (port->host_port <= 0)
+    while (port->host_port <= 0 && port->alias == 0)
         port++;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
         if (!o->is_claimed && published_is_offered(p, o, port->host_port) && !blame_doubts(p, o) &&
@@ -195,12 +216,10 @@ void published_take(const struct placing *p, struct offer *o, struct resources *
         AUTO_RESOURCES struct resources *found = take_port(o, port, reserved != NULL);
         if (found == NULL)
             continue; // the task has the port already
-        bool is_of_other_app =
-            reserved != NULL &&
-            !text_is_equal(reservation_find_label(reserved, PUBLISHED_LABEL_APP), p->app->id);
-        if (is_of_other_app)
+        bool needs_labels = reserved != NULL && !has_labels_for(p, reserved, port, o->arena);
+        if (needs_labels)
             resources_add(taken_over, found);
-        if (is_of_other_app || (can_reserve && !resources_has_reserved(found)))
+        if (needs_labels || (can_reserve && !resources_has_reserved(found)))
             add_resource(fresh, make_reserved(p, port, o->arena));
         else
             resources_add(resources, found);
@@ -208,4 +227,44 @@ void published_take(const struct placing *p, struct offer *o, struct resources *
     unreserve(o, taken_over);
     reserve(o, fresh);
     resources_add(resources, fresh);
+}
+
+// ---- a running task ----
+
+static bool maps_port(const Mesos__V1__TaskStatus *status, int32_t port)
+{
+    WIRE_FOREACH (status->container_status, network_infos, network)
+        WIRE_FOREACH (network, port_mappings, one)
+            if (one->host_port == (uint32_t)port)
+                return true;
+    return false;
+}
+
+void published_take_status(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const Marathon__Container *container = i->app->current.definition->container;
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    if (i->published != NULL || status->container_status == NULL || instance_is_outdated(i) ||
+        !runtime_is_oci(container) || container->n_port_mappings == 0)
+        return;
+    json_begin(&w, &text);
+    json_array_open(&w);
+    WIRE_FOREACH (container, port_mappings, one) {
+        if (one_index >= i->port_count || i->ports[one_index] <= 0 || one->container_port == 0)
+            continue;
+        json_object_open(&w);
+        JSON_KEY_I64(&w, "containerPort", one->container_port);
+        JSON_KEY_STRING(&w, "protocol", one->protocol);
+        JSON_KEY_I64(&w, "port",
+                     maps_port(status, one->published_port) ? one->published_port
+                                                            : i->ports[one_index]);
+        if (one->has_published_port)
+            JSON_KEY_I64(&w, "publishedPort", one->published_port);
+        DOC_KEY_OPTIONAL(&w, "hostIp", one->host_ip);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    i->published = buf_take(&text);
+    instance_keep(i);
 }

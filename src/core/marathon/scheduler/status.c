@@ -13,6 +13,7 @@
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/scheduler/published.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/findings.h"
@@ -256,7 +257,10 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         move(m, i, INSTANCE_STARTING);
         break;
     case TASK(RUNNING):
+        if (i->only_pulls)
+            break; // it serves nothing, and --task_launch_timeout limits it
         take_agent(i, status);
+        published_take_status(i, status);
         take_addresses(i, status);
         take_start(i, status);
         health_note_image(i, status); // before it could count as ready

@@ -16,6 +16,7 @@
 #include "marathon/instances/owner.h"
 #include "model/bridge.h"
 #include "model/image_report.h"
+#include "model/published_port.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
@@ -212,6 +213,8 @@ static Mesos__V1__NetworkInfo *make_network(const struct launch *l,
         const char *protocols[2];
         bool is_here = l->instance->ports[at] > 0 && is_in_network(&spec->ports[at], network);
         size_t count = is_here ? protocols_of(&spec->ports[at], protocols) : 0;
+        if (is_here && spec->ports[at].is_local)
+            published_mark_local(info, (uint32_t)l->instance->ports[at], arena);
         for (size_t p = 0; p < count; p++) {
             Mesos__V1__NetworkInfo__PortMapping *mapping = WIRE_NEW(
                 arena, Mesos__V1__NetworkInfo__PortMapping, mesos__v1__network_info__port_mapping);

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/published_port.h"
 #include "wire/wire.h"
 
 #define MESOS_KEY "org.apache.mesos"
@@ -243,6 +244,8 @@ static struct json_tree *make_mappings(const Mesos__V1__NetworkInfo *info, struc
         json_object_open(&w);
         json_key_u64(&w, "hostPort", mapping->host_port);
         json_key_u64(&w, "containerPort", mapping->container_port);
+        if (published_is_local(info, mapping->host_port))
+            json_key_string(&w, "hostIP", "127.0.0.1");
         json_key_string(&w, "protocol", text_lower(protocol));
         json_object_close(&w);
     }

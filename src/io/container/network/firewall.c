@@ -2,6 +2,7 @@
 
 #include "container/network/firewall.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include "container/network/cni_run.h"
 #include "container/order.h"
 #include "env/program.h"
+#include "model/published_port.h"
 
 #define PROGRAM "iptables-restore"
 #define DEVICE "mesos-bridge"
@@ -95,8 +97,21 @@ int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct
 
 // ---- inside a container's namespace ----
 
-static int put_closing_rules(const char *interface, const Mesos__V1__NetworkInfo *info,
-                             struct buf *out, struct error *err)
+// Connections to the node's 127.0.0.1 come from the bridge, which has its subnet's first address.
+static void put_bridge_as_source(const char *address, struct buf *out)
+{
+    char text[INET_ADDRSTRLEN];
+    struct in_addr ip = {0};
+    int size = (int)strcspn(address, "/");
+    unsigned long prefix = address[size] == '/' ? strtoul(address + size + 1, NULL, 10) : 0;
+    text_format(text, sizeof(text), "%.*s", size, address);
+    if (inet_pton(AF_INET, text, &ip) == 1 && prefix > 0 && prefix < 32)
+        ip.s_addr = htonl((ntohl(ip.s_addr) & UINT32_MAX << (32 - prefix)) + 1);
+    buf_printf(out, " -s %s", inet_ntop(AF_INET, &ip, text, sizeof(text)));
+}
+
+static int put_closing_rules(const char *interface, const char *address,
+                             const Mesos__V1__NetworkInfo *info, struct buf *out, struct error *err)
 {
     buf_printf(out, "INPUT -i %s -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\n",
                interface);
@@ -106,8 +121,10 @@ static int put_closing_rules(const char *interface, const Mesos__V1__NetworkInfo
         text_lower(protocol);
         if (protocol[strspn(protocol, "abcdefghijklmnopqrstuvwxyz")] != '\0')
             return error_set(err, -EINVAL, "'%.20s' is no protocol", protocol);
-        buf_printf(out, "INPUT -i %s -p %s --dport %u -j ACCEPT\n", interface, protocol,
-                   one->container_port);
+        buf_printf(out, "INPUT -i %s -p %s --dport %u", interface, protocol, one->container_port);
+        if (published_is_local(info, one->host_port))
+            put_bridge_as_source(address, out);
+        buf_puts(out, " -j ACCEPT\n");
     }
     buf_printf(out, "INPUT -i %s -p tcp -j REJECT --reject-with tcp-reset\n", interface);
     buf_printf(out, "INPUT -i %s -j REJECT\n", interface);
@@ -124,11 +141,11 @@ static int disable_ipv6(const char *interface, struct error *err)
 }
 
 int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char *interface,
-                   const Mesos__V1__NetworkInfo *info, struct error *err)
+                   const char *address, const Mesos__V1__NetworkInfo *info, struct error *err)
 {
     AUTO_BUF struct buf rules = BUF_INIT;
     AUTO_CLOSE int home = -1;
-    int r = put_closing_rules(interface, info, &rules, err);
+    int r = put_closing_rules(interface, address, info, &rules, err);
     if (r < 0 || (r = network_enter_path(ns, &home, err)) < 0)
         return r;
     r = disable_ipv6(interface, err);

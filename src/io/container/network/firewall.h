@@ -23,6 +23,6 @@ int firewall_add(const Meseta__NetworkOrder *order, const char *rules, struct er
 int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
 
 // Admits on `interface` of the namespace `ns` only replies, and connections to the ports that
-// `info` maps. It blocks.
+// `info` maps. `address` is the interface's, with its prefix length. It blocks.
 int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char *interface,
-                   const Mesos__V1__NetworkInfo *info, struct error *err);
+                   const char *address, const Mesos__V1__NetworkInfo *info, struct error *err);

@@ -24,6 +24,7 @@
 #include "container/network/cni_run.h"
 #include "container/network/firewall.h"
 #include "container/network/port_hold.h"
+#include "container/network/repair.h"
 #include "model/bridge.h"
 #include "wire/wire.h"
 
@@ -216,6 +217,12 @@ static int check_ports(const Mesos__V1__NetworkInfo *info, struct error *err)
     return 0;
 }
 
+static const char *find_first_address(const Meseta__CniResult *result)
+{
+    const char *address = result != NULL && result->n_ips > 0 ? result->ips[0]->address : NULL;
+    return address != NULL ? address : "";
+}
+
 // Joins one network, and puts the container's addresses into `info`.
 static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns,
                 Mesos__V1__NetworkInfo *info, struct network_names *names, struct arena *arena,
@@ -243,7 +250,7 @@ static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns
     if (r == 0)
         r = call_plugins(&j, err);
     if (r == 0 && order->is_closed && bridge_is_named(info))
-        r = firewall_close(order, ns, j.interface, info, err);
+        r = firewall_close(order, ns, j.interface, find_first_address(j.result), info, err);
     if (r != 0) {
         return r == -ENOENT && j.network == NULL
                    ? r
@@ -366,6 +373,7 @@ static int leave(const Meseta__NetworkOrder *order, const char *folder, const ch
     AUTO_FREE char *result = read_kept(inner, "network.info", CNI_ANSWER_SIZE_MAX);
     AUTO_FREE char *rules = read_kept(inner, "firewall", KEPT_SIZE_MAX);
     struct cni_network *network;
+    network_undo_repair(order, inner);
     int r = rules != NULL ? firewall_delete(order, rules, err) : 0;
     if (config == NULL)
         return r;

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "container/container.h"
 #include "container/features/resolver.h"
+#include "container/network/port_aliases.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
 
@@ -213,8 +214,7 @@ void containerizer_end_mappings(struct containerizer *c, const Mesos__V1__Value_
 
 // ---- mesos-network ----
 
-// Logs mesos-network's lines by their level. The last error goes to `err`.
-static void take_lines(const char *errors, struct error *err)
+void networks_take_lines(const char *errors, struct error *err)
 {
     AUTO_FREE char *lines = mem_strdup(errors);
     char *save = NULL;
@@ -242,7 +242,7 @@ static void on_attached(struct container_network *network, const struct program_
     struct container *container = network->container;
     struct error err = {.text = "mesos-network has ended"};
     network->state = NETWORK_ATTACHED;
-    take_lines(result->errors, &err);
+    networks_take_lines(result->errors, &err);
     if (container->state == CONTAINER_DESTROYING)
         return;
     if (result->end != PROGRAM_SUCCEEDED) {
@@ -258,7 +258,7 @@ static void on_detached(struct container_network *network, const char *errors)
 {
     struct error err = {0};
     network->state = NETWORK_LEFT;
-    take_lines(errors, &err);
+    networks_take_lines(errors, &err);
     if (err.code != 0) {
         log_error(
             "Container %s did not leave its networks in good order, which is tried again when "
@@ -306,7 +306,8 @@ static void put_order(const struct container_network *network, struct buf *out)
         arena_calloc(arena, info != NULL ? info->n_network_infos + 1 : 1, sizeof(*order.networks));
     for (size_t i = 0; info != NULL && i < info->n_network_infos; i++)
         if (info->network_infos[i]->name != NULL)
-            order.networks[order.n_networks++] = info->network_infos[i];
+            order.networks[order.n_networks++] =
+                port_aliases_apply(networks->aliases, info->network_infos[i], arena);
     // An executor without a domain socket must be able to reach the agent from its network.
     if (order.n_networks > 0 && variables_get(environment, "MESOS_DOMAIN_SOCKET") == NULL)
         order.agent = arena_strdup(arena, variables_get(environment, "MESOS_AGENT_ENDPOINT"));

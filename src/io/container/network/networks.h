@@ -21,7 +21,8 @@ struct networks {
     char *runtime_folder, *lasting_folder;
     const char *folder; // the one for new containers, by --network_cni_root_dir_persist
     struct arena *arena;
-    const Meseta__ContainerDns *dns; // --default_container_dns; or NULL
+    const Meseta__ContainerDns *dns;    // --default_container_dns; or NULL
+    const struct port_aliases *aliases; // or NULL
     // Running programs. They are limited, because plugins wait for each other and have a timeout.
     size_t joining, leaving;
     struct list waiting; // container_network.link; waiting to join
@@ -62,5 +63,7 @@ const struct container_network *container_find_network(const struct container *c
 // Steps of the isolator network/cni.
 int container_join_networks(struct container *container, struct error *err);
 int container_leave_networks(struct container *container, struct error *err);
+// Logs mesos-network's lines by their level. The last error goes to `err`.
+void networks_take_lines(const char *errors, struct error *err);
 // Fails with -ENOENT if the directory of --network_cni_config_dir is missing.
 int networks_find_configs(struct containerizer *c, struct error *err);

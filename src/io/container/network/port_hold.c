@@ -22,7 +22,7 @@ static bool bind_any(int fd, int family, int port, bool is_udp)
 {
     const struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     const struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = v4.sin_port};
-    if (!set(fd, SOL_SOCKET, SO_REUSEPORT, 1) || !set(fd, SOL_SOCKET, SO_REUSEADDR, !is_udp))
+    if (!set(fd, SOL_SOCKET, SO_REUSEADDR, !is_udp))
         return false;
     bool is_bound = family == AF_INET ? bind(fd, (const struct sockaddr *)&v4, sizeof(v4)) == 0
                                       : set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1) &&
@@ -38,7 +38,7 @@ static int open_bound(int family, int port, bool is_udp)
     int fd = socket(family, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    if (bind_any(fd, family, port, is_udp))
+    if (set(fd, SOL_SOCKET, SO_REUSEPORT, 1) && bind_any(fd, family, port, is_udp))
         return fd;
     int r = -errno;
     close(fd);
@@ -69,4 +69,20 @@ int port_hold(int port, bool is_udp, int ret_fds[PORT_HOLD_SOCKETS])
         r = port_hold_now(port, is_udp, ret_fds);
     }
     return r;
+}
+
+static bool can_bind_alone(int family, int port, bool is_udp)
+{
+    int fd = socket(family, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return errno == EAFNOSUPPORT;
+    bool is_bound = bind_any(fd, family, port, is_udp);
+    close(fd);
+    return is_bound;
+}
+
+bool port_is_unused(int port)
+{
+    return can_bind_alone(AF_INET, port, false) && can_bind_alone(AF_INET, port, true) &&
+           can_bind_alone(AF_INET6, port, false) && can_bind_alone(AF_INET6, port, true);
 }

@@ -14,3 +14,5 @@ enum { PORT_HOLD_SOCKETS = 2 };
 int port_hold_now(int port, bool is_udp, int ret_fds[PORT_HOLD_SOCKETS]);
 // The same, but waits up to five seconds, since the port's last program may still be ending.
 int port_hold(int port, bool is_udp, int ret_fds[PORT_HOLD_SOCKETS]);
+// Whether no socket has the port, for TCP or UDP. A hold can succeed beside a program of root.
+bool port_is_unused(int port);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps a list of ports bound (port_hold.h), for TCP and UDP. A list has a number in each line.
+// Keeps a list of ports bound (port_hold.h), for TCP and UDP. A list has a number in each line, and
+// ends before the first line without a number.
 
 #pragma once
 

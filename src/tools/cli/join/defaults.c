@@ -31,6 +31,9 @@ const struct cluster_default cluster_defaults[] = {
     {"agent", "private_job_shm", "true",
      .effect = "Each new job gets an empty /dev/shm, which is freed when the job ends. Jobs that "
                "pass files to each other there need MESOS_PRIVATE_SHM=0."},
+    {"agent", "publishable_ports", "[1024-9999,20001-29999,32768-55999]",
+     .effect = "Any user's app can publish one of these ports, if its node does not use the port. "
+               "Rules of ufw for incoming ports do not close it."},
     {"agent", "dns_port", TEXT_OF(DEFAULT_DNS_PORT), .risk = DEFAULT_TAKES_DNS_PORT,
      .effect = "Nodes run dnsmasq, and ask the masters at this port. New instances of apps get "
                "their own /etc/resolv.conf, so the node no longer sees what they mount."},

@@ -12,6 +12,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_app.h"
+#include "cli/service/cli_ports.h"
 
 enum { LIST_QUESTIONS_MAX = 20 }; // for single apps, in one `app list`
 
@@ -238,34 +239,6 @@ static const struct json_tree *volumes_of(const struct json_tree *app)
     return json_tree_get(json_tree_get(app, "container"), "volumes");
 }
 
-// Tells where the first instances' mapped ports are reached. The table of tasks has the others.
-static void put_mappings(struct cli *cli, const struct json_tree *app)
-{
-    enum { SHOWN_MAX = 3 };
-    const char *since = json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
-    size_t index = 0; // in a task's ports
-    JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "portMappings"), mapping) {
-        if (!json_tree_has(mapping, "hostPort"))
-            continue;
-        AUTO_BUF struct buf places = BUF_INIT;
-        size_t count = 0;
-        JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task) {
-            const struct json_tree *port = json_tree_get(task, "ports")->first;
-            for (size_t i = 0; port != NULL && i < index; i++)
-                port = port->next;
-            if (port != NULL && strcmp(json_tree_text(task, "version"), since) >= 0 &&
-                count++ < SHOWN_MAX)
-                buf_printf(&places, "%s%s:%s", count > 1 ? ", " : "", json_tree_text(task, "host"),
-                           port->text);
-        }
-        index++;
-        double inner = json_tree_number(mapping, "containerPort");
-        if (count > 0 && inner > 0)
-            cli_fieldf(cli, "Mapped port", "%.0f at %s%s", inner, places.data,
-                       count > SHOWN_MAX ? ", ..." : "");
-    }
-}
-
 static void put_image(struct cli *cli, const struct json_tree *app)
 {
     const struct json_tree *container = json_tree_get(app, "container");
@@ -275,7 +248,7 @@ static void put_image(struct cli *cli, const struct json_tree *app)
     cli_field(cli, "Digest", json_tree_text(json_tree_get(app, "versionInfo"), "imageDigest"));
     if (json_tree_get(app, "deployments")->count == 0) // otherwise the change tells it
         cli_field(cli, "Pull", cli_app_tell_pull(cli, app));
-    put_mappings(cli, app);
+    cli_put_port_fields(cli, app);
 }
 
 static int run_app_info(struct cli *cli, struct error *err)

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/apps/prepull.h"
+
+#include "base/log.h"
+#include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
+#include "marathon/instances/digests.h"
+#include "marathon/instances/queue.h"
+#include "marathon/scheduler/placing.h"
+#include "model/resources.h"
+
+#define TASK_CPUS 0.01
+
+enum {
+    TASK_MEM_MB = 16,
+    OWN_NODE_MS = 3000,  // then any node may check the image
+    ANY_NODE_MS = 20000, // then the cluster is full, and only the old instance can make room
+};
+
+// Returns a running instance that the update would stop for an unknown image, or NULL.
+static const struct instance *find_endangered(const struct app *app)
+{
+    const struct version *next = &app->current;
+    if (deployed(app)->plan != PLAN_RESTART || !runtime_is_oci(next->definition->container) ||
+        next->spec.is_daemon || next->spec.instances == 0 ||
+        (next->spec.maximum_over > 0 && next->spec.minimum_health >= 1))
+        return NULL;
+    if (app_digest(app, next->configured_at) != NULL ||
+        deployed(app)->unpulled == next->configured_at)
+        return NULL;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (i->state != INSTANCE_RUNNING || i->is_stopping || !instance_is_outdated(i))
+            continue;
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        const struct kept_version *kept = app_version_at(app, i->version);
+        const Marathon__App *former = app_parse(WIRE_GET(kept, text), arena);
+        const Marathon__Docker *docker = WIRE_GET(WIRE_GET(former, container), docker);
+        const char *image = next->definition->container->docker->image;
+        return text_is_equal(WIRE_GET(docker, image), image) ? NULL : i;
+    }
+    return NULL;
+}
+
+static bool is_pulling(const struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->only_pulls && !i->is_killing)
+            return true;
+    return false;
+}
+
+static int64_t find_waited_ms(const struct app *app)
+{
+    return marathon_now_ms(app->marathon) - app->waiting_since;
+}
+
+// Keeps the app in the queue, although no instance waits. Returns false if that has taken too long.
+static bool await_offer(struct app *app)
+{
+    queue_enter(app);
+    if (find_waited_ms(app) < ANY_NODE_MS || app->scheduled_count > 0)
+        return true;
+    log_info("App %s is updated without a check of its image, since no node has room", app->id);
+    deployed(app)->unpulled = app->current.configured_at;
+    queue_leave(app);
+    return false;
+}
+
+bool prepull_settle(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    if (app->stopping_count > 0) {
+        LIST_FOREACH (&app->instances, struct instance, in_app, i)
+            if (i->only_pulls && (deployed(app)->plan != PLAN_RESTART || instance_is_outdated(i)))
+                instance_kill(m, i, true);
+        if (is_pulling(app))
+            return true;
+    }
+    bool is_due = find_endangered(app) != NULL;
+    if (is_due && !app_is_delayed(app)) { // the end of a delay touches the app
+        app_wake(app, m->now.mono + NS_PER_S);
+        if (m->is_subscribed && !app_is_barred(app))
+            return await_offer(app);
+    }
+    if (app->scheduled_count == 0)
+        queue_leave(app);
+    return is_due;
+}
+
+// ---- the task ----
+
+static void define_task(const struct version *next, struct version *ret_version)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *app = next->definition;
+    Marathon__Network network = MARATHON__NETWORK__INIT;
+    network.mode = TEXT(next->spec.mode == NETWORK_BRIDGE ? "container/bridge" : "host");
+    Marathon__Container container = MARATHON__CONTAINER__INIT;
+    container.runtime = app->container->runtime;
+    container.docker = app->container->docker;
+    container.entrypoint = (char *[]){TEXT("true")};
+    container.n_entrypoint = 1;
+    Marathon__App task = MARATHON__APP__INIT;
+    task.id = app->id;
+    task.user = app->user;
+    task.role = app->role;
+    task.upgrade_strategy = app->upgrade_strategy;
+    task.unreachable_strategy = app->unreachable_strategy;
+    task.container = &container;
+    task.networks = (Marathon__Network *[]){&network};
+    task.n_networks = 1;
+    WIRE_SET(&task, cpus, TASK_CPUS);
+    WIRE_SET(&task, mem, TASK_MEM_MB);
+    WIRE_SHARE(&task, constraints, app, constraints);
+    WIRE_SHARE(&task, secrets, app, secrets); // for `pullConfig`
+    if (definition_maker(app) != NULL)
+        maker_set(arena, &task.labels, &task.n_labels, definition_maker(app));
+    *ret_version = (struct version){.time = next->time, .configured_at = next->configured_at};
+    version_define(ret_version, &task);
+}
+
+static struct offer *choose_offer(struct placing *p, const char *agent_id)
+{
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
+        if (strcmp(o->offer->agent_id->value, agent_id) == 0 && placing_may_take(p, o) &&
+            placing_look(p, o) == WHY_NOT)
+            return o;
+    return find_waited_ms(p->app) >= OWN_NODE_MS ? placing_choose(p) : NULL;
+}
+
+static void launch(struct placing *p, struct offer *o)
+{
+    struct instance *i = instance_add(p->app);
+    i->only_pulls = i->is_stopping = true;
+    p->app->stopping_count++;
+    AUTO_RESOURCES struct resources *found = placing_take(p, i, o);
+    if (found != NULL)
+        placing_start(p, i, o, found);
+    else
+        instance_remove(p->marathon, i);
+}
+
+void prepull_place(struct app *app)
+{
+    const struct instance *old = find_endangered(app);
+    struct version version;
+    struct placing p;
+    if (old == NULL || is_pulling(app))
+        return;
+    define_task(&app->current, &version);
+    placing_begin(&p, app, &version);
+    struct offer *o = choose_offer(&p, old->agent_id);
+    if (o != NULL)
+        launch(&p, o);
+    placing_end(&p);
+    version_clear(&version);
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Some updates stop an instance before its successor starts, as with a volume or a published port.
+// If such an update names another image, a small task pulls that image first. So a mistyped tag
+// stops nothing, and the app is not down during the pull.
+//
+// The task has no volumes, ports or variables, and runs `true`. Its instance is stopping from the
+// start, so it never counts as alive. Its result is the image's digest (instances/digests.h).
+
+#pragma once
+
+#include "marathon/apps/deployed.h"
+
+// Call whenever the app is settled. Returns whether its update must wait for the pull.
+bool prepull_settle(struct app *app);
+void prepull_place(struct app *app); // launches the task, if it is due and an offer fits

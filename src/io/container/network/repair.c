@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A container is whole if a rule masquerades its address. A repair adds that rule last.
+
+#include "container/network/repair.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "container/network/cni_result.h"
+#include "container/network/cni_run.h"
+#include "container/network/firewall.h"
+#include "container/order.h"
+#include "env/program.h"
+#include "model/bridge.h"
+
+#define INTERFACE "eth0"
+#define INNER BRIDGE_NETWORK "/" INTERFACE
+#define MARK_FILE "masqueraded" // has the address for which a repair has added the rule
+
+enum { TEXT_SIZE_MAX = 64 << 20 };
+
+struct repair {
+    const Meseta__NetworkOrder *order;
+    struct arena *arena;
+    const char *listing; // the output of the last iptables
+};
+
+static const char *read_saved(struct arena *arena, const char *directory, const char *name)
+{
+    AUTO_FREE char *text = NULL;
+    (void)file_read(arena_printf(arena, "%s/%s", directory, name), TEXT_SIZE_MAX, &text, NULL,
+                    NULL);
+    return arena_strdup(arena, text);
+}
+
+// Applies `action` to the rule for `address`, or without an address to its chain.
+static int run_iptables(struct repair *repair, const char *action, const char *address,
+                        struct error *err)
+{
+    const char *path = getenv("PATH");
+    AUTO_FREE char *file = cni_find_program(path != NULL ? path : ORDER_PATH_DEFAULT, "iptables");
+    if (file == NULL)
+        return error_set(err, -ENOENT, "There is no iptables in the agent's PATH");
+    const struct program_order program = {
+        .arguments = (const char *[]){file, "--wait", "-t", "nat", action, "POSTROUTING",
+                                      address != NULL ? "-s" : NULL, address, "!", "-o",
+                                      BRIDGE_NETWORK, "-j", "MASQUERADE", NULL},
+        .timeout_ns = repair->order->patience_ms * NS_PER_MS + 1,
+        .output_size_max = TEXT_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    int r = program_run(&program, &result, err);
+    if (r < 0)
+        return r;
+    repair->listing = arena_strdup(repair->arena, result.output);
+    return result.end == PROGRAM_SUCCEEDED
+               ? 0
+               : error_set(err, -EIO, "iptables has failed: %s", text_trim(result.errors));
+}
+
+static bool is_listed(const struct repair *repair, const char *address)
+{
+    return strstr(repair->listing, arena_printf(repair->arena, " -s %s/32 ", address)) != NULL;
+}
+
+static const char *find_address(const char *answer, struct arena *arena)
+{
+    Mesos__V1__NetworkInfo info = MESOS__V1__NETWORK_INFO__INIT;
+    Meseta__CniResult *result;
+    if (answer != NULL && cni_result_read(answer, strlen(answer), arena, &result, NULL) == 0)
+        cni_result_take_addresses(result, &info, arena);
+    return info.n_ip_addresses > 0 ? info.ip_addresses[0]->ip_address : NULL;
+}
+
+// Unlike the plugin `bridge`, `portmap` can be called again.
+static int map_ports(const struct repair *repair, const char *id, const char *directory,
+                     const char *answer, struct error *err)
+{
+    const char *config = read_saved(repair->arena, directory, BRIDGE_NETWORK "/network.conf");
+    struct cni_network *network;
+    if (config == NULL)
+        return 0;
+    int r = cni_config_read(config, strlen(config), repair->arena, &network, err);
+    for (size_t i = 0; r == 0 && i < network->count; i++) {
+        AUTO_BUF struct buf output = BUF_INIT;
+        const struct cni_call call = {
+            .command = "ADD",
+            .container_id = id,
+            .ns = arena_printf(repair->arena, "%s/ns", directory),
+            .interface = INTERFACE,
+            .path = repair->order->plugins_dir,
+            .patience_ms = repair->order->patience_ms,
+        };
+        if (strcmp(network->plugins[i].type, "portmap") == 0)
+            r = cni_run(&call, &network->plugins[i], answer, &output, err);
+    }
+    return r;
+}
+
+static int repair_container(struct repair *repair, const char *id, struct error *err)
+{
+    struct arena *arena = repair->arena;
+    const char *directory = arena_printf(arena, "%s/%s", repair->order->folder, id);
+    AUTO_CLOSE int lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0 || faccessat(lock, "ns", F_OK, 0) < 0)
+        return 0; // it is joining or leaving
+    const char *rules = read_saved(arena, directory, INNER "/firewall");
+    const char *answer = read_saved(arena, directory, INNER "/network.info");
+    const char *address = rules != NULL ? find_address(answer, arena) : NULL;
+    if (address == NULL || is_listed(repair, address))
+        return 0;
+    int r = run_iptables(repair, "-S", NULL, err); // a listing from before the lock proves nothing
+    if (r < 0 || is_listed(repair, address))
+        return r;
+    if (firewall_delete(repair->order, rules, NULL) == 0)
+        (void)firewall_add(repair->order, rules, NULL); // as at its start, most nodes need none
+    r = map_ports(repair, id, directory, answer, err);
+    if (r == 0)
+        r = file_write(arena_printf(arena, "%s/" INNER "/" MARK_FILE, directory), address,
+                       strlen(address), err);
+    if (r == 0)
+        r = run_iptables(repair, "-A", address, err);
+    if (r == 0)
+        log_info("Restored the firewall rules of container %s", id);
+    return r;
+}
+
+int network_repair(const Meseta__NetworkOrder *order, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct repair repair = {.order = order, .arena = arena, .listing = ""};
+    DIR *all = opendir(order->folder);
+    int r = 0;
+    if (all == NULL)
+        return 0;
+    for (struct dirent *entry; (entry = readdir(all)) != NULL;)
+        if (entry->d_name[0] != '.' && repair_container(&repair, entry->d_name, err) != 0)
+            r = -EIO;
+    closedir(all);
+    return r;
+}
+
+void network_undo_repair(const Meseta__NetworkOrder *order, const char *directory)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *address = read_saved(arena, directory, MARK_FILE);
+    if (address != NULL) // after another flush, the rule is gone already
+        (void)run_iptables(&(struct repair){.order = order, .arena = arena}, "-D", address, NULL);
+}
