@@ -268,5 +268,7 @@ int main(int argc, char **argv)
     mem_free(words);
     if (r < 0)
         say("%s", err.text);
+    if (r == -EACCES && is_of_agent)
+        return EX_NOPERM;
     return r == -EHOSTDOWN && is_of_agent ? EX_TEMPFAIL : r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

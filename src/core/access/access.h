@@ -63,6 +63,7 @@ enum access_table {
     ACCESS_ENROLLED,
     ACCESS_SETTINGS,
     ACCESS_PROJECTS,
+    ACCESS_SECRETS,
     ACCESS_TABLE_COUNT,
 };
 // The table's messages by their keys.

@@ -16,6 +16,7 @@
 #include "model/gpu_share.h"
 #include "model/project.h"
 #include "model/resources.h"
+#include "model/stored_secret.h"
 #include "model/task_start.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
@@ -34,6 +35,8 @@ struct run {
     bool expects_executor;                // the master expects an executor that already runs
     Meseta__Link__IdRange *const *ranges; // that the master wrote into the launch
     size_t range_count;
+    Meseta__Link__Secret *const *secrets; // go into no checkpoint
+    size_t secret_count;
 };
 
 static void drop_tasks(const struct run *run, struct agent_framework *framework,
@@ -147,6 +150,25 @@ static const char *user_of(const Mesos__V1__ExecutorInfo *executor,
     return command != NULL && command->user != NULL ? command->user : framework->user;
 }
 
+static void copy_secrets(const struct run *run, struct container_spec *spec)
+{
+    if (run->secret_count == 0)
+        return;
+    struct stored_secret *copies = arena_calloc(spec->arena, run->secret_count, sizeof(*copies));
+    for (size_t i = 0; i < run->secret_count; i++) {
+        const Meseta__Link__Secret *one = run->secrets[i];
+        char *data = arena_zalloc(spec->arena, one->value.len + 1);
+        if (one->value.len > 0)
+            memcpy(data, one->value.data, one->value.len);
+        copies[i] = (struct stored_secret){.owner = arena_strdup(spec->arena, one->owner),
+                                           .name = arena_strdup(spec->arena, one->name),
+                                           .data = data,
+                                           .size = one->value.len};
+    }
+    spec->secrets = copies;
+    spec->secret_count = run->secret_count;
+}
+
 // Launches the executor's container. Call after its first tasks are queued, since it gets their
 // resources too.
 static void launch_container(const struct run *run, struct agent_executor *executor)
@@ -167,6 +189,7 @@ static void launch_container(const struct run *run, struct agent_executor *execu
                                             (long long)gpu_share_read_label(task->info->labels).id,
                                             executor->framework->id);
     }
+    copy_secrets(run, spec);
     agent_early_ask(executor, spec);
     struct error err;
     agent_executor_arm_registration(executor, run->now);
@@ -561,6 +584,8 @@ void agent_run_task(struct agent *agent, const Meseta__Link__ToAgent__RunTask *m
     struct run run = {.agent = agent, .now = now, .arena = arena, .task_count = 1};
     run.ranges = message->id_ranges;
     run.range_count = message->n_id_ranges;
+    run.secrets = message->secrets;
+    run.secret_count = message->n_secrets;
     if (message->has_launch_executor) {
         run.books_executor = message->launch_executor;
         run.expects_executor = !message->launch_executor;
@@ -623,6 +648,8 @@ void agent_run_task_group(struct agent *agent, const Meseta__Link__ToAgent__RunT
         .expects_executor = !message->launch_executor,
         .ranges = message->id_ranges,
         .range_count = message->n_id_ranges,
+        .secrets = message->secrets,
+        .secret_count = message->n_secrets,
     };
     Mesos__V1__ExecutorInfo *executor =
         WIRE_COPY(arena, Mesos__V1__ExecutorInfo, message->executor_info);

@@ -23,6 +23,7 @@
 #include "base/text.h"
 #include "model/bridge.h"
 #include "model/published_port.h"
+#include "model/stored_secret.h"
 
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
 #define RLIMIT(name) MESOS__V1__RLIMIT_INFO__RLIMIT__TYPE__RLMT_##name
@@ -30,13 +31,15 @@
 enum { OPEN_FILES_MAX = 524288 };  // the hard limit that systemd gives to a login
 enum { MAPPING_COUNT_MAX = 2000 }; // an app's most ports, each with two protocols
 
-// The agent resolves a reference with its own rights, whoever asks.
+// The agent resolves a reference with its own rights, whoever asks. A stored secret is
+// always that of the task's user.
 static const char *find_in_secret(const Mesos__V1__Secret *secret)
 {
-    if (secret == NULL)
+    if (secret == NULL || stored_secret_name(secret) != NULL)
         return NULL;
     if (secret->type != MESOS__V1__SECRET__TYPE__VALUE || secret->reference != NULL)
-        return "a secret by reference";
+        return "a secret by reference to a node's resolver (use `mesos secret set`, and no "
+               "`secrets`)";
     return NULL;
 }
 

@@ -14,6 +14,7 @@
 #include "master/gpu_shares.h"
 #include "master/id_ranges.h"
 #include "master/internal.h"
+#include "master/launch_secrets.h"
 #include "master/member_limits.h"
 #include "model/causes.h"
 #include "model/check_kind.h"
@@ -222,9 +223,12 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         return;
     }
     struct launch_ranges ranges;
+    struct launch_secrets secrets = {0};
     why = master_ids_assign(f, a, &info, 1, info->executor, &ranges);
     if (why == NULL)
         why = master_check_link_room(c);
+    if (why == NULL)
+        why = master_find_secrets(c, &info, 1, info->executor, &secrets);
     if (why != NULL || validate_launch(c, info, wanted, &executor, &why) < 0) {
         master_refuse_task(f, info, STATE(ERROR), REASON(TASK_INVALID), why);
         return;
@@ -259,6 +263,8 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         master_list_members(f, &info, 1, info->executor, &message->run_task->members);
     message->run_task->id_ranges = ranges.all;
     message->run_task->n_id_ranges = ranges.count;
+    message->run_task->secrets = secrets.all;
+    message->run_task->n_secrets = secrets.count;
     log_info("Launching task %s of framework %s on agent %s", t->id, f->id, a->id);
     master_ids_send_launch(a, &ranges, message);
 }

@@ -532,6 +532,7 @@ struct accepting {
     bool has_converted;        // an operation has changed resources
     struct resources *shared;  // shared volumes; any number of tasks may use them
     size_t launch_count;       // messages to the agent, each with the FrameworkInfo
+    size_t secrets_size;       // of the stored secrets in these messages
 };
 // Returns why the agent's link cannot take one more launch from this ACCEPT, or NULL.
 const char *master_check_link_room(const struct accepting *c);

@@ -5,6 +5,7 @@
 
 #include "master/id_ranges.h"
 #include "master/internal.h"
+#include "master/launch_secrets.h"
 #include "master/member_limits.h"
 
 enum { GROUP_SIZE_MAX = 64 * 1024 * 1024 };
@@ -51,6 +52,23 @@ static void complete_group(struct framework *f, Mesos__V1__TaskGroupInfo *group,
     }
 }
 
+static void add_tasks(struct accepting *c, Mesos__V1__TaskGroupInfo *group,
+                      struct resources **amounts)
+{
+    struct framework *f = c->framework;
+    struct master *m = f->master;
+    for (size_t i = 0; i < group->n_tasks; i++) {
+        Mesos__V1__TaskInfo *info = group->tasks[i];
+        master_take_consumed(c, amounts[i]);
+        master_framework_note_task(f, info); // which names the executor
+        info->n_resources =
+            resources_to_proto(amounts[i], m->scratch, RESOURCES_NEW_FORM, true, &info->resources);
+        Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
+        master_orders_task_launched(
+            master_task_add(c->agent, f, task, task_details_take(task, m->scratch), amounts[i]));
+    }
+}
+
 void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__LaunchGroup *operation)
 {
     struct framework *f = c->framework;
@@ -76,9 +94,12 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
         return;
     }
     struct launch_ranges ranges;
+    struct launch_secrets secrets = {0};
     why = master_ids_assign(f, a, group->tasks, group->n_tasks, executor, &ranges);
     if (why == NULL)
         why = master_check_link_room(c);
+    if (why == NULL)
+        why = master_find_secrets(c, group->tasks, group->n_tasks, executor, &secrets);
     if (why != NULL || check_copies(m, group->n_tasks, executor, &why) < 0 ||
         master_validate_group(f, a, group, executor, available, &amounts, &own, &why) < 0) {
         refuse_group(f, group, REASON(TASK_GROUP_INVALID), why);
@@ -91,16 +112,7 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
         master_take_consumed(c, own);
         master_executor_add(a, f, executor, instance, own);
     }
-    for (size_t i = 0; i < group->n_tasks; i++) {
-        Mesos__V1__TaskInfo *info = group->tasks[i];
-        master_take_consumed(c, amounts[i]);
-        master_framework_note_task(f, info); // which names the executor
-        info->n_resources =
-            resources_to_proto(amounts[i], m->scratch, RESOURCES_NEW_FORM, true, &info->resources);
-        Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
-        master_orders_task_launched(
-            master_task_add(a, f, task, task_details_take(task, m->scratch), amounts[i]));
-    }
+    add_tasks(c, group, amounts);
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(RUN_TASK_GROUP));
     message->run_task_group = WIRE_NEW(m->scratch, Meseta__Link__ToAgent__RunTaskGroup,
                                        meseta__link__to_agent__run_task_group);
@@ -116,6 +128,8 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
         f, group->tasks, group->n_tasks, executor, &message->run_task_group->members);
     message->run_task_group->id_ranges = ranges.all;
     message->run_task_group->n_id_ranges = ranges.count;
+    message->run_task_group->secrets = secrets.all;
+    message->run_task_group->n_secrets = secrets.count;
     log_info("Launching a task group of %zu tasks of framework %s on agent %s, executor %s",
              group->n_tasks, f->id, a->id, executor->executor_id->value);
     master_ids_send_launch(a, &ranges, message);

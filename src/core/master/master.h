@@ -121,6 +121,8 @@ struct master_ops {
     // forget it or has, or it is unreachable and will be forgotten. A task that was taken for lost
     // is reported again with its real end. May be NULL.
     void (*task_ended)(void *ctx, const struct task *task, const char *hostname);
+    // Returns the value of a stored secret (model/stored_secret.h), or NULL. May be NULL.
+    const ProtobufCBinaryData *(*find_secret)(void *ctx, const char *owner, const char *name);
     // During a snapshot (see records.h): `record` is about to change or be freed.
     void (*before_change)(void *ctx, enum master_record kind, void *record);
     // Reports each authorization decision, if options.is_audited is set.

@@ -76,6 +76,9 @@ struct container_spec {
     // The volumes that `info` names by NAMED_VOLUME. Here `target` is the persistence id.
     const struct container_volume *named;
     size_t named_count;
+    // The values that came with the launch (stored_secret.h), also for nested containers.
+    const struct stored_secret *secrets;
+    size_t secret_count;
     bool outlives_agent; // keeps running when the agent exits
     bool is_docker;      // run by the Docker engine; the process only supervises it
     // The process is the executor of one command task. The terminal and the limits apply to that

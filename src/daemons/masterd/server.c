@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "masterd/access/secrets.h"
 #include "masterd/access/secure.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
@@ -520,6 +521,7 @@ static const struct master_ops ops = {
     .name_refusal = name_refusal,
     .notice = notice,
     .task_ended = master_ended_add,
+    .find_secret = master_access_find_secret,
     .before_change = master_answers_before_change,
     .round = note_round,
     .decided = on_decided,

@@ -55,7 +55,7 @@ int container_add_image(struct container *container, const struct container_imag
     return container_add_secret(container, &logins, err);
 }
 
-// Returns the image's own registry logins, in the container's arena; or NULL.
+// Returns the image's own registry logins, or else its owner's stored login, or NULL.
 static const char *find_logins(const struct container *container, const Mesos__V1__Image *wanted)
 {
     for (size_t i = 0; i < container->secret_count; i++) {
@@ -63,7 +63,9 @@ static const char *find_logins(const struct container *container, const Mesos__V
         if (secret->logins_of == wanted)
             return arena_strndup(container->spec->arena, secret->data, secret->size);
     }
-    return NULL;
+    const struct stored_secret *login = container_find_stored_secret(
+        container, stored_login_name(container->spec->arena, wanted->docker->name));
+    return login != NULL ? login->data : NULL;
 }
 
 // Returns the next image that has not been pulled yet, or NULL.
@@ -172,6 +174,18 @@ static bool want_stored_image(struct container *container, const struct error *e
     return true;
 }
 
+// Returns the way out if the registry has refused the pull, and otherwise "".
+static const char *suggest_login(struct container *container, const struct error *err)
+{
+    const struct container_spec *spec = container->spec;
+    const Mesos__V1__Image__Docker *docker = find_missing(container)->wanted->docker;
+    if (err->code != -EACCES || !spec->is_among_strangers || docker->config != NULL)
+        return "";
+    const char *name = stored_login_name(spec->arena, docker->name);
+    return arena_printf(spec->arena, ". For a private image: %s --username=NAME",
+                        stored_secret_command(spec->arena, spec->user, name));
+}
+
 // Queues the container again instead of starting it: many may have waited for the same image.
 static void on_image(struct image_wait *wait, struct image *image, const struct error *err)
 {
@@ -179,10 +193,11 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     CHECK(container->magic == CONTAINER_MAGIC && container->state == CONTAINER_QUEUED);
     if (image == NULL && !want_stored_image(container, err)) {
         AUTO_FREE char *named = mem_printf("image '%s'", container->pulling);
+        const char *way_out = suggest_login(container, err);
         if (strstr(err->text, named) != NULL)
-            container_fail(container, "%s", err->text);
+            container_fail(container, "%s%s", err->text, way_out);
         else
-            container_fail(container, "Failed to pull the %s: %s", named, err->text);
+            container_fail(container, "Failed to pull the %s: %s%s", named, err->text, way_out);
         return;
     }
     env_timer_cancel(container->owner->env, &container->pull_timer);

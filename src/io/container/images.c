@@ -434,6 +434,8 @@ static bool take_end(struct progress *progress, const struct program_result *res
     take_lines(progress, result->errors, is_done ? NULL : err);
     if (!is_done && WIFEXITED(result->status) && WEXITSTATUS(result->status) == EX_TEMPFAIL)
         err->code = -EHOSTDOWN; // as from image_pull
+    if (!is_done && WIFEXITED(result->status) && WEXITSTATUS(result->status) == EX_NOPERM)
+        err->code = -EACCES;
     return is_done;
 }
 

@@ -28,7 +28,8 @@ int container_add_secret(struct container *container, const struct container_sec
                          struct error *err)
 {
     bool is_reference = secret->from->type != MESOS__V1__SECRET__TYPE__VALUE;
-    if (is_reference && container->owner->options.secret_resolver == NULL) {
+    if (is_reference && stored_secret_name(secret->from) == NULL &&
+        container->owner->options.secret_resolver == NULL) {
         return error_set(err, -ENOTSUP,
                          "The secret '%s' is a reference, and this agent has no --secret_resolver",
                          secret->from->reference->name);
@@ -137,10 +138,50 @@ static void look_up(struct container *container, const struct container_secret *
         container_fail(container, "--secret_resolver did not start: %s", err.text);
 }
 
+// ---- stored secrets ----
+
+const struct stored_secret *container_find_stored_secret(const struct container *container,
+                                                         const char *name)
+{
+    const char *user = container->spec->user; // It is NULL if the agent does not switch users.
+    while (container->parent != NULL)
+        container = container->parent;
+    for (size_t i = 0; i < container->spec->secret_count; i++) {
+        const struct stored_secret *one = &container->spec->secrets[i];
+        if (strcmp(one->name, name) == 0 && (user == NULL || strcmp(one->owner, user) == 0))
+            return one;
+    }
+    return NULL;
+}
+
+// Returns false if it has failed the container.
+static bool take_stored_secrets(struct container *container)
+{
+    for (size_t i = 0; i < container->secret_count; i++) {
+        struct container_secret *secret = &container->secrets[i];
+        const char *name = stored_secret_name(secret->from);
+        if (name == NULL || secret->data != NULL)
+            continue;
+        const struct stored_secret *stored = container_find_stored_secret(container, name);
+        if (stored == NULL) {
+            container_fail(container,
+                           "the secret '%s' did not come with the launch of its executor, or the "
+                           "agent has restarted since",
+                           name);
+            return false;
+        }
+        secret->data = stored->data; // A container is set up only while its parent runs.
+        secret->size = stored->size;
+    }
+    return true;
+}
+
 // ---- resolving all secrets ----
 
 bool container_resolve_secrets(struct container *container)
 {
+    if (!take_stored_secrets(container))
+        return false;
     const struct container_secret *secret = next_unresolved(container);
     if (secret != NULL) {
         look_up(container, secret);

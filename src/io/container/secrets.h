@@ -7,6 +7,8 @@
 // It prints the value as {"data":"BASE64"} and exits with 0. If it fails, its standard error goes
 // to the agent's log.
 //
+// The value of a stored secret (model/stored_secret.h) comes with the launch instead.
+//
 // Values stay in memory: in the container's spec and in its order.
 
 #pragma once
@@ -15,6 +17,7 @@
 #include <stddef.h>
 
 #include "base/error.h"
+#include "model/stored_secret.h"
 #include "proto/mesos.pb-c.h"
 
 struct container;
@@ -39,6 +42,10 @@ struct container_secret {
 int container_list_secrets(struct container *container, struct error *err);
 int container_add_secret(struct container *container, const struct container_secret *secret,
                          struct error *err);
+
+// The stored secret of the container's user, if it came with the launch; else NULL.
+const struct stored_secret *container_find_stored_secret(const struct container *container,
+                                                         const char *name);
 
 // Resolves the secrets. False: the container is waiting, and will be queued again or fail.
 bool container_resolve_secrets(struct container *container);

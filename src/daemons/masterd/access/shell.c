@@ -11,6 +11,7 @@
 #include "base/codes.h"
 #include "base/text_file.h"
 #include "master/troubles.h"
+#include "masterd/access/secrets.h"
 #include "masterd/usage/ended.h"
 #include "model/trouble_machine.h"
 #include "net/http_origin.h"
@@ -453,6 +454,7 @@ int master_access_open(struct master_server *server, struct error *err)
     api_router_add(server->router, access_roster_routes, s);
     api_router_add(server->router, access_issue_routes, s);
     api_router_add(server->router, access_admin_routes, s);
+    api_router_add(server->router, access_secret_routes, s);
     api_router_add(server->router, access_settings_routes, s);
     api_router_add(server->router, master_usage_backup_routes, server);
     s->last_quorum = last_quorum_new(server);

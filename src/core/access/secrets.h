@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The owners' stored secrets (model/stored_secret.h). The rules of access.h apply. The shell
+// decides who may act for an owner.
+
+#pragma once
+
+#include "access/access.h"
+
+enum {
+    OWNER_SECRETS_MAX = 1000,
+    OWNER_SECRETS_MIB_MAX = 16,
+    CLUSTER_SECRETS_MAX = 50000,
+    CLUSTER_SECRETS_MIB_MAX = 128, // A restore writes the whole registry as one batch.
+};
+
+// Returns NULL if the owner has no such secret.
+const Meseta__Access__Secret *access_find_secret(const struct access *a, const char *owner,
+                                                 const char *name);
+// Stores a copy. Returns 1, and changes nothing, if the secret has that value already.
+int access_put_secret(struct access *a, const Meseta__Access__Secret *secret, struct error *err);
+int access_remove_secret(struct access *a, const char *owner, const char *name, struct error *err);
