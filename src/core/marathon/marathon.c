@@ -96,6 +96,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
         .default_network = m->options.default_network,
         .prefers_oci = options->prefers_oci,
         .has_gpus = options->has_gpus,
+        .has_stored_secrets = options->roster != NULL,
     };
     m->framework_id = mem_strdup("");
     prng_seed(&m->prng, options->seed);

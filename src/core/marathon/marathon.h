@@ -231,6 +231,8 @@ struct marathon_request {
     bool is_from_python; // by its User-Agent
     bool confirms_runs;  // a run that it submits waits for marathon_confirm_run
     int64_t waited_ns;   // since it got its first provisional answer; 0: it is new
+    // The keys are "OWNER/NAME" of the stored secrets that its first answer asked for; else NULL.
+    const struct map *secrets;
 };
 
 struct marathon_answer {
@@ -245,6 +247,9 @@ struct marathon_answer {
     char *warning_codes; // the value for CODE_WARNINGS_HEADER, from mem_alloc; NULL: none
     bool is_provisional; // nothing was changed, and the same request may fare better in a moment
     uint64_t run;        // the number to give to marathon_confirm_run; 0: none
+    // If set, nothing was changed: repeat the request with the `secrets` of this owner, or of all
+    // owners for "". It is from mem_alloc.
+    char *secrets_owner;
 };
 // Handles a request for /v2/apps, /v2/pods, /v2/groups, /v2/tasks, /v2/queue, /v2/deployments or
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.

@@ -181,6 +181,7 @@ marathon_sources = files(
   'scheduler/environment.c',
   'scheduler/fit.c',
   'scheduler/member.c',
+  'scheduler/secret_use.c',
   'scheduler/offers.c',
   'scheduler/pack.c',
   'scheduler/packer.c',

@@ -29,7 +29,7 @@ static void on_timer(struct timer *timer, struct instant now)
 {
     struct again *again = CONTAINER_OF(timer, struct again, timer);
     http_on_abort(again->request, NULL, NULL);
-    http_ask_core(again->server, again->request, now.mono - again->since);
+    http_ask_core(again->server, again->request, now.mono - again->since, NULL);
 }
 
 bool again_later(struct marathon_server *server, struct http_request *r, int64_t waited_ns)

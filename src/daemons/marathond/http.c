@@ -17,6 +17,7 @@
 #include "marathond/description.h"
 #include "marathond/internal.h"
 #include "marathond/metrics.h"
+#include "marathond/secret_names.h"
 #include "marathond/troubles.h"
 #include "model/job_mail.h"
 #include "net/launch_ports.h"
@@ -243,10 +244,11 @@ void http_serve(void *ctx, struct http_request *r)
 
 void http_serve_now(struct marathon_server *server, struct http_request *r)
 {
-    http_ask_core(server, r, 0);
+    http_ask_core(server, r, 0, NULL);
 }
 
-void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns)
+void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns,
+                   const struct map *secrets)
 {
     const char *query = strchr(http_raw_target(r), '?');
     char peer[TRANSPORT_NAME_SIZE];
@@ -275,6 +277,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),
         .confirms_runs = true,
         .waited_ns = waited_ns,
+        .secrets = secrets,
     };
     ranks_describe(server, r, &request);
     request.body = http_body(r, &request.size);
@@ -294,6 +297,11 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         return;
     }
     marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    if (held->answer.secrets_owner != NULL) {
+        secret_names_ask(server, r, held->answer.secrets_owner);
+        free_answer(held);
+        return;
+    }
     if (name != NULL)
         repeats_keep(server, request.login, name, &held->answer);
     if (held->answer.is_provisional && again_later(server, r, waited_ns))

@@ -71,6 +71,7 @@ struct marathon_server {
     struct asker *caller;           // POSTs events to subscribers; NULL until first used
     struct map subscribers;         // URL -> struct subscriber, with its queue
     struct list shells;             // struct shell: the open ones
+    struct list secret_queries;     // of secret_names.c
     struct relays relays;           // sandbox requests that are relayed to the master
     struct look *look;              // the query about guarantees, while it is in flight
     struct task_list *task_list;    // the query about tasks, while it is in flight
@@ -140,8 +141,9 @@ bool http_is_ready(struct marathon_server *server, struct http_request *r);
 const char *http_own_path(const struct http_request *r);
 void http_serve(void *ctx, struct http_request *r); // passes the request to the core
 void http_serve_now(struct marathon_server *server, struct http_request *r); // one that was held
-// The same. `waited_ns` is as in struct marathon_request.
-void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns);
+// The same. `waited_ns` and `secrets` are as in struct marathon_request.
+void http_ask_core(struct marathon_server *server, struct http_request *r, int64_t waited_ns,
+                   const struct map *secrets);
 void http_send_answer(struct marathon_server *server, struct held_answer *held); // and frees it
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held); // 503, too

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 
 enum { ANSWER_SIZE_MAX = 256 * 1024 * 1024 };
 
@@ -75,7 +76,8 @@ void query_send(struct query *q, const char *name, const char *target, const cha
         return;
     }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *login = sandbox_login(server, arena);
+    // The routes of a secure cluster want the machine's key, which a login would override.
+    const char *login = text_starts_with(target, "/meseta/") ? NULL : sandbox_login(server, arena);
     struct http_header headers[4] = {{"Accept", "application/json"}, {"Connection", "close"}};
     size_t count = 2;
     if (json != NULL)

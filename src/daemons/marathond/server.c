@@ -20,6 +20,7 @@
 #include "marathond/asker.h"
 #include "marathond/internal.h"
 #include "marathond/mailer.h"
+#include "marathond/secret_names.h"
 #include "marathond/troubles.h"
 #include "net/http_origin.h"
 #include "wire/wire.h"
@@ -656,6 +657,7 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     list_init(&server->streams);
     list_init(&server->forwards);
     list_init(&server->shells);
+    list_init(&server->secret_queries);
     server->relays.env = env;
     find_names(server);
     server->core = make_core(server);
@@ -707,6 +709,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     name_server_free(server);
     look_free(server);
     node_query_free(server);
+    secret_names_free(server);
     task_list_free(server);
     predecessor_free(server);
     former_free(server);

@@ -10,6 +10,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/selector.h"
+#include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/event.h"
 
@@ -198,6 +199,8 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
     if (is_restart)
         change.definition = definition_copy(c->arena, app->current.definition);
     if (!rights_check_changes(c, &change, 1))
+        return;
+    if (is_restart && !secrets_check_use(c, (const Marathon__App *[]){change.definition}, 1))
         return;
     struct change_set set = {
         .arena = c->arena,

@@ -11,6 +11,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/scheduler/member.h"
+#include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -293,12 +294,23 @@ static void choose_memory(struct rest_call *c, const struct change *change)
     WIRE_SET(app->resource_limits, mem, limit > app->mem ? limit : app->mem);
 }
 
+// An app whose secret was removed can still be scaled down.
+static bool check_secrets(struct rest_call *c, const struct change *changes, size_t count)
+{
+    const Marathon__App **all = arena_calloc(c->arena, count + 1, sizeof(*all));
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++)
+        if (changes[i].definition != NULL && !changes[i].is_scaling)
+            all[found++] = changes[i].definition;
+    return secrets_check_use(c, all, found);
+}
+
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
     for (size_t i = 0; i < count; i++)
         choose_memory(c, &changes[i]);
-    if (!rights_check_changes(c, changes, count))
+    if (!rights_check_changes(c, changes, count) || !check_secrets(c, changes, count))
         return false;
     for (size_t i = 0; i < count; i++) {
         if (!check_number(c, &changes[i]) || !check_volumes(c, &changes[i]))

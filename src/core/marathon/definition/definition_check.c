@@ -71,7 +71,6 @@ static void check_container(struct problems *p, const struct definition_rules *r
         problem_add(
             p, login_at,
             "is for containers of type MESOS; Docker logs in by the agent's --docker_config");
-    secret_check(p, app, WIRE_GET(login, secret), login_at);
     if (is_docker && app->container->linux_info != NULL)
         problem_add_member(p, at, "container/linuxInfo",
                            "is for containers of type MESOS; Docker takes 'parameters'");
@@ -266,7 +265,7 @@ void definition_check(struct problems *p, const struct definition_rules *rules, 
     check_container(p, rules, app, at);
     runtime_check(p, app, at);
     oci_options_check(p, app, at);
-    secret_check_environment(p, app, WIRE_LIST(app, env), PLACE(at, "env"));
+    secret_check(p, rules, app, at);
     check_limits(p, app, at);
     definition_check_networks(p, app, at);
     check_ports(p, app, at);

@@ -117,16 +117,12 @@ static void check_container(struct problems *p, const struct definition_rules *r
                             const struct place *at)
 {
     const Marathon__PodExec *exec = container->exec;
-    const Marathon__SecretReference *login = WIRE_GET(container->image, pull_config);
     if (DOC_FIND_NAMED(pod, containers, container->name) != container)
         problem_add_member(p, at, "name", "container names are unique in a pod");
     if (strlen(pod->id) + strlen(container->name) > NAMES_SIZE_MAX)
         problem_add_member(p, at, "name",
                            "must not have more than %d characters together with the pod's id",
                            NAMES_SIZE_MAX);
-    secret_check_environment(p, pod, container->environment, container->n_environment,
-                             PLACE(at, "environment"));
-    secret_check(p, pod, WIRE_GET(login, secret), PLACE(at, "image/pullConfig"));
     if (exec == NULL && container->image == NULL)
         problem_add_member(p, at, "exec", "is needed where there is no 'image'");
     if (exec != NULL && exec->command->shell != NULL && exec->has_override_entrypoint &&
@@ -156,7 +152,6 @@ static void check_volumes(struct problems *p, const Marathon__App *pod, const st
             problem_add_member(p, item, "host", "must not be empty");
         if ((one->host != NULL) + (one->persistent != NULL) + (one->secret != NULL) > 1)
             problem_add(p, item, "must have at most one of 'host', 'persistent' and 'secret'");
-        secret_check(p, pod, one->secret, item);
         if (one->persistent != NULL)
             volume_check_persistent(p, one->persistent, item);
     }
@@ -179,5 +174,5 @@ void pod_check(struct problems *p, const struct definition_rules *rules, Maratho
     check_volumes(p, pod, at);
     definition_check_linux(p, pod->linux_info, at);
     definition_check_accepted(p, pod, PLACE(at, "scheduling/placement"));
-    secret_check_environment(p, pod, pod->env, pod->n_env, PLACE(at, "environment"));
+    secret_check(p, rules, pod, at);
 }

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Secrets of apps and pods. `secrets` names them: {"db": {"source": "shop/db"}}. Variables, volumes
-// and images refer to them by name: {"secret": "db"}. A task gets references, which its agent
-// resolves (docs/admin/security.md). The service never sees a secret's value.
+// Secrets of apps and pods. Variables, volumes and images refer to them by name: {"secret": "db"}.
+// That is a stored secret of the task's user (model/stored_secret.h), unless `secrets` has the
+// name:
+// {"db": {"source": "shop/db"}} is for the agent's resolver. A task gets only references.
 
 #pragma once
 
 #include "marathon/definition/definition.h"
 #include "proto/mesos.pb-c.h"
 
-// Returns NULL if `name` is NULL, or if the definition has no such secret.
+// Returns NULL if `name` is NULL.
 Mesos__V1__Secret *secret_make(const Marathon__App *app, const char *name, struct arena *arena);
-// Reports a problem if the object at `at` refers to a secret that the definition lacks. `name` may
-// be NULL.
-void secret_check(struct problems *p, const Marathon__App *app, const char *name,
-                  const struct place *at);
-// The same for each variable of an environment.
-void secret_check_environment(struct problems *p, const Marathon__App *app,
-                              Marathon__VariableEntry *const *variables, size_t count,
-                              const struct place *at);
+
+// `user` is NULL if the definition names none. `at` is the object that has the field `secret`.
+typedef void secret_visit_fn(void *ctx, const char *name, const char *user, const struct place *at);
+// Visits each use of a stored secret in an app or pod.
+void secret_visit_stored(const Marathon__App *app, const struct place *at, secret_visit_fn *visit,
+                         void *ctx);
+// Reports each name that `secrets` lacks, and that cannot be a stored secret.
+void secret_check(struct problems *p, const struct definition_rules *rules,
+                  const Marathon__App *app, const struct place *at);

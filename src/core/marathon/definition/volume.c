@@ -171,7 +171,6 @@ static void check_volume(struct problems *p, const Marathon__App *app,
         problem_add_member(p, at, "volume", VOLUME_NAME_RULE);
     if (volume->volume != NULL && has_parent_step(volume->container_path))
         problem_add_member(p, at, "containerPath", "of a named volume must not have '..' in it");
-    secret_check(p, app, volume->secret, at);
     if (volume->secret != NULL && definition_is_docker(app))
         problem_add_member(p, at, "secret",
                            "as a file is for containers of type MESOS; variables of the "

@@ -10,6 +10,7 @@
 #include "marathon/jobs/jobs.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/scheduler/member.h"
+#include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
@@ -178,7 +179,7 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
             definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL));
     member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
     const Marathon__Run *run = definition->run;
-    return check_member(c, definition) &&
+    return check_member(c, definition) && secrets_check_run(c, run) &&
            volumes_check_use(c, definition->id, run->user, run->volumes, run->n_volumes);
 }
 

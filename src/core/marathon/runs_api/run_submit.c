@@ -9,6 +9,7 @@
 #include "marathon/runs/run_upload.h"
 #include "marathon/runs_api/run_views.h"
 #include "marathon/scheduler/member.h"
+#include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
@@ -148,6 +149,8 @@ void run_submit(struct rest_call *c)
         run_check(m, &p, given);
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL || !run_may_have_priority(c, given->priority, 0))
+        return;
+    if (!secrets_check_run(c, given->run))
         return;
     if (!volumes_check_use(c, given->name, user, given->run->volumes, given->run->n_volumes))
         return;

@@ -17,6 +17,7 @@ void marathon_answer_free(struct marathon_answer *answer)
     mem_free(answer->location);
     mem_free(answer->warning);
     mem_free(answer->warning_codes);
+    mem_free(answer->secrets_owner);
     *answer = (struct marathon_answer){0};
 }
 
