@@ -204,6 +204,7 @@ const struct cli_group cli_groups[] = {
     {"job", cli_job_commands, "Manage batch jobs, job arrays and cron jobs (mesos-marathon)."},
     {"queue", cli_queue_commands,
      "See why jobs are pending, and set fair shares, limits and reservations (mesos-marathon)."},
+    {"secret", cli_secret_commands, "Store passwords, keys and registry logins for apps and jobs."},
     {"volume", cli_volume_commands,
      "Create, save, resize and move the volumes of apps and jobs (mesos-marathon)."},
     {"package", cli_package_commands,
@@ -252,7 +253,9 @@ const char *cli_command_word(const struct cli_command *command)
 const struct cli_command *cli_command_find(const struct cli_group *group, const char *word)
 {
     static const char *const dockers[][2] = {{"ls", "list"}, {"rm", "remove"}, {"inspect", "info"}};
-    for (size_t i = 0; group->commands == cli_volume_commands && i < ARRAY_COUNT(dockers); i++)
+    bool is_dockers =
+        group->commands == cli_volume_commands || group->commands == cli_secret_commands;
+    for (size_t i = 0; is_dockers && i < ARRAY_COUNT(dockers); i++)
         word = strcmp(word, dockers[i][0]) == 0 ? dockers[i][1] : word;
     for (const struct cli_command *one = group->commands; one->name != NULL; one++)
         if (strcmp(cli_command_word(one), word) == 0)

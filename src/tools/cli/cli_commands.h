@@ -12,7 +12,7 @@ extern const struct cli_command cli_agent_commands[], cli_framework_commands[], 
     cli_quota_commands[], cli_weight_commands[], cli_maintenance_commands[], cli_offer_commands[],
     cli_auth_commands[], cli_image_commands[], cli_group_commands[], cli_cluster_commands[],
     cli_machine_commands[], cli_user_commands[], cli_logins_commands[], cli_project_commands[],
-    cli_queue_commands[], cli_volume_commands[];
+    cli_queue_commands[], cli_secret_commands[], cli_volume_commands[];
 
 // Words and flags that several tables use.
 #define ONE(word, what) {.name = (word), .kind = (what)}

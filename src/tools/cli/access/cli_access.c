@@ -24,7 +24,6 @@ int cli_access_ask(struct cli *cli, const char *method, const char *target,
                    const ProtobufCMessage *body, struct json_tree **ret_json, struct error *err)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    struct cli_answer answer;
     if (body != NULL)
         wire_json_encode(body, &text);
     struct cli_request request = {.method = method,
@@ -32,9 +31,16 @@ int cli_access_ask(struct cli *cli, const char *method, const char *target,
                                   .content_type = body != NULL ? "application/json" : NULL,
                                   .body = text.data,
                                   .body_size = text.size};
+    return cli_access_send(cli, &request, ret_json, err);
+}
+
+int cli_access_send(struct cli *cli, struct cli_request *request, struct json_tree **ret_json,
+                    struct error *err)
+{
+    struct cli_answer answer;
     const char *folder = in_place_find_waiting(cli);
-    int r = folder != NULL ? in_place_ask_locksmith(cli, folder, &request, &answer, err)
-                           : cli_master_ask(cli, &request, &answer, err);
+    int r = folder != NULL ? in_place_ask_locksmith(cli, folder, request, &answer, err)
+                           : cli_master_ask(cli, request, &answer, err);
     if (r != 0 && folder == NULL && (answer.status == 404 || answer.status == 405) &&
         is_open_cluster(cli))
         return error_set(err, CLI_ERROR_FAILED,

@@ -12,6 +12,9 @@
 // Asks a route below /meseta. `body` may be NULL.
 int cli_access_ask(struct cli *cli, const char *method, const char *target,
                    const ProtobufCMessage *body, struct json_tree **ret_json, struct error *err);
+// The same for a request with any body.
+int cli_access_send(struct cli *cli, struct cli_request *request, struct json_tree **ret_json,
+                    struct error *err);
 // Appends "?KEY=VALUE", or "&KEY=VALUE".
 const char *cli_access_query(struct cli *cli, const char *target, const char *key,
                              const char *value);

@@ -60,6 +60,10 @@ const struct cli_command cli_job_commands[] = {
           {0, "stderr", "PATH", "Write standard error to a file of its own.", NULL, CLI_FILE},
           {'e', "env", "NAME=VALUE", "Set a variable. NAME alone passes yours on.", NULL,
            CLI_TEXTS},
+          {0, "secret", "VARIABLE=NAME",
+           "Pass a stored secret as a variable, or with NAME:PATH as a file. A relative PATH "
+           "implies --sandbox.",
+           NULL, CLI_TEXTS},
           {0, "sandbox", NULL, "Run in a sandbox: the agents lack your file system.", NULL, 0},
           {0, "copy", "PATH",
            "Start in a copy of this directory, of up to 1 GB. Or copy single files, up to 512 kB "

@@ -21,6 +21,7 @@
 #include "env/machine.h"
 #include "model/gpu_share.h"
 #include "model/gpu_variables.h"
+#include "model/stored_secret.h"
 
 enum { FILES_SIZE_MAX = 512 * 1024 }; // in base64 they still fit into a definition
 
@@ -296,12 +297,37 @@ int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *t
     return 0;
 }
 
+// "VARIABLE=NAME", "NAME" for a variable of that name, or "NAME:PATH".
+static int add_secret(struct order *o, const char *text, struct error *err)
+{
+    const char *sign = text + strcspn(text, "=:");
+    const char *first = arena_strndup(o->cli->arena, text, (size_t)(sign - text));
+    const char *name = *sign == '=' ? sign + 1 : first;
+    if (first[0] == '\0' || !stored_secret_is_name(name) || strcmp(sign, ":") == 0)
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "--secret takes VARIABLE=NAME or NAME:PATH, with a NAME of `mesos secret list`");
+    struct json_tree *use = json_tree_new(o->cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(use, "secret", text_of(o, name));
+    if (*sign != ':') {
+        json_tree_set(o->env, first, use);
+        return 0;
+    }
+    json_tree_set(use, "containerPath", text_of(o, sign + 1));
+    if (!json_tree_has(o->run, "volumes"))
+        add_member(o, o->run, "volumes", JSON_TREE_ARRAY);
+    json_tree_add(json_tree_find(o->run, "volumes"), use);
+    return 0;
+}
+
 // A volume's relative path is in the sandbox, where a job in the current directory would miss it.
 static bool mounts_in_sandbox(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->many_count; i++) {
         const char *colon = strchr(cli->many[i], ':');
-        if (strcmp(cli->many_flags[i], "volume") == 0 && colon != NULL && colon[1] != '/')
+        bool is_mount =
+            strcmp(cli->many_flags[i], "volume") == 0 || strcmp(cli->many_flags[i], "secret") == 0;
+        if (is_mount && colon != NULL && colon[1] != '/')
             return true;
     }
     return false;
@@ -315,6 +341,8 @@ static int add_repeated(struct order *o, struct error *err)
         const char *flag = o->cli->many_flags[i], *text = o->cli->many[i];
         if (strcmp(flag, "env") == 0) {
             r = add_variable(o, text, err);
+        } else if (strcmp(flag, "secret") == 0) {
+            r = add_secret(o, text, err);
         } else if (strcmp(flag, "copy") == 0) {
             r = add_copy(o, text, err);
         } else if (strcmp(flag, "volume") == 0) {

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Stored secrets (model/stored_secret.h) on the command line.
+
+#pragma once
+
+#include "cli/cli.h"
+#include "wire/json_tree.h"
+
+// ---- secret_ask.c ----
+
+// An `owner` of NULL is the caller. `ret_is_changed` may be NULL.
+int cli_secret_set(struct cli *cli, const char *owner, const char *name, const void *data,
+                   size_t size, bool *ret_is_changed, struct error *err);
+int cli_secret_remove(struct cli *cli, const char *owner, const char *name, struct error *err);
+// Returns [{"owner", "name", "updated", "updated_by"}], sorted by owner and name. Here an `owner`
+// of NULL means all owners for which the caller acts.
+int cli_secret_list(struct cli *cli, const char *owner, struct json_tree **ret_list,
+                    struct error *err);
+
+// ---- secret_input.c ----
+
+// Appends the file at `path` as it is; "-" is standard input. Without a `path`, it prompts at a
+// terminal, or else reads standard input and drops the line break of a single line.
+int cli_secret_read(const char *path, const char *prompt, struct buf *value, struct error *err);
+
+// ---- secret_users.c ----
+
+// Returns [{"kind", "id", "must_restart"}]. The kind is "app", "pod" or "job".
+int cli_secret_find_users(struct cli *cli, const char *owner, const char *name,
+                          struct json_tree **ret_users, struct error *err);

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads a secret's value.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "cli/secret/cli_secret.h"
+#include "model/stored_secret.h"
+
+enum { PASTE_PAUSE_MS = 100 };
+
+// ---- the terminal ----
+
+static void erase_character(struct buf *value)
+{
+    bool is_continuation = true; // of UTF-8
+    while (value->size > 0 && is_continuation)
+        is_continuation = ((unsigned char)value->data[--value->size] & 0xc0) == 0x80;
+}
+
+// Returns false if the user has cancelled.
+static bool read_line(const cc_t *keys, struct buf *value)
+{
+    unsigned char key;
+    while (read(STDIN_FILENO, &key, 1) == 1) {
+        if (key == '\n' || key == '\r' || key == keys[VEOF])
+            return true;
+        if (key == keys[VINTR] || key == keys[VQUIT] || key == keys[VSUSP])
+            break;
+        if (key == keys[VERASE] || key == '\b')
+            erase_character(value);
+        else if (key == keys[VKILL] || key == keys[VWERASE])
+            buf_clear(value);
+        else
+            buf_putc(value, (char)key);
+    }
+    return false;
+}
+
+// The further lines of a pasted key must not reach the shell. Returns whether there were any.
+static bool drop_pasted_lines(void)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    bool has_more = false;
+    char key;
+    while (poll(&input, 1, PASTE_PAUSE_MS) > 0 && read(STDIN_FILENO, &key, 1) == 1)
+        has_more = has_more || (key != '\n' && key != '\r');
+    return has_more;
+}
+
+// The terminal's own line editor, as getpass uses it, would cut a long token at 4,095 bytes.
+static int ask(const struct termios *usual, const char *prompt, struct buf *value,
+               struct error *err)
+{
+    struct termios hidden = *usual;
+    hidden.c_lflag &= ~(tcflag_t)(ECHO | ICANON | ISIG);
+    hidden.c_cc[VMIN] = 1;
+    hidden.c_cc[VTIME] = 0;
+    if (tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden) < 0)
+        return error_errno(err, -errno, "Cannot switch the terminal's echo off");
+    fprintf(stderr, "%s: ", prompt);
+    bool is_entered = read_line(usual->c_cc, value);
+    bool has_more = drop_pasted_lines();
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, usual);
+    fputc('\n', stderr);
+    if (!is_entered)
+        return error_set(err, CLI_ERROR_FAILED, "Cancelled. Nothing was stored");
+    if (has_more)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "Nothing was stored. For a value of several lines, use --file=PATH");
+    return 0;
+}
+
+// ---- files and pipes ----
+
+static int read_file(const char *path, struct buf *value, struct error *err)
+{
+    AUTO_CLOSE int fd = strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                               : open(path, O_RDONLY | O_CLOEXEC);
+    char piece[4096];
+    ssize_t size = -1;
+    while (fd >= 0 && (size = read(fd, piece, sizeof(piece))) > 0) {
+        buf_append(value, piece, (size_t)size);
+        if (value->size > STORED_SECRET_SIZE_MAX)
+            return error_set(err, CLI_ERROR_USAGE,
+                             "A secret has at most %d KiB. Keep larger data in a volume",
+                             STORED_SECRET_SIZE_MAX >> 10);
+    }
+    if (size < 0)
+        return error_set(err, CLI_ERROR_USAGE, "Cannot read '%s': %s", path, strerror(errno));
+    return 0;
+}
+
+// `echo` adds a line break that no password has. A key of several lines needs its last line break.
+static void drop_only_line_break(struct buf *value)
+{
+    if (value->size == 0 || memchr(value->data, '\n', value->size) != value->data + value->size - 1)
+        return;
+    value->size--;
+    if (value->size > 0 && value->data[value->size - 1] == '\r')
+        value->size--;
+}
+
+int cli_secret_read(const char *path, const char *prompt, struct buf *value, struct error *err)
+{
+    if (path != NULL)
+        return read_file(path, value, err);
+    struct termios usual;
+    int r = tcgetattr(STDIN_FILENO, &usual) == 0 ? ask(&usual, prompt, value, err)
+                                                 : read_file("-", value, err);
+    drop_only_line_break(value);
+    if (r == 0 && value->size == 0)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "The value is empty, so nothing was stored. For an empty secret, use "
+                         "--file=/dev/null");
+    return r;
+}
