@@ -13,9 +13,15 @@ import { pathOf } from './data.js';
 import { Leap, TooLarge, appHref, checkSameId, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
+import { findProjectOwner } from './projects.js';
 import { Steps } from './steps.js';
 
-const example = (group) => ({ id: `${group === '/' ? '' : group}/web`, cmd: 'exec python3 -m http.server $PORT0', cpus: 0.1, mem: 32, instances: 1 });
+/** A project's work needs an image. */
+function example(group) {
+  const user = findProjectOwner(group);
+  const program = user ? { user, container: { type: 'MESOS', runtime: 'oci', docker: { image: 'nginx:1.27' } } } : { cmd: 'exec python3 -m http.server $PORT0' };
+  return { id: `${group === '/' ? '' : group}/web`, ...program, cpus: 0.1, mem: user ? 128 : 32, instances: 1 };
+}
 const pretty = (value) => JSON.stringify(value, null, 2);
 
 /** What the service found wrong, where no field shows it. Drawn behind the fields, which note what they show. */

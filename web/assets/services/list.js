@@ -13,6 +13,7 @@ import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
 import { reload, store } from './data.js';
 import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, seconds, stateOf, stateText, trailOf, volumesOf } from './bits.js';
+import { OwnProjects } from './projects.js';
 import { keyOf, sumOf, useSums } from './use.js';
 
 const LABELS_MAX = 100; // to choose from
@@ -172,6 +173,7 @@ export default function List({ params, query }) {
         <${GroupActions} group=${group} apps=${apps} /></div>
     <//>
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
+    ${group === '/' && html`<${OwnProjects} />`}
     <${Notes} deployments=${deployments} />
     <div id="apps">
       <${DataTable} label=${t('Apps')} rows=${rows} columns=${columns(group, isFlat)} sort="id" tall search=${!isNothing}

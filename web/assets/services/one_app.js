@@ -14,6 +14,7 @@ import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
 import { Failures } from './failures.js';
+import { projectOf } from './projects.js';
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
 import { Mounts } from './volume_bits.js';
@@ -85,7 +86,7 @@ function App({ app, warnings }) {
     <//>
     <${Warnings} of=${warnings} />
     <${Facts} of=${[
-      ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
+      [t('Project'), projectOf(app.user)], ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Digest'), digestOf(app)],
       [t('Pull'), pulling && `${pulling.pull} (${pulling.nodeName ?? pulling.host})`], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
