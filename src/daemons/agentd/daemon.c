@@ -485,6 +485,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
         .before_prometheus = agent_containers_measure,
         .put_files = agent_sandbox_put_all,
         .sandbox_user = agent_sandbox_user,
+        .project_uid = agent_project_uid,
         .sandbox_volumes = agent_sandbox_volumes,
         .ctx = d,
     };

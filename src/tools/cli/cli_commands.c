@@ -219,6 +219,7 @@ const struct cli_group cli_groups[] = {
     {"cluster", cli_cluster_commands, "Create a secure cluster, and add nodes to it."},
     {"machine", cli_machine_commands, "List and remove the machines of a secure cluster."},
     {"user", cli_user_commands, "Manage the users of a secure cluster."},
+    {"project", cli_project_commands, "Manage projects, in which a team shares its work."},
     {"logins", cli_logins_commands,
      "Manage service accounts, for frameworks and scripts in a secure cluster."},
     {"offer", cli_offer_commands, "Inspect the outstanding offers."},

@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_login_token.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_installed.h"
 #include "cli/cli_membership.h"
@@ -390,7 +391,8 @@ static void choose_master(struct cli *cli)
         cli->master_source = "$MESOS_MASTER";
     } else if (cli->config.master != NULL) {
         cli->master = cli->config.master;
-        cli->master_source = cli->config.path;
+        if (cli->master_source == NULL) // else a token has named the masters
+            cli->master_source = cli->config.path;
     } else if (cli_membership_choose_master(cli)) {
         return;
     } else if (!cli_installed_master(cli->arena, "/etc", &cli->master, &cli->master_source) ||
@@ -446,6 +448,8 @@ static int run(struct cli *cli, int argc, char **argv)
         return complain(cli, config_code, &config_err);
     if (config_code < 0 && cli->command->run == cli_config_run)
         fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, config_err.text));
+    if (!cli->command->needs_no_master && (r = cli_login_token_apply(cli, &err)) < 0)
+        return complain(cli, r, &err);
     cli_apply_config(cli);
     cli_progress_begin(cli);
     r = cli_story_run(cli, &err);

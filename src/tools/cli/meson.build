@@ -30,7 +30,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'cli_lines.c', 'cli_progress.c', 'cli_story.c', 'cli_stakes.c', 'cli_backup.c', 'cli_drain.c', 'cli_restore.c',
   'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c', 'cli_text.c', 'cli_usage.c', 'cli_walk.c',
   'access/cli_access.c', 'access/cli_accounts.c', 'access/cli_authority.c', 'access/cli_machines.c', 'access/cli_spread.c',
-  'access/cli_owner.c', 'access/cli_settings.c', 'access/cli_tokens.c',
+  'access/cli_login_token.c', 'access/cli_owner.c', 'access/cli_projects.c', 'access/cli_settings.c', 'access/cli_tokens.c',
   'backup/local_settings.c', 'backup/recover.c', 'backup/restore.c', 'backup/save.c', 'backup/schedule.c', 'backup/successor.c',
   'join/cli_join.c', 'join/cli_join_alone.c', 'join/cli_join_ask.c',
   'join/cli_join_folder.c', 'join/cli_join_services.c', 'join/cli_leave.c',

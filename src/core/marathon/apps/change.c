@@ -14,6 +14,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/maker.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/recovery/inherit.h"
@@ -181,6 +182,16 @@ static bool is_deployment_of(const struct deployment *d, const char *user)
     return false;
 }
 
+// The member's own account, or the project for which she asks.
+static const char *find_owner(const struct marathon *m, const struct change_set *set)
+{
+    const struct app *app = set->count > 0 ? deployed_find(m, set->changes[0].id) : NULL;
+    if (app != NULL)
+        return app_user(app);
+    const Marathon__App *definition = set->count > 0 ? set->changes[0].definition : NULL;
+    return definition != NULL ? definition_user(definition) : set->member;
+}
+
 // Returns whether the member may take one more place. If not, it has set an error response.
 static bool check_member(const struct marathon *m, const struct change_set *set,
                          struct marathon_answer *answer)
@@ -190,7 +201,7 @@ static bool check_member(const struct marathon *m, const struct change_set *set,
     // She must be able to give resources back. That can get stuck too, so admins keep some places.
     size_t extra = only_shrinks(m, set) ? (most - places) / 2 : 0;
     MAP_FOREACH (&m->apps->deployments, entry)
-        own += is_deployment_of(entry->value, set->member);
+        own += is_deployment_of(entry->value, find_owner(m, set));
     if (2 * own >= most + 2 * extra) {
         marathon_answer_error(answer, 403,
                               "%zu deployments of your apps are running, which is the most for a "

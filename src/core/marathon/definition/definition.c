@@ -13,6 +13,7 @@
 #include "marathon/definition/pod.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
+#include "model/project.h"
 
 bool definition_is_pod(const Marathon__App *definition)
 {
@@ -290,6 +291,7 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
     // tested it by Mesos' rules, unless it names others.
     bool is_package = definition_find_text(app->labels, app->n_labels, "MESOS_PACKAGE") != NULL;
     bool prefers_oci = rules->prefers_oci && !is_package && !json_tree_has(given, "version");
+    prefers_oci |= owner_is_project(app->user);
     runtime_choose(app->container, WIRE_GET(order->stored, container), prefers_oci);
     runtime_choose_network(p->arena, app, order, prefers_oci);
     if (order->former != NULL)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "marathon/definition/runtime.h"
+#include "model/project.h"
 
 // No image's name has spaces. An agent quotes the name when it refuses the task.
 #define GUARD "(needs a newer mesos-marathon) "
@@ -128,7 +129,8 @@ static void check_oci(struct problems *p, const Marathon__App *app, const struct
 void runtime_check_owner(struct problems *p, const Marathon__App *app, const struct place *at)
 {
     const char *user = runtime_is_oci(app->container) ? doc_filled(app->user) : NULL;
-    if (user != NULL && (user[strspn(user, "0123456789")] == '\0' || strchr(user, ':') != NULL))
+    if (user != NULL && !owner_is_project(user) &&
+        (user[strspn(user, "0123456789")] == '\0' || strchr(user, ':') != NULL))
         problem_add_member(p, at, "user",
                            "must name the owner's account on the nodes. The user inside the image "
                            "is 'container.user'");
@@ -180,6 +182,7 @@ void runtime_choose_for_run(struct arena *arena, Marathon__Run *run, const Marat
         return;
     if (former != NULL && runtime_run_has_image(former))
         prefers_oci = runtime_is_oci(former->container);
+    prefers_oci |= owner_is_project(run->user);
     const Marathon__JobImage *image = WIRE_GET(run->ucr, image);
     if (prefers_oci && image != NULL && !run->ucr->privileged && run->container == NULL) {
         run->container = WIRE_NEW(arena, Marathon__Container, marathon__container);

@@ -17,6 +17,7 @@
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/asker.h"
+#include "model/project.h"
 
 bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
                        const char *next)
@@ -30,7 +31,7 @@ bool member_would_lose(const struct rest_call *c, const char *maker, const char 
         return true;
     if (text_is_equal(roster_find_standing(roster, c->request->login).user, user))
         return false; // it is the admin's own
-    return roster_find_member_by_user(roster, user) != NULL;
+    return roster_is_members_owner(roster, user);
 }
 
 bool member_check_unnamed(struct rest_call *c, const char *id, const char *relation,
@@ -70,7 +71,7 @@ void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***
         return;
     if (doc_filled(*user) == NULL)
         *user = arena_strdup(c->arena, c->request->user);
-    maker_set(c->arena, labels, label_count, c->request->login);
+    maker_set(c->arena, labels, label_count, owner_is_project(*user) ? NULL : c->request->login);
 }
 
 // ---- the task ----
@@ -153,7 +154,7 @@ static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App 
         return app->resource_limits->mem >
                holding_find_auto_limit(c->marathon, definition_user(app));
     if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
-        !text_is_equal(definition_user(stored), c->request->user))
+        !text_is_equal(definition_user(stored), definition_user(app)))
         return true;
     return !isfinite(app->resource_limits->mem) || app->mem != stored->mem ||
            app->resource_limits->mem != stored->resource_limits->mem;
@@ -170,7 +171,7 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     const char *found = find_label(task);
     if (found != NULL)
         return found;
-    if (!text_is_equal(definition_user(app), c->request->user))
+    if (asker_is_member(c) && !asker_owns(c, definition_user(app)))
         return runtime_is_oci(app->container)
                    ? "another user's account (`user` is the owner on the node; the user inside the "
                      "image is `container.user`)"
@@ -185,14 +186,14 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
             return "a health check by the service at a 'port' (a 'portIndex' is fine)";
-    return privileges_find_in_task(task, c->request->user);
+    return privileges_find_in_task(task, definition_user(app));
 }
 
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
                                   const Marathon__App *stored, bool allows_volumes)
 {
     struct version version = {0};
-    if (!asker_is_member(c))
+    if (!asker_is_member(c) && !owner_is_project(definition_user(definition)))
         return NULL;
     version_define(&version, definition);
     const char *found = find_forbidden(c, &version, stored, allows_volumes);
@@ -200,8 +201,29 @@ const char *member_find_forbidden(struct rest_call *c, const Marathon__App *defi
     return found;
 }
 
+static bool check_project(struct rest_call *c, const Marathon__App *definition)
+{
+    const char *user = definition_user(definition);
+    if (!asker_check_project(c, user))
+        return false;
+    if (!runtime_is_oci(definition->container)) {
+        marathon_answer_error(
+            c->answer, 422,
+            "The project '%s' has no Unix account, so its work needs an image with "
+            "`runtime: oci` (for `mesos job submit`: --image)",
+            project_from_owner(user));
+        return false;
+    }
+    const char *found = member_find_forbidden(c, definition, NULL, false);
+    if (found != NULL)
+        marathon_answer_error(c->answer, 403, "A project may not ask for %s", found);
+    return found == NULL;
+}
+
 bool member_check(struct rest_call *c, const Marathon__App *definition)
 {
+    if (owner_is_project(definition_user(definition)))
+        return check_project(c, definition);
     const char *found = member_find_forbidden(c, definition, NULL, false);
     return found == NULL || asker_refuse(c, "ask for %s", found);
 }

@@ -46,7 +46,7 @@ int64_t volumes_find_allowance(const struct marathon *m, const char *user, const
         int64_t used = sum_copies(m, user, NULL);
         return limit > used ? limit - used : 0;
     }
-    if (m->options.roster == NULL || roster_find_member_by_user(m->options.roster, user) == NULL)
+    if (m->options.roster == NULL || !roster_is_members_owner(m->options.roster, user))
         return INT64_MAX;
     if (node != NULL)
         return find_rest_of_half(m, user, node);
@@ -72,10 +72,11 @@ const char *volumes_tell_limit(const struct marathon *m, const char *user, struc
                         user, rule, user);
 }
 
-bool volumes_check_limit(struct rest_call *c, const struct node *node, int64_t more)
+bool volumes_check_limit(struct rest_call *c, const char *user, const struct node *node,
+                         int64_t more)
 {
-    const char *user = asker_member(c);
-    int64_t left = user != NULL ? volumes_find_allowance(c->marathon, user, node) : INT64_MAX;
+    user = asker_choose_owner(c, user);
+    int64_t left = asker_is_member(c) ? volumes_find_allowance(c->marathon, user, node) : INT64_MAX;
     return more <= left ||
            asker_refuse(c, "reserve %lld MB more, but only %lld MB. The %s", (long long)more,
                         (long long)left, volumes_tell_limit(c->marathon, user, c->arena));

@@ -110,7 +110,9 @@ bool volumes_check_count(struct rest_call *c, const char *user);
 int64_t volumes_find_allowance(const struct marathon *m, const char *user, const struct node *node);
 const char *volumes_tell_limit(const struct marathon *m, const char *user, struct arena *arena);
 // Returns false after it has refused a member so many more MB. `node` is as above.
-bool volumes_check_limit(struct rest_call *c, const struct node *node, int64_t more);
+bool volumes_check_limit(struct rest_call *c, const char *user, const struct node *node,
+                         int64_t more);
+bool volumes_check_namespace(struct rest_call *c, const char *user, const char *name);
 
 // ---- volume_seen.c ----
 void volumes_take_list(struct marathon *m);

@@ -68,7 +68,7 @@ static bool takes_volumes(const struct marathon *m, const struct node *node)
     return node_state_of(m, node) == NODE_ACTIVE && (node->broken_parts & AGENT_PART_VOLUMES) == 0;
 }
 
-static bool check_room(struct rest_call *c, const struct node *node, int64_t size)
+static bool check_room(struct rest_call *c, const char *user, const struct node *node, int64_t size)
 {
     const struct marathon *m = c->marathon;
     if (!takes_volumes(m, node))
@@ -79,7 +79,7 @@ static bool check_room(struct rest_call *c, const struct node *node, int64_t siz
                       "The node %s has %lld MB of disk left, and %lld MB are needed. Nothing was "
                       "changed",
                       node->name, (long long)find_room(m, node), (long long)size);
-    return volumes_check_limit(c, node, size);
+    return volumes_check_limit(c, user, node, size);
 }
 
 // Returns NULL after it has answered.
@@ -94,10 +94,9 @@ static const struct node *find_node(struct rest_call *c, const char *word)
 }
 
 // A task can only run where its volume is, so nodes with GPUs come last.
-static const struct node *choose_node(struct rest_call *c, int64_t size)
+static const struct node *choose_node(struct rest_call *c, const char *user, int64_t size)
 {
     const struct marathon *m = c->marathon;
-    const char *member = asker_member(c);
     const struct node *best = NULL, *forbidden = NULL;
     int64_t best_room = 0, most = 0;
     MAP_FOREACH (nodes_all(m), entry) {
@@ -106,7 +105,7 @@ static const struct node *choose_node(struct rest_call *c, int64_t size)
         most = room > most ? room : most;
         if (room < size)
             continue;
-        if (member != NULL && volumes_find_allowance(m, member, node) < size) {
+        if (asker_is_member(c) && volumes_find_allowance(m, user, node) < size) {
             forbidden = node;
             continue;
         }
@@ -118,7 +117,7 @@ static const struct node *choose_node(struct rest_call *c, int64_t size)
         }
     }
     if (best == NULL && forbidden != NULL)
-        (void)volumes_check_limit(c, forbidden, size);
+        (void)volumes_check_limit(c, user, forbidden, size);
     else if (best == NULL)
         marathon_answer_error(c->answer, 409,
                               "No node has %lld MB of disk left. The most is %lld MB",
@@ -187,7 +186,9 @@ static const char *choose_user(struct rest_call *c, const char *given)
 {
     const struct marathon *m = c->marathon;
     const char *own = asker_member(c);
-    if (own != NULL && given != NULL && strcmp(given, own) != 0) {
+    if (!asker_check_project(c, given))
+        return NULL;
+    if (own != NULL && given != NULL && !asker_owns(c, given)) {
         asker_refuse(c, "create a volume for another user");
         return NULL;
     }
@@ -214,11 +215,12 @@ static void rest_create_volume(struct rest_call *c)
     const Marathon__NewVolume *given = read_body(c, &shape_new_volume);
     const char *user = given != NULL ? choose_user(c, doc_filled(given->user)) : NULL;
     if (user == NULL || !asker_may_change(c, user, given->name) || !check_name(c, given->name) ||
-        !volumes_check_role(c) || !volumes_check_count(c, user) || !check_nodes_known(c))
+        !volumes_check_namespace(c, user, given->name) || !volumes_check_role(c) ||
+        !volumes_check_count(c, user) || !check_nodes_known(c))
         return;
-    const struct node *node =
-        doc_filled(given->node) != NULL ? find_node(c, given->node) : choose_node(c, given->size);
-    if (node == NULL || !check_room(c, node, given->size))
+    const struct node *node = doc_filled(given->node) != NULL ? find_node(c, given->node)
+                                                              : choose_node(c, user, given->size);
+    if (node == NULL || !check_room(c, user, node, given->size))
         return;
     struct volume *v = volume_new(m, given->name, user, given->size);
     v->current = copy_plan(m, v, node->id, node->name, NULL);
@@ -240,7 +242,7 @@ static void rest_resize_volume(struct rest_call *c)
         return;
     int64_t more = given->size - volume_row_size(m, &row);
     const char *agent_id = row.copy != NULL ? row.copy->agent_id : row.reservation->agent_id;
-    if (more > 0 && !check_room(c, nodes_find(m, agent_id), more))
+    if (more > 0 && !check_room(c, volume_row_user(m, &row), nodes_find(m, agent_id), more))
         return;
     if (more != 0 || is_resizing) {
         struct volume *v = row.volume != NULL ? row.volume : volume_borrow(m, &row);
@@ -267,7 +269,7 @@ static bool move_named(struct rest_call *c, struct volume *v, const struct node 
         return REFUSE(c, 409,
                       "The job '%s' has the volume '%s' mounted. Wait for its end, or cancel it",
                       job->app->id, v->name);
-    if (!check_room(c, node, v->size))
+    if (!check_room(c, v->user, node, v->size))
         return false;
     begin_move(c->marathon, v, node, NULL);
     return true;
@@ -285,7 +287,7 @@ static bool move_reservation(struct rest_call *c, struct reservation *r, const s
             return false;
         size += volume_row_size(m, &row);
     }
-    if (!check_room(c, node, size))
+    if (!check_room(c, r->user, node, size))
         return false;
     const char *id = instance_draw_id(r->app, c->arena);
     for (size_t at = 0; at < r->volume_count; at++)

@@ -21,6 +21,7 @@
 #include "model/id_range.h"
 #include "model/image_runtime.h"
 #include "model/oci_rules.h"
+#include "model/project.h"
 #include "model/volume_path.h"
 #include "wire/wire.h"
 
@@ -97,11 +98,12 @@ static int check(struct container *container, struct error *err)
                : isolator_namespaces_ipc.check(container, err);
 }
 
-// Root's jobs stay in the range of ids, as the image's root.
+// The jobs of root and of projects stay in the range of ids, as the image's root.
 static bool runs_as_owner(const struct container *container)
 {
     return !container->spec->is_session && container->spec->info->oci->as_owner &&
-           container->user != NULL && container->user->uid != 0;
+           container->user != NULL && container->user->uid != 0 &&
+           !owner_is_project(container->spec->user);
 }
 
 // ---- files that the agent writes ----
@@ -375,7 +377,8 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
     }
     struct oci_root root = find_root(container);
     uid_t owner = container->user != NULL ? container->user->uid : 0;
-    if (owner >= oci->first_id && owner - oci->first_id < OCI_ID_COUNT)
+    if (!owner_is_project(container->spec->user) && owner >= oci->first_id &&
+        owner - oci->first_id < OCI_ID_COUNT)
         return error_set(err, -EINVAL, "The user '%s' has the id %u, which is in her range of ids",
                          container->spec->user, owner);
     bool has_checks = container->spec->has_checks || container->image->runtime->healthcheck != NULL;

@@ -13,9 +13,11 @@
 #include "base/mem.h"
 #include "base/shell_word.h"
 #include "cli/access/cli_access.h"
+#include "cli/access/cli_login_token.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "env/users.h"
+#include "model/project.h"
 #include "net/membership.h"
 #include "proto/access.pb-c.h"
 
@@ -218,6 +220,22 @@ static int run_user_add(struct cli *cli, struct error *err)
     return 0;
 }
 
+static int print_token(struct cli *cli, struct json_tree *account, struct error *err)
+{
+    int r = cli_login_token_add(cli, account, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON)
+        cli_app_put_json(cli, account);
+    else if (cli->ids_only)
+        cli_print("%s\n", json_tree_text(account, "token"));
+    else
+        cli_print(CLI_TOKEN_VARIABLE "=%s\n\nKeep this variable secret. It is not shown again, and "
+                                     "replaces any earlier token.\n",
+                  json_tree_text(account, "token"));
+    return 0;
+}
+
 static int run_logins_add(struct cli *cli, struct error *err)
 {
     Meseta__Access__NewAccount wish = MESETA__ACCESS__NEW_ACCOUNT__INIT;
@@ -225,6 +243,12 @@ static int run_logins_add(struct cli *cli, struct error *err)
     wish.name = cli->words[0];
     wish.role = (char *)cli_flag_value(cli, "role");
     wish.user = (char *)cli_flag_value(cli, "user");
+    if (cli_has_flag(cli, "project") && (wish.user != NULL || wish.role != NULL))
+        return error_set(err, CLI_ERROR_USAGE, "--project goes with neither --user nor --role");
+    if (cli_has_flag(cli, "project")) {
+        wish.user = project_to_owner(cli->arena, cli_flag_value(cli, "project"));
+        wish.role = (char *)"member";
+    }
     wish.has_is_login = wish.is_login = true;
     const char *user = wish.user != NULL ? wish.user : wish.name;
     bool is_member = wish.role == NULL || strcmp(wish.role, "member") == 0;
@@ -233,6 +257,8 @@ static int run_logins_add(struct cli *cli, struct error *err)
         r = add_account(cli, &wish, &account, err);
     if (r != 0)
         return r;
+    if (owner_is_project(json_tree_text(account, "user")))
+        return print_token(cli, account, err);
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, account);
     } else if (cli->ids_only) {
@@ -374,8 +400,13 @@ const struct cli_command cli_logins_commands[] = {
      .flags = {ROLE,
                {0, "user", "USER",
                 "The Unix account that a member's work runs as. Default: the present one, or NAME.",
+                NULL, 0},
+               {0, "project", "NAME",
+                "Let it act for this project, without a Unix account, and print a token for "
+                "$MESOS_TOKEN.",
                 NULL, 0}},
      .examples = {{"logins add spark --user=spark", "for a framework"},
+                  {"logins add ci --project=shop", "for a CI pipeline"},
                   {"logins add prometheus --role=viewer", "for reading metrics"}},
      .has_output = true,
      .has_ids = true,

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A project's work runs without a Unix account, and belongs to its people and service accounts."""
+
+import json
+import pathlib
+import subprocess
+import tarfile
+
+import pytest
+
+from harness import wait_for
+from imaged import find_programs
+from lib.node_volumes import make_tar
+from lib.oci_tasks import save_images
+from secure import run_secure
+
+secure = pytest.fixture(run_secure, name="secure")
+
+APP = {"id": "/shop/web", "cpus": 0.1, "mem": 32, "networks": [{"mode": "host"}], "cmd": "cat /kept/note; exec sleep 1000",
+       "taskKillGracePeriodSeconds": 1,
+       "container": {"docker": {"image": "plain"}, "volumes": [{"volume": "shop.data", "containerPath": "/kept"}]}}
+
+
+def refusal(secure, who, line, **options):
+    done = secure.run(who, "mesos", *line.split(), **options)
+    assert done.returncode != 0, done.stdout
+    return done.stderr
+
+
+def test_a_team_shares_its_work(secure, cluster):
+    def mesos(who, line, *more, **options):
+        return secure.mesos(who, *line.split(), *more, **options)
+
+    def running():
+        tasks = secure.request("admin", "GET", "/v2/tasks", to=secure.service).json()["tasks"]
+        return [task["id"] for task in tasks if task["state"] == "TASK_RUNNING"]
+
+    images = pathlib.Path(cluster.path("images"))
+    images.mkdir()
+    secure.start(services=True, service_flags={"mesos_role": "services"}, master_flags={"allocation_interval": "50ms"}, agent_flags={
+        "image_providers": "docker", "docker_registry": save_images(str(images), plain={}), "docker_store_dir": cluster.path("store"),
+        "isolation": "filesystem/linux", "launcher": "linux", "launcher_dir": find_programs(cluster)})
+    home = pathlib.Path(secure.home("ann"))
+    for words, text in ("Shop", "lowercase"), ("ann", "another name"), ("shop ann eve", "no account"), ("shop vic", "viewer"):
+        assert text in refusal(secure, "admin", "project create " + words)
+    mesos("admin", "project create shop ann")
+    token = mesos("admin", "logins add ci --project=shop -q").strip()
+    ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}}
+    assert mesos("bob", "project list").split()[-3:] == ["shop", "ann", "ci"]
+
+    # A volume takes data before the node has had a task of the project.
+    (home / "in.tar").write_bytes(make_tar(("seed", {})))
+    mesos("ann", "volume import shop.data in.tar --size=10 --project=shop")
+    (home / "work").mkdir()
+    mesos("ann", "job submit --project=shop --image=plain --cpus=0.1 --wait --copy=work --volume=shop.data:/kept -- sh -c",
+          "echo hello >/kept/note; id -u; touch result")
+    mesos("ann", "app deploy - --wait", stdin=json.dumps(APP), environment={"MESOS_PROJECT": "shop"})
+    [first] = running()
+    assert int(mesos("ann", "app exec /shop/web cat /proc/self/uid_map").split()[1]) > 2_000_000_000
+    for line in "app logs /shop/web", "app exec /shop/web true", "app scale /shop/web 0", "volume export shop.data out.tar --live", "job logs 1":
+        refusal(secure, "bob", line)
+
+    # A colleague takes over, and the app outlasts the person who has deployed it.
+    mesos("admin", "project add shop bob")
+    session = secure.popen("ann", "mesos", "app", "exec", "/shop/web", "sh", "-c", "echo in; sleep 1000", stdout=subprocess.PIPE)
+    with session.stdout:
+        assert session.stdout.readline() == "in\n"
+        mesos("admin", "project remove shop ann")
+        wait_for(lambda: session.poll() is not None, what="the end of her session")
+    refusal(secure, "ann", "app logs /shop/web")
+    mesos("admin", "user remove ann")
+    assert "hello" in mesos("bob", "app logs /shop/web")
+    assert mesos("bob", "job logs 1") == "0\n"
+    mesos("bob", "job fetch 1")
+    assert list(pathlib.Path(secure.home("bob")).rglob("result"))
+    mesos("bob", "volume export shop.data out.tar --live")
+    with tarfile.open(secure.home("bob") + "/out.tar") as archive:
+        assert {"seed", "note"} <= {pathlib.Path(name).name for name in archive.getnames()}
+    mesos("bob", "task kill --yes", first)
+    wait_for(lambda: running() not in ([], [first]), 60, "a new instance")
+
+    # CI has only its token.
+    mesos("eve", "app deploy - --wait", stdin=json.dumps({**APP, "cmd": "echo second; exec sleep 1000"}), **ci)
+    wait_for(lambda: "second" in mesos("eve", "app logs /shop/web", **ci), what="the new version's output")
+    assert "may not" in refusal(secure, "eve", "project add shop ada", **ci)
+    assert "incomplete" in refusal(secure, "eve", "app list", environment={"MESOS_TOKEN": token[:-20]})
+
+    mesos("admin", "queue user project:shop --max-cpus=0.1 --max-volume-disk=15M")
+    assert "project:shop" in refusal(secure, "bob", "volume resize shop.data 20")
+    mesos("bob", "app scale /shop/web 2")
+    wait_for(lambda: "limit" in mesos("bob", "app info /shop/web"), what="the project's limit")
+    assert len(running()) == 1
+
+    assert "the app /shop/web" in refusal(secure, "admin", "project delete shop")
+    mesos("bob", "app delete /shop/web --yes --force --wait")
+    assert "the volume shop.data" in refusal(secure, "admin", "project delete shop")
+    mesos("admin", "project delete shop --force")
+    assert "--reuse" in refusal(secure, "admin", "project create shop")
+    mesos("admin", "project create shop --reuse")
+    refusal(secure, "eve", "app list", **ci)
+    assert "another user's" in refusal(secure, "bob", "volume info shop.data")
