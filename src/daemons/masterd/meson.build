@@ -4,7 +4,7 @@ masterd_sources = files(
   'proxy.c', 'quota.c', 'registry.c', 'scheduler.c', 'server.c', 'v1.c', 'whitelist.c',
   'access/admin.c', 'access/issue.c', 'access/jobs.c', 'access/locking.c', 'access/last_quorum.c', 'access/masters.c', 'access/roster.c', 'access/seats.c', 'access/shell.c',
   'access/groups.c', 'access/logins.c',
-  'access/secrets.c', 'access/settings.c', 'access/settings_change.c', 'access/settings_service.c', 'access/site.c',
+  'access/secret_routes.c', 'access/settings.c', 'access/settings_change.c', 'access/settings_service.c', 'access/site.c',
   'move/import.c', 'move/move.c', 'move/old_agents.c', 'move/recall.c', 'move/standby.c',
   'troubles/masters.c', 'troubles/peers.c', 'troubles/survey.c',
   'usage/backup.c', 'usage/ended.c', 'usage/journal.c', 'usage/usage.c',

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/access/secrets.h"
+#include "masterd/access/secret_routes.h"
 #include "masterd/access/secure.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"

@@ -11,7 +11,7 @@
 #include "base/codes.h"
 #include "base/text_file.h"
 #include "master/troubles.h"
-#include "masterd/access/secrets.h"
+#include "masterd/access/secret_routes.h"
 #include "masterd/usage/ended.h"
 #include "model/trouble_machine.h"
 #include "net/http_origin.h"

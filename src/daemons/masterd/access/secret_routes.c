@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "masterd/access/secrets.h"
+#include "masterd/access/secret_routes.h"
 
 #include "access/secrets.h"
 #include "api/understood.h"
