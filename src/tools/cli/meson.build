@@ -13,13 +13,19 @@ document_deps = [dependency('yaml-0.1'), marathon_dep]
 document_lib = static_library('meseta-document', files('document/document.c', 'document/document_types.c', 'document/document_yaml.c'),
   include_directories: inc, dependencies: document_deps)
 document_dep = declare_dependency(link_with: document_lib, include_directories: inc, dependencies: document_deps)
+compose_deps = [document_dep, dependency('libcrypto')]
+compose_lib = static_library('meseta-compose', files(
+  'compose/app_lifecycle.c', 'compose/app_mounts.c', 'compose/app_network.c', 'compose/apps.c', 'compose/compose.c', 'compose/disk.c',
+  'compose/keys.c', 'compose/merge.c', 'compose/model.c', 'compose/nodes.c', 'compose/normalize.c', 'compose/short_forms.c',
+  'compose/uploads.c', 'compose/values.c', 'compose/variables.c'), include_directories: inc, dependencies: compose_deps)
+compose_dep = declare_dependency(link_with: compose_lib, include_directories: inc, dependencies: compose_deps)
 notes_lib = static_library('meseta-notes', files('cli_notes.c'), include_directories: inc, dependencies: [base_dep])
 notes_dep = declare_dependency(link_with: notes_lib, include_directories: inc, dependencies: [base_dep])
 # So is what reads the backup of a cluster.
 contents_deps = [backup_dep, access_dep, net_dep, dependency('libcrypto')]
 contents_lib = static_library('meseta-contents', files('backup/archive.c', 'backup/contents.c'), include_directories: inc, dependencies: contents_deps)
 contents_dep = declare_dependency(link_with: contents_lib, include_directories: inc, dependencies: contents_deps)
-command_deps = [contents_dep, document_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+command_deps = [contents_dep, compose_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 # Each script becomes the bytes of an array.
 ssh_scripts = generator(find_program('sh'), output: '@PLAINNAME@.inc', capture: true,
   arguments: ['-c', 'od -An -v -tu1 "$0" | sed "s/[0-9][0-9]*/&,/g"', '@INPUT@']).process('ssh/notebook.sh', 'ssh/serve.sh')
@@ -40,6 +46,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'join/cli_lock_logins.c', 'join/cli_readdress.c', 'join/own_host.c',
   'node/node_change.c', 'node/node_commands.c', 'node/node_gpus.c', 'node/node_remove.c', 'node/node_show.c', 'node/node_survey.c',
   'browser/browser_ports.c', 'browser/browser_users.c', 'browser/browser_watch.c', 'browser/cli_dashboard.c',
+  'compose/cli_compose.c',
   'ssh/notebook.c', 'ssh/notebook_relay.c', 'ssh/ssh_client.c', 'ssh/ssh_job.c',
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',
   'move/cli_move_settings.c', 'move/cli_move_tasks.c',

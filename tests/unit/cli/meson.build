@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name : ['app', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'progress', 'runs']
+foreach name : ['app', 'compose', 'config', 'document', 'founding', 'installed', 'parse', 'output', 'progress', 'runs']
   test('cli-' + name, executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [command_dep, cmocka_dep]), suite: 'unit')
 endforeach
 # Each system of the catalogue is read with its defaults.

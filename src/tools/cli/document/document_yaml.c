@@ -26,6 +26,7 @@ struct reader {
     size_t value_count, text_size;
     const char *cursor; // at the character with this index, by which libyaml names places
     size_t cursor_index;
+    bool is_compose;
     struct error *err;
 };
 
@@ -153,6 +154,7 @@ static int copy_value(struct reader *r, const struct json_tree *from, unsigned d
         document_node_new(r->arena, from->type, from->text, document_node_of(from)->line);
     node->is_bare = document_node_of(from)->is_bare;
     node->is_key_loose = document_node_of(from)->is_key_loose;
+    node->tag = document_node_of(from)->tag;
     JSON_TREE_FOREACH (from, one) {
         struct document_node *child = NULL;
         code = one->key != NULL ? count_value(r, one->key) : 0;
@@ -225,7 +227,7 @@ static int read_scalar(struct reader *r, struct document_node *node)
     const char *tag = (const char *)r->event.data.scalar.tag;
     if (strlen(text) != r->event.data.scalar.length)
         return error_set(r->err, -EBADMSG, "line %u: a text has a NUL character", line_of(r));
-    if (is_swallowed(r))
+    if (!r->is_compose && is_swallowed(r))
         return error_set(r->err, -EBADMSG,
                          "line %u: the value is missing. Quote a text that begins with & or #",
                          line_of(r));
@@ -382,7 +384,11 @@ static int read_value(struct reader *r, unsigned depth, struct document_node **r
     }
     const char *name = arena_strdup(r->arena, (const char *)anchor);
     struct document_node *node = document_node_new(r->arena, JSON_TREE_NULL, NULL, line_of(r));
-    int code = check_tag(r, tag);
+    if (r->is_compose && text_is_equal((const char *)tag, "!reset"))
+        node->tag = DOCUMENT_RESET;
+    if (r->is_compose && text_is_equal((const char *)tag, "!override"))
+        node->tag = DOCUMENT_OVERRIDE;
+    int code = node->tag == DOCUMENT_UNTAGGED ? check_tag(r, tag) : 0;
     if (code == 0)
         code = type == YAML_SCALAR_EVENT ? read_scalar(r, node) : check_depth(r, depth);
     if (code == 0 && type != YAML_SCALAR_EVENT)
@@ -426,6 +432,11 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
             return code;
         if (is_empty_document(node))
             continue;
+        if (root != NULL && r->is_compose)
+            return error_set(r->err, -EBADMSG,
+                             "line %u: a second document begins. Put it into a file of its own, "
+                             "and give that by --override",
+                             line);
         if (root != NULL)
             return error_set(r->err, -EBADMSG,
                              "line %u: a second document begins. Put several apps into one list "
@@ -435,7 +446,7 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
     }
     if (root == NULL)
         return error_set(r->err, -EBADMSG, "it is empty");
-    if (root->tree.type == JSON_TREE_TEXT)
+    if (root->tree.type == JSON_TREE_TEXT && !r->is_compose)
         return error_set(r->err, -EBADMSG,
                          "line %u: a definition has fields such as 'id: web', with a space behind "
                          "the colon%s",
@@ -444,11 +455,15 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
     return 0;
 }
 
-int document_read_yaml(struct arena *arena, const char *text, struct json_tree **ret_root,
-                       struct error *err)
+static int read_text(struct arena *arena, const char *text, bool is_compose,
+                     struct json_tree **ret_root, struct error *err)
 {
-    struct reader r = {
-        .arena = arena, .text = text, .cursor = text, .anchors = MAP_INIT, .err = err};
+    struct reader r = {.arena = arena,
+                       .text = text,
+                       .cursor = text,
+                       .anchors = MAP_INIT,
+                       .is_compose = is_compose,
+                       .err = err};
     int code = check_text(text, err);
     if (code < 0)
         return code;
@@ -459,4 +474,16 @@ int document_read_yaml(struct arena *arena, const char *text, struct json_tree *
     yaml_parser_delete(&r.parser);
     map_free(&r.anchors);
     return code;
+}
+
+int document_read_yaml(struct arena *arena, const char *text, struct json_tree **ret_root,
+                       struct error *err)
+{
+    return read_text(arena, text, false, ret_root, err);
+}
+
+int document_read_compose(struct arena *arena, const char *text, struct json_tree **ret_root,
+                          struct error *err)
+{
+    return read_text(arena, text, true, ret_root, err);
 }

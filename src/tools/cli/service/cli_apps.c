@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/compose/cli_compose.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_ports.h"
 
@@ -519,6 +520,19 @@ const struct cli_command cli_app_commands[] = {
      .has_output = true,
      .has_ids = true,
      .run = cli_app_versions},
+    {.name = "app check",
+     .summary = "Check a Compose file, without a cluster.",
+     .help = "FILE is a Compose file, its directory, or a dash for standard input. The command "
+             "names each key that is refused or has no effect. With -o json, it prints the files "
+             "as one model, like `docker compose config`.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {CLI_COMPOSE_FLAGS,
+               {0, "apps", NULL, "Print the apps that the file becomes, as JSON.", NULL, 0}},
+     .examples = {{"app check compose.yaml", "see what must change before a deployment"},
+                  {"app check . -o json", "see the merged files, with their variables"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = cli_compose_run_check},
     {.name = "app deploy",
      .summary = "Create or update apps from a file.",
      .help =

@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Compose files in a real directory: their model, their apps, and the findings.
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "cli/compose/reader.h"
+#include "model/file_bundle.h"
+
+#define WEB "services:\n web:\n  image: nginx\n"
+#define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static struct arena *arena;
+static char *top;
+static struct compose_input input;
+static struct compose_stack *stack;
+
+static int set_up(void **state)
+{
+    (void)state;
+    const char *temporary = getenv("TMPDIR");
+    arena = arena_new(0, 0);
+    top = arena_printf(arena, "%s/compose-XXXXXX", temporary != NULL ? temporary : "/tmp");
+    assert_non_null(mkdtemp(top));
+    input = (struct compose_input){.disk = &compose_local_disk,
+                                   .directory = compose_clean_path(arena, top, "Shop"),
+                                   .path = "."};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    int r = path_remove_tree(top, NULL);
+    arena = arena_free(arena);
+    return r;
+}
+
+static const char *put(const char *name, const char *text)
+{
+    const char *path = compose_clean_path(arena, input.directory, name);
+    assert_int_equal(path_make_directories(compose_clean_path(arena, path, ".."), 0700, NULL), 0);
+    assert_int_equal(file_write(path, text, strlen(text), NULL), 0);
+    return path;
+}
+
+static void load(const char *text)
+{
+    put("compose.yaml", text);
+    stack = compose_read(arena, &input);
+}
+
+static const char *findings(void)
+{
+    const char *all = "";
+    for (const struct compose_finding *one = stack->findings; one != NULL; one = one->next)
+        all = arena_printf(arena, "%s%c %s:%u %s\n", all, "WRM"[one->level], one -> file,
+                           one -> line, one -> text);
+    return all;
+}
+
+static void expect_finding(const char *words)
+{
+    if (strstr(findings(), words) == NULL)
+        fail_msg("'%s' is not among:\n%s", words, findings());
+}
+
+// `json` has ' for ".
+static void expect(const struct json_tree *tree, const char *path, const char *json)
+{
+    struct json_tree *wanted;
+    char *text = arena_strdup(arena, json);
+    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    assert_int_equal(json_tree_read(arena, text, strlen(text), &wanted, NULL), 0);
+    const struct json_tree *found = tree != NULL ? compose_find(tree, path) : NULL;
+    if (found != NULL ? json_tree_is_equal(found, wanted)
+                      : tree != NULL && wanted->type == JSON_TREE_NULL)
+        return;
+    AUTO_BUF struct buf shown = BUF_INIT;
+    if (found != NULL)
+        json_tree_put(&(struct json_writer){.out = &shown}, found);
+    fail_msg("%s is %s\n%s", path, shown.size > 0 ? shown.data : "missing", findings());
+}
+
+static const struct json_tree *app(const char *id)
+{
+    if (stack->group != NULL)
+        JSON_TREE_FOREACH (json_tree_get(stack->group, "apps"), one)
+            if (strcmp(json_tree_text(one, "id"), id) == 0)
+                return one;
+    return NULL;
+}
+
+// ---- the model ----
+
+static void test_recognizing(void **state)
+{
+    (void)state;
+    assert_true(compose_recognizes("prod.yml", WEB));
+    assert_true(compose_recognizes("-", "services:\n\tbroken"));
+    assert_false(compose_recognizes("compose.yaml", "id: web\nservices: 1"));
+    assert_false(compose_recognizes("compose.yaml", "- id: services"));
+}
+
+static void test_variables(void **state)
+{
+    (void)state;
+    input.environment = (char *[]){arena_strdup(arena, "A=shell"), NULL};
+    put(".env",
+        "\xef\xbb\xbf# note\r\nA=file\r\nexport B = \"$A\\t\\$A\" # note\r\nC='$A\r\n2'\r\nE=\r\n");
+    put("web.env", "F=a#b # note\nG=$F\nA=lost\n");
+    load(WEB "  command: [$B, $C, '${E:-${A}}', '${E-x}', '${A:+y}', $$A, $NONE, $1]\n"
+             "  env_file: [web.env, {path: none, required: false}]\n"
+             "  environment: #note\n   A:\n   UNSET:\n   V: 1.10\n   W: '010'\n   X: no\n");
+    expect(app("web"), "args", "['shell\\t$A','$A\\n2','shell','','y','$A','','$1']");
+    expect(app("web"), "env", "{'A':'shell','F':'a#b','G':'a#b','V':'1.1','W':'010','X':'no'}");
+    expect_finding("W compose.yaml:4 the variable NONE");
+    expect_finding("W compose.yaml:9 the value is read as a number");
+    put(".env", "A=1\nmy password\nB='open\n");
+    load(WEB);
+    assert_string_equal(findings(), "M .env:2 a line must be NAME=value, or begin with #\nM .env:3 "
+                                    "the value lacks its closing '\n");
+}
+
+static void test_overrides(void **state)
+{
+    (void)state;
+    put("compose.override.yaml",
+        "services:\n web:\n  command: b 'c d'\n  environment: {B: 3, C: !reset null}\n"
+        "  expose: [1, 2]\n  cap_drop: !override [KILL]\n  user: !reset null\n  volumes: "
+        "[new:/data/]\n  privileged: true\n");
+    load(WEB "  command: a\n  environment: [A=1, B=2, C=2]\n  expose: [1]\n  cap_drop: [ALL]\n"
+             "  user: me\n  volumes: [old:/data]\n  privileged: false\nvolumes: {old: , new: }\n");
+    expect(
+        stack->model, "services.web",
+        "{'image':'nginx','command':['b','c d'],'environment':{'A':'1','B':'3'},'expose':['1','2'],"
+        "'cap_drop':['KILL'],'volumes':[{'type':'volume','source':'new','target':'/"
+        "data'}],'privileged':true,'networks':{'default':{}}}");
+    expect(stack->model, "volumes", "{'new':{'name':'shop_new'}}");
+    expect_finding("R compose.override.yaml:9 'privileged'");
+    input.path = "compose.yaml";
+    load(WEB);
+    expect(stack->group, "id", "'/shop'");
+    expect_finding("W compose.override.yaml:0 this file is not read");
+}
+
+static void test_extends_and_profiles(void **state)
+{
+    (void)state;
+    const char *text =
+        WEB " tool: {profiles: [debug], extends: {file: lib/base.yml, service: base}, user: b}\n";
+    put("lib/base.yml", "services: {base: {image: tool, user: a, env_file: env}}");
+    put("lib/env", "A=1");
+    load(text);
+    expect(stack->model, "services.tool", "null");
+    input.profiles = LIST("debug");
+    load(text);
+    expect(app("tool"), "env", "{'A':'1'}");
+    expect(app("tool"), "container.user", "'b'");
+}
+
+// ---- the apps ----
+
+static void test_resources(void **state)
+{
+    (void)state;
+    load(WEB " My_DB: {image: db, mem_limit: 1.5g, cpus: 2, shm_size: 128mb, scale: 2, gpus: 1}\n");
+    assert_string_equal(findings(), "");
+    expect(app("web"), "autoMem", "true");
+    expect(app("web"), "resourceLimits", "{'cpus':'unlimited'}");
+    expect(app("my-db"), "autoMem", "null");
+    expect(app("my-db"), "mem", "1536");
+    expect(app("my-db"), "resourceLimits", "{'cpus':2.0}");
+    expect(app("my-db"), "container.linuxInfo.ipcInfo.shmSize", "128");
+    expect(app("my-db"), "instances", "2");
+    expect(app("my-db"), "gpus", "1");
+}
+
+static void test_lifecycle(void **state)
+{
+    (void)state;
+    load(
+        WEB
+        "  depends_on: {db_init: {condition: service_completed_successfully}}\n"
+        "  healthcheck: {test: [CMD, check, a b], interval: 1500ms, start_period: 1h, retries: 5}\n"
+        "  deploy: {placement: {constraints: [node.hostname != n.1]}}\n"
+        " db_init: {image: db, restart: 'on-failure:2', stop_grace_period: 1m30s}\n");
+    expect(app("web"), "dependencies", "['db-init']");
+    expect(app("web"), "constraints", "[['hostname','UNLIKE','n\\\\.1']]");
+    expect(app("web"), "healthChecks",
+           "[{'protocol':'COMMAND','command':{'value':'check','arguments':['a b'],'shell':false},"
+           "'delaySeconds':2,'intervalSeconds':2,'timeoutSeconds':30,'gracePeriodSeconds':3600,'"
+           "maxConsecutiveFailures':5}]");
+    expect(app("db-init"), "runOnce", "{'retries':2}");
+    expect(app("db-init"), "taskKillGracePeriodSeconds", "90");
+}
+
+static void test_network(void **state)
+{
+    (void)state;
+    input.name = "staging";
+    load(WEB "  ports: ['8080:81', '[::]:8080:81', '127.0.0.1:53-54:63-64/udp']\n"
+             "  x-ingress: [a.example.com/api, 'b.example.com:82']\n  links: ['db:sql']\n"
+             " db: {image: db, container_name: pg, networks: {back: {aliases: [main]}}}\n"
+             "networks: {back: {external: true}}\n");
+    expect(app("web"), "container.portMappings",
+           "[{'containerPort':81,'publishedPort':8080,'protocol':'tcp'},"
+           "{'containerPort':63,'publishedPort':53,'protocol':'udp','hostIp':'127.0.0.1'},"
+           "{'containerPort':64,'publishedPort':54,'protocol':'udp','hostIp':'127.0.0.1'}]");
+    expect(app("web"), "ingress",
+           "[{'host':'a.example.com','path':'/api','port':81},{'host':'b.example.com','port':82}]");
+    expect(app("web"), "container.privateNetworks",
+           "[{'name':'staging_default','aliases':['web']}]");
+    expect(app("db"), "container.privateNetworks",
+           "[{'name':'back','aliases':['db','pg','sql','main']}]");
+    expect(app("db"), "container.portMappings", "[]");
+}
+
+// The names must never change, nor depend on where the directory is.
+static void test_volumes(void **state)
+{
+    (void)state;
+    put("data/.gitkeep", "");
+    load(WEB "  volumes: [db:/db, ./data/logs:/logs:ro, ./data/:/data, ../up:/up, /cache,\n"
+             "   {type: bind, source: /usr, target: /u, bind: {create_host_path: false}}]\n"
+             "  tmpfs: /tmp:size=2m\nvolumes: {db: {x-size: 2g}}\n");
+    expect(
+        app("web"), "container.volumes",
+        "[{'containerPath':'/db','volume':'shop_db','size':2048},"
+        "{'containerPath':'/logs','volume':'shop_data-94c30c','subPath':'logs','mode':'RO'},"
+        "{'containerPath':'/data','volume':'shop_data-94c30c'},"
+        "{'containerPath':'/up','volume':'shop_up-f1c812'},"
+        "{'containerPath':'/cache','volume':'shop_cache-2522b1'},"
+        "{'containerPath':'/u','hostPath':'/usr'},{'containerPath':'/tmp','tmpfs':true,'size':2}]");
+    expect_finding("takes the place of ./data");
+}
+
+static void test_secrets(void **state)
+{
+    (void)state;
+    const char *text = WEB "  secrets: [key, own]\n  x-secrets: {KEY: key}\nsecrets: {key: "
+                           "{external: true}, own: {file: own.txt}}\n";
+    put("own.txt", "hunter2\r\n");
+    load(text);
+    const struct compose_secret *first = stack->secrets;
+    expect(app("web"), "env", "{'KEY':{'secret':'key'}}");
+    expect(app("web"), "container.volumes",
+           arena_printf(arena,
+                        "[{'containerPath':'/run/secrets/key','secret':'key'},{'containerPath':'/"
+                        "run/secrets/own','secret':'%s'}]",
+                        first->name));
+    assert_int_equal(first->size, 9);
+    assert_memory_equal(first->data, "hunter2\r\n", 9);
+    assert_null(first->next->data);
+    put("own.txt", "hunter3\r\n");
+    load(text);
+    assert_string_not_equal(stack->secrets->name, first->name);
+}
+
+static void test_uploaded_directory(void **state)
+{
+    (void)state;
+    const char *text = WEB "  volumes: [./site:/srv:ro]\n",
+               *page = put("site/a/index.html", "Hello");
+    load(text);
+    assert_string_equal(findings(), "");
+    struct bundle_entry entry = {0};
+    const char *at = stack->secrets->data, *end = at + stack->secrets->size;
+    assert_true(bundle_next(&at, end, &entry) && entry.kind == BUNDLE_DIRECTORY);
+    assert_true(bundle_next(&at, end, &entry) && at == end);
+    assert_string_equal(entry.path, "a/index.html");
+    assert_memory_equal(entry.data, "Hello", 5);
+    assert_int_equal(symlink("../../compose.yaml", arena_printf(arena, "%s2", page)), 0);
+    load(text);
+    expect_finding("is a symbolic link");
+    assert_int_equal(truncate(page, MIB), 0);
+    load(text);
+    expect_finding("has more than 512 KiB");
+}
+
+// ---- findings ----
+
+static void test_all_findings_come_at_once(void **state)
+{
+    (void)state;
+    static const struct {
+        char level;
+        const char *line, *words;
+    } rows[] = {
+        {'R', "build: .", "'build' is not supported"},
+        {'R', "privileged: true", "'privileged' is not supported"},
+        {'R', "network_mode: host", "'network_mode: host' is not"},
+        {'R', "volumes: [/var/run/docker.sock:/s:ro,", "Docker's socket"},
+        {'R', " /proc:/p:ro,", "a mount of the node's /proc"},
+        {'R', " /usr:/u,", "/usr is on this machine"},
+        {'R', " ./nginx.conf:/n,", "./nginx.conf does not exist"},
+        {'M', " data:/d]", "'data' is not declared"},
+        {'R', "cap_add: [NET_ADMIN]", "the app's field container/capAdd(0)"},
+        {'R', "env_file: none", "the env file"},
+        {'R', "ports: ['10.0.0.1:80:80', 81,", "'host_ip: 10.0.0.1' is not"},
+        {'M', " '80:http']", "'80:http' is no port"},
+        {'R', "x-ingress: a.example.com", "the service has several ports"},
+        {'M', "enviroment: {}", "'enviroment' is unknown. Did you mean 'environment'?"},
+        {'M', "mem_limit: lots", "'mem_limit' must be a size"},
+        {'M', "user: ${WHO:?}", "set the variable WHO"},
+        {'M', "depends_on: [web]", "the dependency of 'web' on 'web' closes a cycle"},
+        {'M', "extends: web", "the service 'web' extends itself"},
+        {'W', "x-ingres: a", "'x-ingres' is unknown"},
+        {'W', "logging: {driver: local}", "'logging' has no effect"},
+        {'W', "command: a && b", "'command' ends before its '&'"},
+        {'W', "restart: no", "the service restarts whenever"},
+    };
+    const char *text = "services:\n web:\n";
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+        text = arena_printf(arena, "%s  %s\n", text, rows[i].line);
+    load(text);
+    assert_null(stack->group);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+        expect_finding(
+            arena_printf(arena, "%c compose.yaml:%zu %s", rows[i].level, i + 3, rows[i].words));
+}
+
+static void test_limits(void **state)
+{
+    (void)state;
+    load(WEB "  ports: [1-65535]\n");
+    expect_finding("at most 2000 entries");
+    const char *env = "A=12345678\n";
+    for (int i = 0; i < 200; i++)
+        env = arena_printf(arena, "%sA=$A%s\n", env, i < 16 ? "$A" : "");
+    put(".env", env);
+    load(WEB);
+    expect_finding("the stack is too large");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_recognizing),
+        TEST(test_variables),
+        TEST(test_overrides),
+        TEST(test_extends_and_profiles),
+        TEST(test_resources),
+        TEST(test_lifecycle),
+        TEST(test_network),
+        TEST(test_volumes),
+        TEST(test_secrets),
+        TEST(test_uploaded_directory),
+        TEST(test_all_findings_come_at_once),
+        TEST(test_limits),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
