@@ -6,3 +6,4 @@
 #pragma once
 
 #define STACK_LABEL "MESOS_STACK"
+#define STACK_UPLOAD_PREFIX "compose." // of the secrets that hold a stack's files

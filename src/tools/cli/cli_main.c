@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "cli/access/cli_login_token.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_installed.h"
@@ -232,6 +233,11 @@ static const char *find_synonym(const char *line)
         {"mesos certificates", "machine list"},
         {"mesos app remove", "app delete"},
         {"mesos app start", "app deploy"},
+        {"mesos app stop", "app scale APP 0"},
+        {"mesos app up", "app deploy compose.yaml"},
+        {"mesos app down", "app delete STACK"},
+        {"mesos app ps", "app list"},
+        {"mesos app config", "app check compose.yaml"},
         {"mesos job delete", "job remove"},
         {"mesos job rerun", "job requeue"},
         {"mesos volume delete", "volume remove"},
@@ -263,6 +269,10 @@ static const char *guess_command(const struct parse *p, const char *line, const 
     struct arena *arena = p->cli->arena;
     const char *synonym = find_synonym(line);
     const char *others = p->group->name == NULL ? find_in_groups(arena, word) : NULL;
+    if (p->group->name == NULL && words_have("compose docker-compose stack", word))
+        return "; `mesos app` takes Compose files. For up: `mesos app deploy compose.yaml --wait`. "
+               "For ps, logs and down: `mesos app info`, `logs` and `delete`, with the stack's "
+               "name";
     if (synonym != NULL)
         return arena_printf(arena, "; is `mesos %s` meant?", synonym);
     if (others != NULL)

@@ -58,6 +58,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
   'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',
   'service/cli_app_tasks.c', 'service/cli_app_versions.c', 'service/cli_app_watch.c',
+  'stack/stack_commands.c', 'stack/stack_deploy.c', 'stack/stack_find.c', 'stack/stack_names.c', 'stack/stack_rollback.c', 'stack/stack_uploads.c',
   'service/cli_app_deploy.c', 'service/cli_app_rollback.c', 'service/cli_app_wait.c', 'service/cli_app_warnings.c',
   'service/cli_job_commands.c', 'service/cli_service.c',
   'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_loss.c', 'service/cli_pods.c', 'service/cli_ports.c', 'service/cli_queue.c', 'service/cli_rests.c',

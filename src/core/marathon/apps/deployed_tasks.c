@@ -180,7 +180,9 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct marathon *m = i->marathon;
     bool is_fault = is_apps_fault(i, status), is_pod = i->task_count > 0;
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
-    if (is_fault && (is_pod || status->state != TASK(FINISHED)))
+    bool must_stay = definition_is_of_stack(i->app->current.definition) && !app_runs_once(i->app) &&
+                     !i->is_stopping;
+    if (is_fault && (is_pod || must_stay || status->state != TASK(FINISHED)))
         note_failure(i, status);
     if (is_fault && !i->is_stopping)
         watch_note_failure(i, status);

@@ -14,7 +14,6 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/digests.h"
 #include "marathon/volumes/reservation.h"
-#include "model/stack_label.h"
 
 // ---- the order ----
 
@@ -411,9 +410,7 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
 static void take_over(const struct app *app, struct change *change)
 {
     const struct deployed *own = deployed(app);
-    const Marathon__App *next = change->definition;
-    if (change->is_scaling || own->change == NULL ||
-        definition_find_text(next->labels, next->n_labels, STACK_LABEL) == NULL)
+    if (change->is_scaling || own->change == NULL || !definition_is_of_stack(change->definition))
         return;
     if (own->plan != PLAN_NONE && own->change->action->is_done)
         return;

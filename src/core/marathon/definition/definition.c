@@ -10,10 +10,12 @@
 
 #include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/oci_options.h"
 #include "marathon/definition/pod.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 #include "model/project.h"
+#include "model/stack_label.h"
 
 bool definition_is_pod(const Marathon__App *definition)
 {
@@ -32,6 +34,11 @@ bool definition_is_single(const Marathon__App *app)
 {
     return text_is_equal(
         definition_find_text(app->labels, app->n_labels, "MARATHON_SINGLE_INSTANCE_APP"), "true");
+}
+
+bool definition_is_of_stack(const Marathon__App *app)
+{
+    return definition_find_text(app->labels, app->n_labels, STACK_LABEL) != NULL;
 }
 
 bool definition_is_docker(const Marathon__App *app)
@@ -160,11 +167,6 @@ static void fit_checks(struct arena *arena, Marathon__App *app)
     WIRE_FOREACH (app, health_checks, check)
         if (!check->has_port && !app_health_is_command(check))
             check->has_port_index = true;
-    // Earlier releases have ignored `shell` and `arguments`.
-    WIRE_FOREACH (app, health_checks, check)
-        if (check->command != NULL && !runtime_is_oci(app->container))
-            *check->command = (Marathon__HealthCommand){.base = check->command->base,
-                                                        .value = check->command->value};
     WIRE_FOREACH (app, readiness_checks, check) {
         WIRE_RESERVE(arena, check, http_status_codes_for_ready, 1);
         if (check->n_http_status_codes_for_ready == 0)
@@ -176,6 +178,8 @@ static void fit(struct problems *p, const struct definition_rules *rules, Marath
                 const struct place *at)
 {
     runtime_fit(p->arena, app->container);
+    if (!runtime_is_oci(app->container))
+        oci_options_drop(p, app);
     definition_fit_networks(p->arena, rules, app);
     if (definition_mode(app) == NETWORK_HOST)
         fit_host_ports(p, app, at);

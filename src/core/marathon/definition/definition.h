@@ -56,8 +56,9 @@ char *definition_show_members(struct arena *arena, const Marathon__App *definiti
 // Returns whether the top-level group of `id` has `enforceRole`.
 bool definition_enforces_role(const struct definition_rules *rules, const char *id);
 bool definition_is_pod(const Marathon__App *definition);
-bool definition_is_single(const Marathon__App *app); // by the label MARATHON_SINGLE_INSTANCE_APP
-bool definition_is_docker(const Marathon__App *app); // its container is of type DOCKER
+bool definition_is_of_stack(const Marathon__App *app); // by its label (model/stack_label.h)
+bool definition_is_single(const Marathon__App *app);   // by the label MARATHON_SINGLE_INSTANCE_APP
+bool definition_is_docker(const Marathon__App *app);   // its container is of type DOCKER
 // Returns the value of that key in a map, or NULL.
 char *definition_find_text(Marathon__TextEntry *const *entries, size_t count, const char *key);
 

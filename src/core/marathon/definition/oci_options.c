@@ -31,6 +31,44 @@ static uint64_t find_capabilities(const char *name)
     return 0;
 }
 
+static void drop_of_container(struct problems *p, Marathon__Container *c)
+{
+    const struct {
+        const char *name;
+        bool is_given;
+    } fields[] = {
+        {"hostname", c->hostname != NULL},
+        {"readOnly", c->read_only},
+        {"init", c->init},
+        {"stopSignal", c->stop_signal != NULL},
+        {"capDrop", c->n_cap_drop > 0},
+        {"capAdd", c->n_cap_add > 0},
+        {"openFiles", c->has_open_files},
+    };
+    const struct place *at = PLACE(NULL, "container");
+    for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
+        if (fields[i].is_given)
+            problem_add_unknown(p, NULL, PLACE(at, fields[i].name), NULL);
+    c->hostname = c->stop_signal = NULL;
+    c->has_read_only = c->read_only = c->has_init = c->init = c->has_open_files = false;
+    WIRE_CLEAR(c, cap_drop);
+    WIRE_CLEAR(c, cap_add);
+}
+
+void oci_options_drop(struct problems *p, Marathon__App *app)
+{
+    if (app->container != NULL)
+        drop_of_container(p, app->container);
+    WIRE_FOREACH (app, health_checks, check) {
+        Marathon__HealthCommand *command = check->command;
+        const struct place *at = PLACE_ITEM(NULL, "healthChecks", check_index);
+        if (WIRE_GET(command, n_arguments) > 0 && problem_takes_unknown(p))
+            problem_add_unknown(p, NULL, PLACE(at, "command/arguments"), NULL);
+        if (command != NULL)
+            *command = (Marathon__HealthCommand){.base = command->base, .value = command->value};
+    }
+}
+
 // ---- checking ----
 
 static bool is_made_of(const char *text, const char *letters, size_t size_min, size_t size_max)
@@ -75,21 +113,6 @@ static void check_container(struct problems *p, const Marathon__Container *c,
 {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
-    const struct {
-        const char *name;
-        bool is_given;
-    } fields[] = {
-        {"hostname", c->hostname != NULL},
-        {"readOnly", c->read_only},
-        {"init", c->init},
-        {"stopSignal", c->stop_signal != NULL},
-        {"capDrop", c->n_cap_drop > 0},
-        {"capAdd", c->n_cap_add > 0},
-        {"openFiles", c->has_open_files},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
-        if (fields[i].is_given && !runtime_is_oci(c))
-            problem_add_member(p, at, fields[i].name, NEEDS_OCI);
     if (c->hostname != NULL && !is_made_of(c->hostname, letters, 1, HOSTNAME_SIZE_MAX))
         problem_add_member(p, at, "hostname", "must be 1 to %d letters, digits, '_', '.' and '-'",
                            HOSTNAME_SIZE_MAX);

@@ -3,6 +3,7 @@
 #include "marathon/scheduler/secret_use.h"
 
 #include "marathon/definition/secret.h"
+#include "model/stack_label.h"
 #include "model/stored_secret.h"
 
 enum { COMMANDS_MAX = 50 }; // in one refusal
@@ -23,6 +24,8 @@ static void note_use(void *ctx, const char *name, const char *user, const struct
     const char *key = arena_printf(c->arena, "%s/%s", owner, name);
     if (c->request->secrets != NULL && map_has(c->request->secrets, key))
         return;
+    if (rest_is_preview(c) && text_starts_with(name, STACK_UPLOAD_PREFIX))
+        return; // the real deploy uploads it
     missing->owner = missing->owner == NULL || text_is_equal(missing->owner, owner) ? owner : "";
     if (missing->keys.count == COMMANDS_MAX || map_put(&missing->keys, key, missing) != NULL)
         return;

@@ -10,6 +10,8 @@
 
 // Turns the `details` of a refusal into "; line 4, /cpus: must be ...".
 void cli_app_put_details(const struct json_tree *details, bool was_sent, struct buf *out);
+// Reads the text of the first word's file. A later cli_app_read_file gets the same text.
+int cli_app_read_text(struct cli *cli, size_t size_max, const char **ret_text, struct error *err);
 bool cli_app_has_file(void); // cli_app_read_file or cli_job_read_file has read one
 bool cli_app_has_yaml(void); // and it is YAML
 // Prints a warning of the service. An unknown field of the file gets its line.
@@ -18,6 +20,8 @@ void cli_app_print_warning(struct cli *cli, const char *text);
 unsigned cli_app_line_of_id(void);
 
 // ---- changes (cli_app_change.c) ----
+
+enum { CLI_APP_PATIENCE_S = 60 }; // the default of --watch
 
 struct cli_change {
     const char *method, *target;
@@ -35,6 +39,8 @@ struct cli_change cli_pod_change(struct cli *cli, const struct json_tree *pod, c
 // service's, or NULL.
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
                         const struct json_tree *answer);
+// Has the service check a group, and asks before any app is deleted (cli_app_deploy.c).
+int cli_app_confirm_group(struct cli *cli, const char *text, struct error *err);
 // Shows what the change would do, and changes nothing (cli_app_preview.c).
 int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err);
 
@@ -78,6 +84,7 @@ struct app_view {
     size_t outdated;                   // tasks that are not current
     struct app_task *tasks, *failures; // the newest failure is the first
     size_t task_count, failure_count;
+    const struct app_task *finished; // with `runOnce`: the task that has succeeded; or NULL
 };
 
 // Asks the service. Everything is in the arena.
@@ -151,8 +158,9 @@ void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
 
 // ---- new apps and pods (cli_app_watch.c) ----
 
-// Remembers the failures of those that the change creates.
-struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change);
+// Remembers the failures of those that the change creates. `version` is its deployment's.
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
+                                      const char *version);
 void cli_app_watch_end(struct app_watch *watch);
 // For an app that the deployment waits for. Fails if it is new, and keeps failing.
 int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
@@ -174,6 +182,10 @@ const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why);
 const char *cli_app_failing_or(const struct map *delayed, const char *id, const char *state);
 // Prints the field State of one app or pod by that rule. It asks the service for its queue.
 void cli_app_put_state(struct cli *cli, const char *id, const char *state);
+void cli_app_print_list(struct cli *cli, const struct json_tree *apps,
+                        const struct json_tree *pods);
+// Returns "pending", "succeeded" or "failed", or "" for an app without `runOnce`.
+const char *cli_app_once_state(const struct json_tree *app);
 // Ends a row of cli_app_task_table.
 void cli_app_add_condition(struct cli_table *table, const struct app_task *task);
 

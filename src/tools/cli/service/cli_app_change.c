@@ -66,7 +66,8 @@ static int check_pod(struct cli *cli, const struct json_tree *kept, struct error
 static int wait_for_change(struct cli *cli, const struct cli_change *change,
                            const struct json_tree *answer, struct error *err)
 {
-    struct app_watch *watch = cli_app_watch_begin(cli, change);
+    struct app_watch *watch =
+        cli_app_watch_begin(cli, change, answer != NULL ? json_tree_text(answer, "version") : "");
     int r;
     if (change->is_pod) {
         const char *id = answer != NULL ? json_tree_text(answer, "id") : change->id;

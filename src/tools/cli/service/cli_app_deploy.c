@@ -4,15 +4,17 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_warning_codes.h"
+#include "cli/compose/cli_compose.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024 };
-enum { PATIENCE_DEFAULT_S = 60 };
 
 // ---- what a group's file deletes ----
 
@@ -95,8 +97,9 @@ static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct 
 {
     struct losses losses = {.all = BUF_INIT, .with_volumes = BUF_INIT};
     int r = find_losses(cli, plan, &losses, err);
+    bool is_compose = !cli_app_has_file();
     // Most YAML files stay valid when they are cut short or misindented.
-    bool is_doubtful = losses.all.size > 0 && cli_app_has_yaml();
+    bool is_doubtful = losses.all.size > 0 && (cli_app_has_yaml() || is_compose);
     // The service refuses to delete a member's app, but force may be meant for a deployment.
     is_doubtful |= losses.all.size > 0 && takes_from_members(plan);
     if (r == 0 && is_doubtful && !cli_has_flag(cli, "yes"))
@@ -211,6 +214,11 @@ static int prepare_group(struct cli *cli, const char *text, struct json_tree *cr
     return confirm_losses(cli, plan, err);
 }
 
+int cli_app_confirm_group(struct cli *cli, const char *text, struct error *err)
+{
+    return prepare_group(cli, text, json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL), err);
+}
+
 // Adds what the service cannot know of a refused file. Returns the error's code.
 static int explain_refusal(struct cli *cli, const struct json_tree *file, int code,
                            struct error *err)
@@ -238,7 +246,7 @@ static int explain_refusal(struct cli *cli, const struct json_tree *file, int co
 static int read_patience(const struct cli *cli, uint64_t *ret_seconds, struct error *err)
 {
     const char *text = cli_flag_value(cli, "watch");
-    *ret_seconds = PATIENCE_DEFAULT_S;
+    *ret_seconds = CLI_APP_PATIENCE_S;
     if (text != NULL && !cli_has_flag(cli, "wait"))
         return error_set(err, CLI_ERROR_USAGE, "--watch needs --wait");
     if (text != NULL && text_parse_u64(text, ret_seconds, NULL) < 0)
@@ -246,17 +254,14 @@ static int read_patience(const struct cli *cli, uint64_t *ret_seconds, struct er
     return 0;
 }
 
-int cli_app_deploy(struct cli *cli, struct error *err)
+static int deploy_definitions(struct cli *cli, uint64_t patience, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *file, *created = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     struct cli_change change = {0};
     bool is_dry = cli_has_flag(cli, "dry-run");
-    uint64_t patience;
-    int r = read_patience(cli, &patience, err);
     bool watches = cli_has_flag(cli, "wait") && patience > 0;
-    if (r == 0)
-        r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &file, err);
+    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &file, err);
     if (r == 0)
         r = make_change(cli, file, text, &change, err);
     if (r == 0 && is_group(file) && !is_dry)
@@ -275,4 +280,26 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     change.created = watches ? created : NULL;
     change.patience = (double)patience;
     return explain_refusal(cli, file, cli_app_change(cli, &change, err), err);
+}
+
+int cli_app_deploy(struct cli *cli, struct error *err)
+{
+    static const struct cli_flag compose_flags[] = {CLI_COMPOSE_FLAGS};
+    const char *path = cli->words[0], *text = NULL;
+    struct stat file;
+    uint64_t patience;
+    bool is_directory = stat(path, &file) == 0 && S_ISDIR(file.st_mode);
+    int r = read_patience(cli, &patience, err);
+    if (r == 0 && !is_directory)
+        r = cli_app_read_text(cli, DEFINITION_SIZE_MAX, &text, err);
+    if (r != 0)
+        return r;
+    if (is_directory || compose_recognizes(path, text))
+        return cli_stack_deploy(cli, text, (double)patience, err);
+    for (size_t i = 0; i < ARRAY_COUNT(compose_flags); i++)
+        if (cli_has_flag(cli, compose_flags[i].name))
+            return error_set(err, CLI_ERROR_USAGE,
+                             "--%s is for Compose files, and %s has no `services`",
+                             compose_flags[i].name, path);
+    return deploy_definitions(cli, patience, err);
 }

@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "cli/cli_log.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 enum { TIMEOUT_MS = 3000 };                 // of a request
 enum { LINES_SHOWN = 10, REPORTS_MAX = 3 }; // the second is for each app
@@ -178,7 +179,8 @@ static void tell(struct cli *cli, const struct app_view *view, const struct app_
     put_heading(cli, view, task, what, &out);
     if (has_lines)
         put_lines(cli, task, &out);
-    if (view->outdated > 0 && task->is_current && strcmp(cli->command->name, "app deploy") == 0)
+    if (view->outdated > 0 && task->is_current && !cli_stack_has_app(view->shown) &&
+        strcmp(cli->command->name, "app deploy") == 0)
         buf_printf(&out,
                    "  The deployment keeps trying, also after Ctrl-C. Deploy a corrected file with "
                    "--force, or go back: mesos app rollback %s --force\n",

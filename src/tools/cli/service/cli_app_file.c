@@ -44,15 +44,25 @@ static int assign_project(struct cli *cli, enum document_kind kind, struct error
                        : cli_project_assign(cli, file.root, "runAsUser", err);
 }
 
+int cli_app_read_text(struct cli *cli, size_t size_max, const char **ret_text, struct error *err)
+{
+    static char *text; // a pipe can be read only once
+    const char *name = cli->words[0];
+    if (text == NULL && text_file_read_whole(strcmp(name, "-") == 0 ? "/dev/stdin" : name, size_max,
+                                             &text, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", name);
+    *ret_text = text;
+    return 0;
+}
+
 static int read_file(struct cli *cli, enum document_kind kind, size_t size_max, char **ret_text,
                      struct json_tree **ret_json, struct error *err)
 {
     const char *name = cli->words[0];
-    AUTO_FREE char *text = NULL;
-    int r =
-        text_file_read_whole(strcmp(name, "-") == 0 ? "/dev/stdin" : name, size_max, &text, err);
-    if (r < 0)
-        return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", name);
+    const char *text = NULL;
+    int r = cli_app_read_text(cli, size_max, &text, err);
+    if (r != 0)
+        return r;
     if (document_read(cli->arena, name, text, kind, &file, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "%s", name);
     const char *project;

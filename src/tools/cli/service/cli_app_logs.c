@@ -15,6 +15,7 @@
 #include "cli/cli_log.h"
 #include "cli/cli_notes.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 #define ALL_LINES UINT64_MAX
 #define ASK_EVERY_S 1.0 // the service, for the list of tasks
@@ -50,7 +51,7 @@ struct source {
 struct reader {
     struct cli *cli;
     const char *id;
-    bool follows, is_terminal;
+    bool follows, is_terminal, is_stack;
     struct app_places places;
     struct map sources; // task id -> struct source; NULL once it is through
     size_t name_width;
@@ -250,6 +251,8 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
     for (size_t i = 0; i < view->task_count && !wants_failure; i++)
         if (has_started(&view->tasks[i]) && cli_app_selects(cli, &view->tasks[i]))
             add_source(r, &view->tasks[i], lines);
+    if (view->finished != NULL && !wants_failure)
+        add_source(r, view->finished, lines);
     if (r->sources.count == 0 && failure != NULL) {
         add_source(r, failure, lines);
         fprintf(stderr, "mesos: %s%s failed at %s\n", wants_failure ? "" : "no instance runs; ",
@@ -378,7 +381,7 @@ static bool is_ending(const struct reader *r)
 static int ask_service(struct reader *r, bool *ret_is_gone, struct error *err)
 {
     struct app_view view;
-    int code = cli_app_view(r->cli, r->id, &view, err);
+    int code = (r->is_stack ? cli_stack_view : cli_app_view)(r->cli, r->id, &view, err);
     *ret_is_gone = code == CLI_ERROR_NOT_FOUND && !is_ending(r);
     if (code == CLI_ERROR_DENIED)
         return code;
@@ -434,7 +437,13 @@ int cli_app_logs(struct cli *cli, struct error *err)
     if (r.follows && cli_has_flag(cli, "failed"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--failed shows a task that has ended, so leave --follow out");
-    int code = cli_app_view_named(cli, &view, err);
+    struct cli_stack stack;
+    int code = cli_stack_resolve(cli, &stack, err);
+    if (code != 0)
+        return code;
+    r.is_stack = stack.id != NULL;
+    code = r.is_stack ? cli_stack_view(cli, stack.id, &view, err)
+                      : cli_app_suggest(cli, cli_app_view(cli, cli->words[0], &view, err), err);
     if (code != 0)
         return code;
     if (view.is_outline)

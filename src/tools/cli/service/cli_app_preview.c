@@ -42,6 +42,8 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
         return arena_printf(cli->arena, "would be deleted, with its %s%s",
                             name_instances(cli, from),
                             cli_app_has_volumes(before) ? " and the data in its volumes" : "");
+    if (json_tree_has(after, "runOnce") && !cli_has_flag(cli, "no-restart"))
+        return "would run once";
     if (before->type == JSON_TREE_NULL)
         return arena_printf(cli->arena, "would be created, with %s", name_instances(cli, to));
     bool restarts = text_starts_with(json_tree_text(change, "action"), "Restart");
@@ -61,7 +63,7 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
     return "would change without a restart";
 }
 
-static void print_change(struct cli *cli, const struct json_tree *change)
+static void print_change(struct cli *cli, const struct json_tree *change, bool is_forced)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     if (cli->ids_only) {
@@ -73,7 +75,7 @@ static void print_change(struct cli *cli, const struct json_tree *change)
     if (json_tree_has(change, "after"))
         cli_diff_put(json_tree_get(change, "differences"), cli->has_colours, &text);
     cli_write(text.data, text.size);
-    if (json_tree_is_true(change, "locked") && !cli_has_flag(cli, "force"))
+    if (json_tree_is_true(change, "locked") && !is_forced)
         cli_print("  Another change of it is under way, so this one needs --force.\n");
 }
 
@@ -113,7 +115,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
         return 0;
     }
     JSON_TREE_FOREACH (changes, one)
-        print_change(cli, one);
+        print_change(cli, one, strstr(change->target, "force=true") != NULL);
     if (steps->count > 0 && changes->type == JSON_TREE_NULL)
         print_steps(cli, steps);
     cli_say(cli, "%s",

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 struct subject {
     bool is_pod;
@@ -117,9 +118,13 @@ static bool is_outline(struct cli *cli, const char *id)
 
 int cli_app_rollback(struct cli *cli, struct error *err)
 {
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_rollback(cli, &stack, err);
     const char *id = cli->words[0];
     struct json_tree *pod, *found = NULL;
-    int r = cli_pod_find(cli, id, &pod, err);
+    r = cli_pod_find(cli, id, &pod, err);
     if (r != 0)
         return r;
     struct subject s = {

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 #include "model/node_name.h"
 
 #define INSTANCE_MARK ".instance-"
@@ -144,6 +145,11 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
         task.health = name_health(app, one, task.is_current);
         view->ready += task.is_current && task.is_ready;
         view->tasks[view->task_count++] = task;
+    }
+    if (strcmp(cli_app_once_state(app), "succeeded") == 0) {
+        struct app_task task =
+            read_app_task(arena, app, json_tree_get(app, "runOnceState"), "taskId");
+        view->finished = arena_dup(arena, &task, sizeof(task));
     }
     if (last->type == JSON_TREE_OBJECT)
         view->failures[view->failure_count++] = read_app_task(arena, app, last, "taskId");
@@ -299,7 +305,10 @@ int cli_app_suggest(struct cli *cli, int code, struct error *err)
 
 int cli_app_view_named(struct cli *cli, struct app_view *ret_view, struct error *err)
 {
-    int r = cli_app_view(cli, cli->words[0], ret_view, err);
+    int r = cli_stack_resolve(cli, NULL, err);
+    if (r != 0)
+        return r;
+    r = cli_app_view(cli, cli->words[0], ret_view, err);
     return r == 0 ? 0 : cli_app_suggest(cli, r, err);
 }
 

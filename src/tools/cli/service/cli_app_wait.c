@@ -15,6 +15,7 @@
 #include "cli/cli_progress.h"
 #include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
 enum { ROUNDS_PER_BUSY_S = 15 }; // large apps are looked at less often, to spare the service
@@ -198,6 +199,8 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
         put_reasons(waiting, out);
     else if (staged > 0)
         put_count(staged, "starts", "start", out);
+    else if (json_tree_has(app, "runOnce"))
+        buf_printf(out, "its one-time task: %s", running > 0 ? "running" : cli_app_once_state(app));
     else if (has_only_surplus)
         put_ending(app, running - view->instances, out);
     else
@@ -232,7 +235,8 @@ static int add_action(struct cli *cli, const struct json_tree *action,
         return r == CLI_ERROR_NOT_FOUND ? 0 : r;
     why->ready += fmin(view.ready, view.instances);
     why->instances += view.instances;
-    bool is_through = view.ready == view.instances && view.outdated == 0;
+    bool is_through = view.ready == view.instances && view.outdated == 0 &&
+                      (view.finished != NULL || !json_tree_has(view.shown, "runOnce"));
     if (!is_through || why->text.size == 0) // a large group names only the apps that it waits for
         put_state(cli, &view, queue, why);
     if (why->tells_failures && view.failure_count > 0 && view.failures[0].is_current)
@@ -434,8 +438,11 @@ int cli_app_check(struct cli *cli, const char *target, const char *body, const c
 int cli_app_continue(struct cli *cli, struct error *err)
 {
     struct json_tree *json;
+    int r = cli_stack_resolve(cli, NULL, err);
+    if (r != 0)
+        return r;
     const char *id = cli->words[0];
-    int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
+    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
     if (r != 0)
         return cli_app_suggest(cli, r, err);
     const struct json_tree *first = json_tree_get(json_tree_get(json, "app"), "deployments")->first;

@@ -4,6 +4,8 @@
 // instances have started, even if they fail at once. So the command watches them for a moment. It
 // gives up only at a failure, never during a delay or a slow start, since the app may yet come up.
 // A program that cannot be started at all holds its deployment, so failures count during that too.
+//
+// All services of a stack are watched, also in an update, and any exit of a service is a failure.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +16,7 @@
 #include "base/words.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 #define READY_S 3.0 // the service's default of minReadySeconds
 
@@ -27,6 +30,9 @@ struct newcomer {
     struct map counts; // an instance -> the number of its failures
     bool has_finished; // its program has ended well since the last failure
     bool is_settled;
+    bool is_short;       // of ready instances
+    const char *version; // of the deployment
+    bool is_looping;     // an instance has failed more often than is forgiven
 };
 
 struct app_watch {
@@ -40,7 +46,7 @@ struct app_watch {
 static double find_ready_time(const struct app_view *view)
 {
     const struct json_tree *strategy = json_tree_get(view->definition, "upgradeStrategy");
-    if (view->instances == 0 || json_tree_get(view->definition, "healthChecks")->count > 0)
+    if (view->instances == 0)
         return 0;
     if (json_tree_has(view->rollout, "minReadySeconds") &&
         json_tree_number(view->rollout, "minReadySeconds") == 0)
@@ -68,7 +74,7 @@ static unsigned long launch_of(const struct app_task *task)
 static bool has_finished(struct cli *cli, const struct app_view *view)
 {
     const struct app_task *last = &view->failures[0];
-    if (view->failure_count == 0)
+    if (view->failure_count == 0 || cli_stack_has_app(view->shown))
         return false;
     if (strcmp(last->state, "TASK_FINISHED") == 0) // only pods record that
         return true;
@@ -79,6 +85,16 @@ static bool has_finished(struct cli *cli, const struct app_view *view)
     return false;
 }
 
+static bool counts(const struct newcomer *n, const struct app_view *view,
+                   const struct app_task *failure)
+{
+    if (!cli_stack_has_app(view->shown))
+        return words_have("TASK_FAILED TASK_ERROR", failure->state);
+    bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
+    return !is_past &&
+           words_have("TASK_FAILED TASK_ERROR TASK_KILLED TASK_FINISHED", failure->state);
+}
+
 // Counts the failures that were not seen before. Returns the highest count that they bring an
 // instance to, or 0 if there are none.
 static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struct app_view *view)
@@ -86,7 +102,7 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
     uintptr_t most = 0;
     for (size_t i = view->failure_count; i > 0; i--) {
         const struct app_task *failure = &view->failures[i - 1];
-        if (!failure->is_current || !words_have("TASK_FAILED TASK_ERROR", failure->state))
+        if (!failure->is_current || !counts(n, view, failure))
             continue;
         if (map_put(&n->failed, failure->id, n) != NULL)
             continue;
@@ -96,6 +112,7 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
         map_put(&n->counts, instance, (void *)count);
         most = count > most ? count : most;
     }
+    n->is_looping |= most > FAILURES_FORGIVEN;
     if (most > 0 && n->failed_at == 0)
         n->failed_at = cli_now();
     return most;
@@ -105,8 +122,10 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
 static bool has_kept_failing(const struct newcomer *n, const struct app_view *view, uintptr_t most,
                              double patience)
 {
-    if (most == 0 || cli_now() - n->failed_at < patience)
+    if (cli_now() - n->failed_at < patience)
         return false;
+    if (most == 0) // an unchanged service may not start again for minutes
+        return n->is_looping && view->task_count == 0 && cli_stack_has_app(view->shown);
     // An old Marathon gives each launch a new instance.
     return most > FAILURES_FORGIVEN ||
            (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
@@ -122,8 +141,9 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
     }
     uintptr_t most = count_failures(cli, n, view);
     n->has_finished = (n->has_finished && most == 0) || has_finished(cli, view);
-    bool is_short = n->failed_at != 0 && view->ready < view->instances && !n->has_finished;
-    if (most > 0 || is_short)
+    n->is_short = (n->failed_at != 0 || cli_stack_has_app(view->shown)) &&
+                  view->ready < view->instances && !n->has_finished;
+    if (most > 0 || n->is_short)
         n->since = now;
     n->is_settled = now - n->since >= ready_time;
     return has_kept_failing(n, view, most, patience);
@@ -131,7 +151,8 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
 
 // ---- the watch ----
 
-struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change)
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
+                                      const char *version)
 {
     struct app_watch *watch = arena_calloc(cli->arena, 1, sizeof(*watch));
     watch->patience = change->patience;
@@ -141,6 +162,7 @@ struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *
     JSON_TREE_FOREACH (change->created, one) {
         struct newcomer *n = &watch->all[watch->count++];
         n->id = one->text;
+        n->version = version;
         map_put(&watch->by_path, cli_app_path(cli, "", n->id, ""), n);
     }
     return watch;
@@ -159,10 +181,22 @@ int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct a
                         struct error *err)
 {
     struct newcomer *n = map_get(&watch->by_path, cli_app_path(cli, "", view->id, ""));
-    if (n == NULL || json_tree_get(view->definition, "healthChecks")->count > 0)
+    bool is_of_stack = cli_stack_has_app(view->shown);
+    if (strcmp(cli_app_once_state(view->shown), "failed") == 0)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s has failed, so the deployment has stopped there. Deploy again%s, or "
+                         "roll back. For its output: mesos app logs %s",
+                         view->id, is_of_stack ? "" : " with --force", view->id);
+    if (n == NULL || (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
         return 0;
     if (!has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
         return 0;
+    if (is_of_stack)
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "%s keeps failing. The deployment keeps trying, until you deploy a corrected file or "
+            "roll the stack back. For its output: mesos app logs --failed %s",
+            view->id, view->id);
     return error_set(err, CLI_ERROR_FAILED,
                      "%s keeps failing to start. Its deployment keeps trying, until you deploy a "
                      "corrected file or scale it to 0, each with --force. For the cause: "
@@ -209,6 +243,8 @@ static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, stru
     *ret_is_over = awaited == NULL;
     if (awaited != NULL && awaited->failed_at != 0)
         cli_progress(cli, "%s: waiting for it to start again, and to stay up", awaited->id);
+    else if (awaited != NULL && awaited->is_short)
+        cli_progress(cli, "%s: waiting for its instances. `mesos app info` says why", awaited->id);
     return 0;
 }
 

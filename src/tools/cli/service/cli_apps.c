@@ -9,11 +9,13 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/compose/cli_compose.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_ports.h"
+#include "cli/stack/cli_stack.h"
 
 enum { LIST_QUESTIONS_MAX = 20 }; // for single apps, in one `app list`
 
@@ -24,9 +26,16 @@ static const char *path_of(struct cli *cli, const char *id, const char *rest)
 
 // ---- looking ----
 
+const char *cli_app_once_state(const struct json_tree *app)
+{
+    return json_tree_text(json_tree_get(app, "runOnceState"), "state");
+}
+
 const char *cli_app_state(const struct json_tree *app)
 {
     double instances = json_tree_number(app, "instances");
+    if (json_tree_has(app, "runOnceState"))
+        return json_tree_number(app, "tasksRunning") > 0 ? "running" : cli_app_once_state(app);
     return json_tree_get(app, "deployments")->count > 0        ? "changing"
            : json_tree_number(app, "tasksUnhealthy") > 0       ? "unhealthy"
            : instances == 0                                    ? "stopped"
@@ -148,7 +157,7 @@ static bool runs_unchecked(struct cli *cli, const struct json_tree *app, unsigne
     return false;
 }
 
-static void print_apps(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
+void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
 {
     static const struct cli_column columns[] = {
         {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
@@ -203,7 +212,7 @@ static int run_app_list(struct cli *cli, struct error *err)
         return 0;
     }
     if (!cli->ids_only) {
-        print_apps(cli, apps, pods);
+        cli_app_print_list(cli, apps, pods);
         return 0;
     }
     JSON_TREE_FOREACH (apps, app)
@@ -255,7 +264,11 @@ static void put_image(struct cli *cli, const struct json_tree *app)
 static int run_app_info(struct cli *cli, struct error *err)
 {
     struct json_tree *json, *pod;
-    int r = cli_pod_find(cli, cli->words[0], &pod, err);
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_info(cli, &stack, err);
+    r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r == 0 && pod != NULL)
         return cli_pod_info(cli, cli->words[0], err);
     if (r == 0)
@@ -349,7 +362,10 @@ static int run_app_scale(struct cli *cli, struct error *err)
     if (text_parse_u64(cli->words[1], &instances, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "'%s' is no number of instances", cli->words[1]);
     struct json_tree *pod;
-    int r = cli_pod_find(cli, cli->words[0], &pod, err);
+    int r = cli_stack_resolve(cli, NULL, err);
+    if (r != 0)
+        return r;
+    r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
     if (pod != NULL) {
@@ -379,7 +395,10 @@ static int run_app_scale(struct cli *cli, struct error *err)
 static int run_app_restart(struct cli *cli, struct error *err)
 {
     struct json_tree *pod;
-    int r = cli_pod_find(cli, cli->words[0], &pod, err);
+    int r = cli_stack_resolve(cli, NULL, err);
+    if (r != 0)
+        return r;
+    r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
     if (pod != NULL)
@@ -399,7 +418,11 @@ static int run_app_restart(struct cli *cli, struct error *err)
 static int run_app_delete(struct cli *cli, struct error *err)
 {
     struct json_tree *pod, *app = NULL;
-    int r = cli_pod_find(cli, cli->words[0], &pod, err);
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_delete(cli, &stack, err);
+    r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r == 0 && pod == NULL)
         r = find_app(cli, &app, err);
     if (r != 0)
@@ -434,7 +457,7 @@ static int run_app_delete(struct cli *cli, struct error *err)
 // ---- the commands ----
 
 #define UNTIL_DONE {'w', "wait", NULL, "Wait until the deployment has finished.", NULL, 0}
-#define APP_CHANGE_FLAGS {AT_SERVICE, FORCE, UNTIL_DONE}
+#define APP_CHANGE_FLAGS {AT_SERVICE, CLI_PROJECT_FLAG, FORCE, UNTIL_DONE}
 #define OF_INSTANCE                                                                                \
     {                                                                                              \
         0,                                                                                         \
@@ -459,9 +482,10 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app info",
      .summary = "Show one app, its instances, and why any of them are waiting.",
      .help = "The output includes the last failure, with the last lines that the program wrote. "
-             "An instance that is not healthy has its last lines there too.",
+             "An instance that is not healthy has its last lines there too. For a stack, it shows "
+             "the services and their addresses.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG},
      .examples = {{"app info shop/web", "show its current state"}},
      .has_output = true,
      .run = run_app_info},
@@ -471,9 +495,10 @@ const struct cli_command cli_app_commands[] = {
              "error both count, and the executor's routine lines are left out. If no instance "
              "runs, the command shows the one that failed last. With --follow, it takes up new "
              "instances, until you interrupt it or the app is deleted. With -o json, each line is "
-             "an object.",
+             "an object. APP may be a whole stack.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
                {'f', "follow", NULL, "Keep printing new lines.", NULL, 0},
                {'n', "lines", "NUMBER",
                 "Start with the last NUMBER lines of each file. Default: all, or 10 with --follow.",
@@ -497,6 +522,7 @@ const struct cli_command cli_app_commands[] = {
          "is forwarded without -i, so give </dev/null in a loop that reads its own input.",
      .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, true)},
      .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
                {'i', "interactive", NULL, "Forward standard input also if it is a terminal.", NULL,
                 0},
                {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
@@ -514,7 +540,7 @@ const struct cli_command cli_app_commands[] = {
              "command shows what has changed since then. With VERSION and -o json, it prints that "
              "definition.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG},
      .examples = {{"app versions shop/web", "its history"},
                   {"app versions shop/web 2026-12-01T08:00:00.000Z", "the changes since then"}},
      .has_output = true,
@@ -537,7 +563,7 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Create or update apps from a file.",
      .help =
          "FILE contains JSON or YAML: an app, a pod, a list of apps, or a group with its apps. "
-         "Give a "
+         "It may also be a Compose file, or its directory, which becomes a stack. Give a "
          "dash to read standard input. Omitted fields get their defaults. A group replaces the "
          "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
          "or if the file is YAML, the command asks first. With --wait, it prints the last lines of "
@@ -546,6 +572,7 @@ const struct cli_command cli_app_commands[] = {
      .words = {ONE("FILE", CLI_FILE)},
      .flags =
          {AT_SERVICE,
+          CLI_PROJECT_FLAG,
           FORCE,
           {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
           {0, "no-restart", NULL, "Refuse the change if it would restart running instances.", NULL,
@@ -555,9 +582,12 @@ const struct cli_command cli_app_commands[] = {
            "With --wait: how long a new app may keep failing. Default: 60. With 0, a new app is "
            "done once it has started.",
            NULL, 0},
+          CLI_COMPOSE_FLAGS,
           YES},
      .examples = {{"app deploy web.yaml --dry-run", "check the file, and see the difference"},
                   {"app deploy web.yaml --wait", "wait until all instances are running"},
+                  {"app deploy compose.yaml --stack=staging --env-file=staging.env",
+                   "a second copy of a stack"},
                   {"app deploy web.json --no-restart",
                    "change labels, for example, without a restart"}},
      .has_output = true,
@@ -568,7 +598,7 @@ const struct cli_command cli_app_commands[] = {
      .help = "The app's upgrade strategy defines the steps. `mesos app info` shows what a "
              "deployment is waiting for.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = {AT_SERVICE, UNTIL_DONE},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE},
      .examples = {{"app continue shop/web", "upgrade the next batch of instances"}},
      .has_output = true,
      .has_ids = true,
@@ -594,7 +624,8 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app rollback",
      .summary = "Return an app to an earlier definition.",
      .help = "VERSION is one that `mesos app versions` lists. Default: the last definition that "
-             "differs from the current one. The number of instances stays as it is.",
+             "differs from the current one. The number of instances stays as it is. APP may be a "
+             "whole stack.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
@@ -604,9 +635,9 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
      .help = "Its instances get their grace period. Its own persistent volumes are destroyed, and "
-             "its named volumes are kept.",
+             "its named volumes are kept. APP may be a whole stack.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = {AT_SERVICE, UNTIL_DONE, YES},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE, YES},
      .examples = {{"app delete shop/web", "ask for confirmation first"},
                   {"app delete shop/web -y", "skip the confirmation"}},
      .has_output = true,

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Stacks: the groups of apps that Compose files become. README.md has their names.
+
+#pragma once
+
+#include "cli/compose/compose.h"
+#include "cli/service/cli_app.h"
+
+struct cli_stack {
+    const char *id;         // of its group, such as /ann/shop; NULL: no stack is meant
+    const char *name;       // shop
+    const char *owner;      // NULL: the service's own user
+    struct json_tree *apps; // as the service shows them
+};
+
+// ---- stack_find.c ----
+
+bool cli_stack_has_app(const struct json_tree *app); // whether the app is a service of any stack
+// If the command's first word names a stack's service, replaces the word by the app's id. If it
+// names a whole stack, returns that in `ret_stack`, or fails if that is NULL.
+int cli_stack_resolve(struct cli *cli, struct cli_stack *ret_stack, struct error *err);
+// Reads `apps` anew, with their tasks. The list is empty if the group does not exist.
+int cli_stack_read_apps(struct cli *cli, struct cli_stack *stack, struct error *err);
+
+// ---- stack_names.c ----
+
+// Gives the translated apps their owner, label and volume names.
+void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, const char *owner,
+                       struct cli_stack *ret_stack);
+
+// ---- stack_uploads.c ----
+
+int cli_stack_upload(struct cli *cli, const struct cli_stack *stack,
+                     const struct compose_stack *file, struct error *err);
+// Removes old uploads that neither `file` nor the stack's apps use; all uploads if `file` is NULL.
+// A failure is only a warning.
+void cli_stack_prune(struct cli *cli, const struct cli_stack *stack,
+                     const struct compose_stack *file);
+
+// ---- stack_deploy.c ----
+
+// `text` is that of the first word's file, or NULL for a directory.
+int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct error *err);
+// Prepares a change of the group by `body`. With --wait, it watches the apps of `next_apps`.
+struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stack,
+                                   const struct json_tree *body, const struct json_tree *next_apps);
+
+// ---- stack_commands.c, stack_rollback.c ----
+
+int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err);
+// The tasks and failures of all services, for `mesos app logs`. Their names begin with the service.
+int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
+int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err);
+int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err);

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos app deploy` for a Compose file. Nothing is uploaded or changed before the service has
+// accepted a dry run, and the user has agreed to delete the services that the file lacks.
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "cli/access/cli_owner.h"
+#include "cli/compose/cli_compose.h"
+#include "cli/service/cli_ports.h"
+#include "cli/stack/cli_stack.h"
+
+// A corrected file replaces an unfinished deployment, but interrupts no migration unasked.
+static bool may_force(const struct cli *cli, const struct cli_stack *stack)
+{
+    JSON_TREE_FOREACH (stack->apps, app)
+        if (json_tree_has(app, "runOnce") && json_tree_get(app, "tasks")->count > 0)
+            return cli_has_flag(cli, "force");
+    return true;
+}
+
+struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stack,
+                                   const struct json_tree *body, const struct json_tree *next_apps)
+{
+    struct json_tree *ids = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (next_apps, app)
+        if (!json_tree_has(app, "runOnce"))
+            json_tree_add(ids,
+                          json_tree_new(cli->arena, JSON_TREE_TEXT, json_tree_text(app, "id")));
+    return (struct cli_change){
+        .method = "PUT",
+        .target = arena_printf(cli->arena, "/v2/groups?force=%s%s",
+                               may_force(cli, stack) ? "true" : "false",
+                               cli_has_flag(cli, "no-restart") ? "&restart=false" : ""),
+        .body = cli_json_text(cli, body),
+        .id = stack->id,
+        .created = ids,
+        .patience = CLI_APP_PATIENCE_S,
+    };
+}
+
+static int check_cluster(struct cli *cli, const struct cli_stack *stack,
+                         const struct compose_stack *file, struct error *err)
+{
+    JSON_TREE_FOREACH (stack->apps, app)
+        if (!cli_stack_has_app(app))
+            return error_set(
+                err, CLI_ERROR_FAILED,
+                "%s exists, and is no service of your stack. Choose another name with --stack",
+                json_tree_text(app, "id"));
+    JSON_TREE_FOREACH (file->external_volumes, name) {
+        int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/volumes", name->text, ""), NULL,
+                            NULL, err);
+        if (r == CLI_ERROR_NOT_FOUND)
+            return error_set(err, r,
+                             "The external volume '%s' does not exist. Run `mesos volume create "
+                             "%s`, or see `mesos volume list`",
+                             name->text, name->text);
+        if (r != 0)
+            return r;
+    }
+    return 0;
+}
+
+// The service names an app by its place in the list, which the user has never seen.
+static int name_service(struct cli *cli, const struct compose_stack *file, int code,
+                        struct error *err)
+{
+    size_t index = 0;
+    if (code == 0)
+        return 0;
+    JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), app)
+        if (strstr(err->text, arena_printf(cli->arena, "/apps(%zu)", index++)) != NULL)
+            return cli_wrap(err, code, "%s", json_tree_text(app, "id"));
+    return code;
+}
+
+static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
+                 const struct cli_change *change, struct error *err)
+{
+    int r = cli_app_confirm_group(cli, change->body, err);
+    if (r != 0)
+        return r;
+    cli_stack_prune(cli, stack, file);
+    r = cli_stack_upload(cli, stack, file, err);
+    if (r == 0)
+        r = cli_app_change(cli, change, err);
+    if (r != 0 || !cli_has_flag(cli, "wait"))
+        return r;
+    r = cli_stack_read_apps(cli, stack, err);
+    if (r == 0 && cli->output != CLI_JSON && !cli->ids_only)
+        JSON_TREE_FOREACH (stack->apps, app)
+            cli_put_ports(cli, app);
+    return r;
+}
+
+int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct error *err)
+{
+    struct compose_stack *file;
+    struct cli_stack stack;
+    const char *owner = NULL;
+    int r = cli_compose_read(cli, text, &file, err);
+    if (r == 0)
+        r = cli_owner(cli, &owner, err);
+    if (r != 0)
+        return r;
+    cli_stack_qualify(cli->arena, file, owner, &stack);
+    r = cli_stack_read_apps(cli, &stack, err);
+    if (r == 0)
+        r = check_cluster(cli, &stack, file, err);
+    if (r != 0)
+        return r;
+    struct cli_change change =
+        cli_stack_change(cli, &stack, file->group, json_tree_get(file->group, "apps"));
+    change.patience = patience;
+    change.created = patience > 0 ? change.created : NULL;
+    change.done =
+        cli_has_flag(cli, "wait")
+            ? arena_printf(cli->arena, "The stack %s is as the file says", stack.id)
+            : arena_printf(
+                  cli->arena,
+                  "The stack is accepted. `mesos app info %s` shows its state and addresses",
+                  stack.id);
+    r = cli_has_flag(cli, "dry-run") ? cli_app_preview(cli, &change, err)
+                                     : apply(cli, &stack, file, &change, err);
+    return name_service(cli, file, r, err);
+}
