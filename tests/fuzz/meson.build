@@ -11,6 +11,7 @@ fuzz_targets = {
   'cli_toml': [toml_dep],
   'cluster_backup': [contents_dep],
   'cni': [network_dep],
+  'compose': [compose_dep],
   'cron': [marathon_dep],
   'dns': [marathon_dep],
   'dns_kept': [marathon_dep],

@@ -15,6 +15,7 @@
 #include "base/fd.h"
 #include "cli/compose/reader.h"
 #include "model/file_bundle.h"
+#include "model/image_report.h"
 
 #define WEB "services:\n web:\n  image: nginx\n"
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -203,6 +204,10 @@ static void test_lifecycle(void **state)
            "maxConsecutiveFailures':5}]");
     expect(app("db-init"), "runOnce", "{'retries':2}");
     expect(app("db-init"), "taskKillGracePeriodSeconds", "90");
+    expect(app("db-init"), "env." IMAGE_CHECK_VARIABLE, "'" IMAGE_CHECK_NONE "'");
+    load(WEB "  healthcheck: {test: check, disable: true}\n");
+    expect(app("web"), "healthChecks", "null");
+    expect(app("web"), "env." IMAGE_CHECK_VARIABLE, "'" IMAGE_CHECK_NONE "'");
 }
 
 static void test_network(void **state)

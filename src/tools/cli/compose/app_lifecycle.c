@@ -4,6 +4,7 @@
 // its health check.
 
 #include "cli/compose/apps.h"
+#include "model/image_report.h"
 
 // Docker's defaults.
 enum { STOP_SECONDS = 10, CHECK_SECONDS = 30, START_INTERVAL_SECONDS = 5, CHECK_RETRIES = 3 };
@@ -79,6 +80,12 @@ static int64_t read_restart_policy(const struct translation *t, bool is_once)
 
 // ---- the health check ----
 
+static void disable_image_check(const struct translation *t)
+{
+    compose_set_text(t->c, compose_member(t->c, t->app, "env", JSON_TREE_OBJECT),
+                     IMAGE_CHECK_VARIABLE, IMAGE_CHECK_NONE);
+}
+
 static void set_test(struct compose *c, struct json_tree *command, const struct json_tree *test)
 {
     struct json_tree *words = compose_copy(c, test);
@@ -100,8 +107,7 @@ static void add_health_check(const struct translation *t, const struct json_tree
     const struct json_tree *test = json_tree_get(given, "test");
     if (json_tree_is_true(given, "disable") ||
         (test->first != NULL && strcmp(test->first->text, "NONE") == 0)) {
-        REFUSE(c, given,
-               "an image's health check cannot be disabled. Replace it by 'test: [CMD, \"true\"]'");
+        disable_image_check(t);
         return;
     }
     if (test->first == NULL) {
@@ -237,6 +243,7 @@ void compose_add_lifecycle(const struct translation *t)
     }
     compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
                         retries);
+    disable_image_check(t); // a step often has the image of a server
     if (json_tree_has(check, "test"))
         WARN(c, check, "'healthcheck' has no effect: a one-time step counts by its exit status");
 }

@@ -78,6 +78,15 @@ static void imply_dependency(struct compose *c, struct json_tree *service,
     compose_set(all, name, dependency);
 }
 
+// A request without a count is for all devices.
+static void imply_counts(struct compose *c, const struct json_tree *requests)
+{
+    if (requests != NULL)
+        JSON_TREE_FOREACH (requests, one)
+            if (!json_tree_has(one, "count") && !json_tree_has(one, "device_ids"))
+                compose_set(one, "count", compose_new(c, one, JSON_TREE_NUMBER, "-1"));
+}
+
 static void add_implied(struct compose *c, struct json_tree *service)
 {
     JSON_TREE_FOREACH (json_tree_get(service, "links"), link)
@@ -93,6 +102,8 @@ static void add_implied(struct compose *c, struct json_tree *service)
             compose_set_text(
                 c, one, "target",
                 arena_printf(c->arena, "/run/secrets/%s", json_tree_text(one, "source")));
+    imply_counts(c, compose_find(service, "gpus"));
+    imply_counts(c, compose_find(service, "deploy.resources.reservations.devices"));
     const struct json_tree *mode = compose_find(service, "network_mode");
     bool has_networks = json_tree_get(service, "networks")->count > 0;
     if (mode != NULL && has_networks)
