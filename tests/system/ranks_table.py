@@ -83,7 +83,7 @@ MASTER = {
                   "ACKNOWLEDGE_OPERATION_STATUS RECONCILE_OPERATIONS SUPPRESS TEARDOWN UPDATE_FRAMEWORK", "/api/v1/scheduler "),
     **rows(ADMIN, "/registry/backup /registrar(1)/registry /teardown /machine/down /machine/up /reserve /unreserve /create-volumes "
                   "/destroy-volumes /members/backup /members/add /members/remove /members/replace /members/recover"),
-    **rows(ADMIN, "tokens machines accounts settings authority/replace", "/meseta/"),
+    **rows(ADMIN, "tokens machines accounts projects settings authority/replace", "/meseta/"),
     **calls(ADMIN, "TEARDOWN UPDATE_WEIGHTS UPDATE_QUOTA SET_QUOTA REMOVE_QUOTA UPDATE_MAINTENANCE_SCHEDULE START_MAINTENANCE "
                    "STOP_MAINTENANCE DEACTIVATE_AGENT REACTIVATE_AGENT DRAIN_AGENT MARK_AGENT_GONE RESERVE_RESOURCES "
                    "UNRESERVE_RESOURCES CREATE_VOLUMES DESTROY_VOLUMES GROW_VOLUME SHRINK_VOLUME"),
@@ -121,7 +121,7 @@ LOCKSMITH = {**AFTER_LOCK, **{name: who for name, who in MASTER.items()
                               if isinstance(name, str) and name.startswith("/meseta/") and name not in ("/meseta/link", "/meseta/leader")}}
 
 POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meseta/authority/replace": {"certificate": "none"},
-          "/meseta/restored": {}, "/meseta/pass": {"user": "bob", "request": "none"}}
+          "/meseta/projects": {}, "/meseta/restored": {}, "/meseta/pass": {"user": "bob", "request": "none"}}
 
 # Every command of `mesos`, but those that ask the service: test_service_ranks.py has these. The asker `agent` is root on an agent's
 # machine, and `task` is ann there. That machine does not vouch.
@@ -154,6 +154,8 @@ COMMANDS = {
     "cluster adopt-defaults": (ADMIN, "--dry-run"),
     "machine list": (ADMIN, ""), "machine vouch": (ADMIN, "a1 --off"), "machine remove": (ADMIN, "none --yes", "no machine"),
     "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
+    "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
+    "project remove": (ADMIN, "shop eve", "not in the project"), "project delete": (ADMIN, "shop --force"),
     "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),
     # These ask nobody.
     "auth can-i": (ALL, "ann run_tasks ann --acls ACLS"), "config": (ALL, ""), "completion": (ALL, "bash"), "help": (ALL, ""),

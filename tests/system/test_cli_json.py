@@ -21,7 +21,7 @@ JOB = {"id": "night", "run": {"cmd": "echo dark", "cpus": 0.1, "mem": 32}}
 PLAIN = [
     "agent list", "agent rests", "cluster authority", "cluster-id", "events", "flags", "framework list", "group status", "help",
     "job list", "job runs", "logins list", "machine list", "maintenance status", "move", "offer list", "package list", "queue list",
-    "queue nodes", "queue partitions",
+    "project list", "queue nodes", "queue partitions",
     "queue reservations", "queue shares", "quota list", "role list", "state", "status", "task list", "usage",
     "node list", "user list", "volume list", "weight list", "whoami",
 ]
@@ -90,7 +90,9 @@ ROWS = [
     ("group replace", "127.0.0.9:1 {master}", {}),
     ("group recover", "{master} --yes", "has a leader"),
     ("user add", "ann", {}), ("user token", "ann", {}),
-    ("logins add", "ci --role=viewer", {}), ("logins remove", "ci", {}),
+    ("logins add", "ci --role=viewer", {}), ("logins add", "ci --role=member", {}),
+    ("project create", "shop", {"done": "created"}), ("project add", "shop ci", {"project": "shop"}), ("project remove", "shop ci", {}),
+    ("project delete", "shop", {"done": "deleted"}), ("logins remove", "ci", {}),
     ("cluster token", "agent", {}),
     ("cluster init", "{other}", {"name": "other", "kind": "master", "done": "founded"}),
     ("cluster join", "{token} {newcomer}", {"name": "newcomer", "kind": "agent", "done": "joined"}),

@@ -38,7 +38,7 @@ static void test_only_its_members_act_for_a_project(void **state)
 {
     struct world w;
     open_shop(&w, state);
-    as(&w, "bob", "GET", "/v2/apps/site/web", NULL, 200, "HUSH");
+    as(&w, "bob", "GET", "/v2/apps/site/web", "", 200, "HUSH");
     as(&w, "bob", "PUT", "/v2/apps/site/web", "{'mem':64}", 200, "");
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/x'," SHOP "," IMAGE "}", 403, "mesos project add");
     as(&w, "cat", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 403,
@@ -46,13 +46,13 @@ static void test_only_its_members_act_for_a_project(void **state)
     set_project(&w, "'accounts':['ann','eve']");
     for (const char *const *who = (const char *[]){"bob", "cat", "eve", NULL}; *who != NULL;
          who++) {
-        as(&w, *who, "GET", "/v2/apps/site/web", NULL, 200, "");
+        as(&w, *who, "GET", "/v2/apps/site/web", "", 200, "");
         assert_string_not_equal(json_tree_text(json_tree_get(w.json, "app"), "cmd"), "HUSH");
-        as(&w, *who, "DELETE", "/v2/apps/site/web", NULL, 403, "");
+        as(&w, *who, "DELETE", "/v2/apps/site/web", "", 403, "");
     }
     set_project(&w, "'is_deleted':true");
     as(&w, "zoe", "POST", "/v2/apps", "{'id':'/x'," SHOP "," IMAGE "}", 422, "no project");
-    as(&w, "zoe", "DELETE", "/v2/apps/site/web?force=true", NULL, 200, "");
+    as(&w, "zoe", "DELETE", "/v2/apps/site/web?force=true", "", 200, "");
     close_cluster(&w);
 }
 

@@ -10,6 +10,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/secret/cli_secret.h"
 #include "model/project.h"
 #include "proto/access.pb-c.h"
 
@@ -98,7 +99,7 @@ static int run_add(struct cli *cli, struct error *err)
     Meseta__Access__ProjectChange change = MESETA__ACCESS__PROJECT_CHANGE__INIT;
     change.name = cli->words[0];
     change.has_create = change.create = strcmp(cli_command_word(cli->command), "create") == 0;
-    change.has_reuse = change.reuse = cli_has_flag(cli, "reuse");
+    change.has_reuse = change.reuse = change.create && cli_has_flag(cli, "reuse");
     change.add = cli->words + 1;
     change.n_add = cli->word_count - 1;
     return send_change(cli, path, &change.base, change.create ? "created" : "changed", err);
@@ -149,13 +150,27 @@ static int check_has_none(struct cli *cli, const struct kind *kind, struct error
     return 0;
 }
 
+static int check_is_empty(struct cli *cli, struct error *err)
+{
+    struct json_tree *secrets;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(kinds); i++)
+        r = check_has_none(cli, &kinds[i], err);
+    if (r != 0 ||
+        (r = cli_secret_list(cli, project_to_owner(cli->arena, cli->words[0]), &secrets, err)) != 0)
+        return r;
+    if (secrets->first == NULL)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "The project still has the secret %s. Run `mesos secret remove` first",
+                     json_tree_text(secrets->first, "name"));
+}
+
 static int run_delete(struct cli *cli, struct error *err)
 {
-    for (size_t i = 0; !cli_has_flag(cli, "force") && i < ARRAY_COUNT(kinds); i++) {
-        int r = check_has_none(cli, &kinds[i], err);
-        if (r != 0)
-            return r;
-    }
+    int r = cli_has_flag(cli, "force") ? 0 : check_is_empty(cli, err);
+    if (r != 0)
+        return r;
     return send_change(cli, cli_access_query(cli, path, "name", cli->words[0]), NULL, "deleted",
                        err);
 }
@@ -200,9 +215,10 @@ const struct cli_command cli_project_commands[] = {
      .summary = "Delete an empty project.",
      .help = "The command revokes the project's own service accounts, and destroys no data.",
      .words = {ONE("NAME", CLI_TEXT)},
-     .flags = {{'f', "force", NULL,
-                "Leave its apps, jobs and volumes to the admins. Its work keeps running.", NULL,
-                0}},
+     .flags = {AT_SERVICE,
+               {'f', "force", NULL,
+                "Leave its apps, jobs, volumes and secrets to the admins. Its work keeps running.",
+                NULL, 0}},
      .examples = {{"project delete shop", "after its apps and volumes were removed"}},
      .has_output = true,
      .has_ids = true,
