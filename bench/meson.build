@@ -8,6 +8,7 @@ benches += {'allocator_bench': {'sources': files('allocator_bench.c'), 'dependen
 benches += {'health_bench': {'sources': files('health_bench.c'), 'dependencies': [base_dep]}}
 benches += {'bench-machine': {'sources': files('machine_bench.c'), 'dependencies': [base_dep]}}
 benches += {'bench-master': {'sources': files('master_bench.c'), 'dependencies': [masterd_dep]}}
+benches += {'bench-endpoints': {'sources': files('endpoints_bench.c'), 'dependencies': [master_dep]}}
 benches += {'bench-usage': {'sources': files('usage_bench.c'), 'dependencies': [store_dep, proto_dep, m_dep]}}
 benches += {'bench-round': {'sources': files('round_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}
 benches += {'replay_bench': {'sources': files('replay_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}

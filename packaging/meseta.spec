@@ -18,6 +18,9 @@ Recommends: ca-certificates
 Recommends: containernetworking-plugins
 Recommends: /usr/bin/curl
 Recommends: dnsmasq
+Recommends: conntrack-tools
+Recommends: iproute
+Recommends: nftables
 Recommends: iptables
 Recommends: squashfuse
 Provides: mesos = 1.11.0

@@ -7,6 +7,7 @@
 //
 // "hold DIRECTORY" is for the unit mesos-ports (container/network/port_set.h).
 // "repair" restores the rules of all containers (container/network/repair.h).
+// "update" gives a container its present peers in private networks (container/overlay).
 
 #include <signal.h>
 #include <stdio.h>
@@ -74,7 +75,8 @@ int main(int argc, char **argv)
     }
     bool attaches = argc == 2 && strcmp(argv[1], "attach") == 0;
     bool repairs = argc == 2 && strcmp(argv[1], "repair") == 0;
-    if (!attaches && !repairs && (argc != 2 || strcmp(argv[1], "detach") != 0)) {
+    bool updates = argc == 2 && strcmp(argv[1], "update") == 0;
+    if (!attaches && !repairs && !updates && (argc != 2 || strcmp(argv[1], "detach") != 0)) {
         fputs("mesos-network is started by mesos-agent only\n", stderr);
         return 2;
     }
@@ -91,6 +93,8 @@ int main(int argc, char **argv)
             wire_json_encode(&status->base, &text);
             puts(text.data);
         }
+    } else if (r == 0 && updates) {
+        r = network_update(order, &err);
     } else if (r == 0) {
         r = repairs ? network_repair(order, &err) : network_detach(order, &err);
     }

@@ -47,6 +47,7 @@ fuzz_targets = {
   'old_registry': [masterd_dep],
   'mesos_files': [agentd_dep],
   'operations': [model_dep],
+  'overlay': [network_dep],
   'package': [package_dep],
   'package_files': [package_dep],
   'patterns': [allocator_dep],

@@ -111,6 +111,7 @@ struct agent_options {
     bool switch_user;
     bool runs_oci;        // containers with OciInfo
     bool has_bridge;      // of model/bridge.h
+    bool has_overlay;     // of model/overlay.h
     const char *own_user; // the agent's; NULL: unknown
     // Whether containers can have cpu and memory limits (TaskInfo.limits), and whether the
     // requested cpus are a hard limit.

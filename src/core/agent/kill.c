@@ -7,7 +7,12 @@
 #include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "model/end_texts.h"
+#include "model/overlay.h"
+#include "wire/shape.h"
+
+#define LEAVE_NS (2 * NS_PER_S)
 
 void agent_executor_fail(struct agent_executor *executor, Mesos__V1__TaskState state,
                          Mesos__V1__TaskStatus__Reason reason, const char *message)
@@ -69,6 +74,51 @@ void agent_kill_queued(struct agent_task *task, struct instant now)
     }
 }
 
+static void on_left(struct timer *timer, struct instant now)
+{
+    struct agent_task *task = CONTAINER_OF(timer, struct agent_task, leave);
+    Mesos__V1__DurationInfo grace = MESOS__V1__DURATION_INFO__INIT;
+    Mesos__V1__KillPolicy policy = MESOS__V1__KILL_POLICY__INIT;
+    Meseta__Link__ToAgent__KillTask kill = MESETA__LINK__TO_AGENT__KILL_TASK__INIT;
+    grace.nanoseconds = task->leave_grace_ns;
+    policy.grace_period = &grace;
+    kill.framework_id = task->executor->framework->info->id;
+    kill.task_id = task->info->task_id;
+    kill.kill_policy = task->leave_grace_ns >= 0 ? &policy : NULL;
+    agent_kill_task(task->executor->framework->agent, &kill, now);
+}
+
+// Whether the task has an alias, or a port for the ingress.
+static bool serves_peers(const struct agent_task *task)
+{
+    const Mesos__V1__NetworkInfo *request = overlay_find_request(task->info->container);
+    WIRE_FOREACH (request, groups, group)
+        if (!text_ends_with(group, ":"))
+            return task->state == MESOS__V1__TASK_STATE__TASK_RUNNING;
+    return false;
+}
+
+// Gives the task's peers time to take their new connections elsewhere. Returns whether the kill
+// waits. A kill that overrides the grace period with 0 does not wait.
+static bool delay_kill(struct agent_task *task, const Mesos__V1__KillPolicy *policy,
+                       struct instant now)
+{
+    struct timers *timers = &task->executor->framework->agent->timers;
+    const Mesos__V1__DurationInfo *grace = WIRE_GET(policy, grace_period);
+    if (!task->is_leaving && serves_peers(task)) {
+        task->is_leaving = true;
+        task->leave_grace_ns = -1;
+        task->leave.run = on_left;
+        timer_set(timers, &task->leave, now.mono + LEAVE_NS);
+    }
+    if (grace != NULL && grace->nanoseconds <= 0)
+        timer_cancel(timers, &task->leave);
+    else if (grace != NULL &&
+             (task->leave_grace_ns < 0 || grace->nanoseconds < task->leave_grace_ns))
+        task->leave_grace_ns = grace->nanoseconds;
+    return timer_is_set(&task->leave);
+}
+
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
                      struct instant now)
 {
@@ -104,7 +154,8 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
             !executor->was_sent_task && list_is_empty(&executor->queued)) {
             agent_executor_shutdown(executor, now);
         }
-    } else if (executor->state == EXECUTOR_RUNNING) {
+    } else if (executor->state == EXECUTOR_RUNNING &&
+               !delay_kill(task, message->kill_policy, now)) {
         Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;
         kill.task_id = message->task_id;
         kill.kill_policy = message->kill_policy;

@@ -143,6 +143,7 @@ struct agent_task *agent_task_free(struct agent_task *task)
     if (task_is_live(task))
         task_agent(task)->task_states[task->state]--;
     agent_deadline_cancel(task);
+    timer_cancel(&task_agent(task)->timers, &task->leave);
     list_remove(&task->link);
     for (size_t i = 0; i < task->status_count; i++)
         agent_status_unref(task->statuses[i]);
@@ -168,6 +169,7 @@ void agent_task_set_stage(struct agent_task *task, enum agent_task_stage stage)
     list_append(lists[stage], &task->link);
     if (was_live && !task_is_live(task)) {
         agent_deadline_cancel(task);
+        timer_cancel(&task_agent(task)->timers, &task->leave);
         task_agent(task)->task_states[task->state]--;
         if (!task_agent(task)->is_loading)
             task_deallocate(task);

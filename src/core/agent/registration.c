@@ -179,6 +179,7 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     // From the bridge, no executor reaches an agent on loopback.
     d->has_has_bridge = d->has_bridge =
         agent->options.has_bridge && strstr(agent->pid, "@127.") == NULL;
+    d->has_has_overlay = d->has_overlay = d->has_bridge && agent->options.has_overlay;
     for (size_t i = 0; i < d->info->n_resources; i++)
         if (strcmp(d->info->resources[i]->name, "gpus") == 0)
             d->has_shares_gpus = d->shares_gpus = true;

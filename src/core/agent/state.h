@@ -87,6 +87,9 @@ struct agent_task {
     bool has_forwarded;    // an update was sent to the master; the last one is:
     Mesos__V1__TaskState forwarded_state;
     uint8_t forwarded_uuid[UUID_SIZE];
+    bool is_leaving;        // Its peers in the overlay are told that it is being killed.
+    struct timer leave;     // The kill waits for this timer.
+    int64_t leave_grace_ns; // of that kill; negative: the task's own
     struct task_deadline deadline;
 };
 

@@ -22,6 +22,7 @@
 
 #include "base/text.h"
 #include "model/bridge.h"
+#include "model/overlay.h"
 #include "model/published_port.h"
 #include "model/stored_secret.h"
 
@@ -203,8 +204,12 @@ static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
                    : "another network than the host's, except for a task with the runtime oci";
     if (!bridge_is_named(network))
         return "another network than the host's or " BRIDGE_NETWORK;
-    if (network->n_ip_addresses > 0 || network->n_groups > 0 || has_labels_for_plugins(network))
+    if (network->n_ip_addresses > 0 || !overlay_are_groups(network->groups, network->n_groups) ||
+        has_labels_for_plugins(network))
         return "a network's labels, groups or addresses";
+    for (size_t i = 0; i < network->n_groups; i++)
+        if (strcmp(network->groups[i], OVERLAY_PROXY) == 0)
+            return "the ingress' access to other owners' ports";
     if (network->n_port_mappings > MAPPING_COUNT_MAX)
         return "more than 2000 port mappings";
     const char *found = NULL;

@@ -81,6 +81,7 @@ marathon_sources = files(
   'definition/pod_check.c',
   'definition/pod_definition.c',
   'definition/rollout.c',
+  'definition/private_networks.c',
   'definition/runtime.c',
   'definition/secret.c',
   'definition/selector.c',

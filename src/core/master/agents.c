@@ -15,6 +15,7 @@
 #include "master/id_ranges.h"
 #include "master/internal.h"
 #include "master/labels.h"
+#include "master/overlay.h"
 #include "master/silence.h"
 #include "model/broken_parts.h"
 #include "model/sentences.h"
@@ -291,6 +292,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     a->version = shared->version;
     a->runs_oci = description->runs_oci;
     a->has_bridge = description->has_bridge;
+    a->has_overlay = description->has_overlay;
     a->shares_gpus = description->shares_gpus;
     master_ids_learn(a, description);
     a->gives_receipts = description->gives_receipts;
@@ -491,6 +493,7 @@ void master_send_registered(struct agent *a, bool again)
     registered->ping_timeout_total_ns = silence_max_ns(m);
     registered->has_takes_troubles = registered->takes_troubles = a->reports_troubles;
     registered->has_takes_gpus = registered->takes_gpus = a->reports_troubles;
+    registered->has_takes_overlay = registered->takes_overlay = a->has_overlay;
     master_gpus_take(a, NULL);
     message->registered = registered;
     tell_time(a, message);
@@ -767,6 +770,8 @@ void master_agent_message(struct master *m, struct master_channel *channel,
         master_agent_withhold(a, message->broken_parts);
     } else if (message->type == TO_MASTER(GPUS)) {
         master_gpus_take(a, message->gpus);
+    } else if (message->type == TO_MASTER(OVERLAY) && message->overlay != NULL) {
+        master_overlay_take(a, message->overlay);
     } else if (message->type == TO_MASTER(RECEIPT) && message->receipt != NULL) {
         master_orders_take_receipt(a, message->receipt->framework_id->value);
     } else if (message->type == TO_MASTER(TROUBLES) && message->has_troubles) {

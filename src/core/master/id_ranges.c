@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "master/internal.h"
 #include "model/bridge.h"
+#include "model/overlay.h"
 #include "model/project.h"
 #include "model/volume_labels.h"
 
@@ -278,6 +279,11 @@ static const char *assign(const struct agent *a, Mesos__V1__ContainerInfo *conta
                           const char *owner, size_t capacity, struct launch_ranges *ranges)
 {
     struct master *m = a->master;
+    if (!a->has_overlay && overlay_find_request(container) != NULL)
+        return arena_printf(
+            m->scratch,
+            "Agent %s has no private networks. Use an offer with the attribute " OVERLAY_ATTRIBUTE,
+            a->info->hostname);
     if (container == NULL || container->oci == NULL)
         return NULL;
     const char *why = find_obstacle(a, container, owner);

@@ -12,6 +12,7 @@
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/member_limits.h"
+#include "master/overlay.h"
 #include "master/silence.h"
 #include "model/trouble.h"
 
@@ -331,6 +332,7 @@ struct master *master_free(struct master *m)
     master_map_free_all(&m->task_losses);
     master_limits_free(m);
     master_ids_free(m->ids);
+    master_overlay_free(m->overlay);
     troubles_free(m->troubles);
     master_map_free_all(&m->backups);
     allocator_free(m->allocator);

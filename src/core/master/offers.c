@@ -13,6 +13,7 @@
 #include "model/broken_parts.h"
 #include "model/gpu_share.h"
 #include "model/id_range.h"
+#include "model/overlay.h"
 
 // Mesos' maximum for refuse_seconds, and its default for a missing or invalid value.
 #define REFUSE_SECONDS_MAX (365.0 * 24 * 60 * 60)
@@ -207,6 +208,8 @@ Mesos__V1__Offer *master_offer_message(const struct offer *o, struct arena *aren
         put_attribute(arena, OCI_ATTRIBUTE, "true", offer);
     if (a->runs_oci && a->has_bridge)
         put_attribute(arena, BRIDGE_ATTRIBUTE, "true", offer);
+    if (a->has_overlay)
+        put_attribute(arena, OVERLAY_ATTRIBUTE, "true", offer);
     if (a->shares_gpus)
         put_attribute(arena, GPU_SHARES_ATTRIBUTE,
                       master_gpu_fails_in_use(a, arena) ? GPU_SHARES_CLOSED : "true", offer);

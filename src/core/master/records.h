@@ -205,6 +205,7 @@ struct agent {
     bool gives_receipts;     // for teardowns
     bool runs_oci;           // containers with OciInfo
     bool has_bridge;         // of model/bridge.h
+    bool has_overlay;        // of model/overlay.h
     bool shares_gpus;        // it has GPUs, and knows model/gpu_share.h
     bool reports_troubles;   // of its machine
     bool is_mesos;           // its latest channel is that of an agent of Apache Mesos
@@ -513,6 +514,7 @@ struct master {
     struct limiter *default_limiter;     // for other principals; NULL: no limit
     struct map principals;               // name -> struct principal
     struct id_ranges *ids;               // see id_ranges.h
+    struct master_overlay *overlay;      // see overlay.h; NULL: no agent has announced
     struct member_limits *member_limits; // see member_limits.h; NULL: none
     struct troubles *troubles;           // see troubles.h
     struct map backups;                  // their schedules (troubles.c)

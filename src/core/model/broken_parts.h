@@ -28,6 +28,7 @@ enum agent_part {
     AGENT_PART_OCI = 1 << 6,
     AGENT_PART_BRIDGE = 1 << 7,     // the bridge for that runtime; likewise, with BRIDGE_ATTRIBUTE
     AGENT_PART_GPU_SHARES = 1 << 8, // likewise, with GPU_SHARES_ATTRIBUTE
+    AGENT_PART_OVERLAY = 1 << 12,   // likewise, with OVERLAY_ATTRIBUTE
 };
 
 // Returns the set of the parts in a list, or in an attribute's text. It skips unknown names, and

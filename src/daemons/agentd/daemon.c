@@ -16,6 +16,7 @@
 #include "agentd/fitness/gpus.h"
 #include "agentd/locking.h"
 #include "agentd/name_servers.h"
+#include "agentd/overlay.h"
 #include "agentd/published_ports.h"
 #include "agentd/troubles.h"
 #include "agentd/uploads/uploads.h"
@@ -60,6 +61,8 @@ static void on_turn_ended(struct env_hook *hook, struct instant now)
         agent_sandbox_attach(d, id != NULL ? id->value : NULL);
     if (d->published_ports != NULL)
         published_ports_follow(d->published_ports, d->agent->total);
+    if (d->overlay != NULL)
+        overlay_follow_tasks(d->overlay);
     int64_t deadline = agent_next_deadline(d->agent);
     if (deadline == INT64_MAX)
         env_timer_cancel(d->env, &d->core_timer);
@@ -159,9 +162,13 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
     agent_duplicate_hear(d, message);
     if (message->ping != NULL && message->ping->wants_usage)
         agent_measured_report(d);
+    else if (message->overlay != NULL)
+        overlay_take_update(d->overlay, message->overlay);
     else
         agent_held_receive(d, message);
     agent_gpus_hear(d->gpus, message);
+    if (message->registered != NULL)
+        overlay_set_connected(d->overlay, message->registered->takes_overlay);
     agent_daemon_touch(d);
 }
 
@@ -180,6 +187,7 @@ static void on_link_close(void *ctx)
     struct agent_daemon *d = daemon_cast(ctx);
     agent_address_forget(d);
     agent_held_drop(d);
+    overlay_set_connected(d->overlay, false);
     agent_link_closed(d->agent, env_now(d->env));
     agent_daemon_touch(d);
 }
@@ -445,6 +453,7 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");
     options.runs_oci = containerizer_runs_oci(d->containerizer);
     options.has_bridge = containerizer_has_bridge(d->containerizer);
+    options.has_overlay = containerizer_has_overlay(d->containerizer);
     options.environment = environment;
     options.info = info;
     options.masters = f->master;
@@ -589,6 +598,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     }
     default_limits_report(d->containerizer);
     features_report(d->containerizer);
+    d->overlay = overlay_start(d->containerizer, &agent_overlay_ops, d);
     d->name_servers = name_servers_new(env, d->containerizer);
     d->published_ports = published_ports_new(d);
     published_ports_follow(d->published_ports, d->agent->total);

@@ -50,6 +50,7 @@ struct agent_daemon {
     struct api_common *common;
     struct agent_link *link;
     struct name_servers *name_servers;
+    struct overlay *overlay; // the containerizer's; NULL until the recovery is done
     struct published_ports *published_ports;
     struct door_feed *door_feed;
     struct own_login *login; // --credential

@@ -82,6 +82,9 @@ static const struct flag rows[] = {
     ROW(publishable_ports, FLAG_TEXT, NULL, FLAG_CLUSTER,
         "Not in Mesos. The ports that any user's app may get as its `publishedPort`, such as "
         "[1024-9999]. The ports of the cluster's daemons, and those in use, are never given."),
+    CONTAINER(private_subnet, FLAG_TEXT, "10.214.0.0/15", FLAG_CLUSTER | FLAG_NOT_EMPTY,
+              "Not in Mesos. With the feature 'bridge': the addresses of private networks, half of "
+              "them for containers. All nodes must have the same."),
     CONTAINER(dns_port, FLAG_INT, "0", FLAG_CLUSTER,
               "Not in Mesos. With the feature 'dns': the --dns_port of the masters' "
               "mesos-marathon."),

@@ -21,6 +21,7 @@
 #include "container/features/resolver.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
+#include "container/overlay/members.h"
 #include "container/parts.h"
 #include "container/volume_gids.h"
 #include "wire/wire.h"
@@ -272,6 +273,7 @@ static int prepare(struct containerizer *c, struct error *err)
     if ((code = networks_new(&c->options, &c->networks, err)) < 0 ||
         (code = start_plugins(c, err)) < 0)
         return code;
+    c->networks->overlay = overlay_new(c);
     c->scope = scope_new(c); // first, because systemd may then rearrange cgroups
     default_limits_choose(c);
     if ((code = make_driver(c, err)) < 0 ||

@@ -35,6 +35,7 @@ struct containerizer_options {
     bool systemd_enable_support;  // scope.h
     const char *node_features;    // features/features.h; or NULL
     const char *bridge_subnet;    // of the feature 'bridge'
+    const char *private_subnet;   // likewise, for the overlay
     const char *dns_domain;       // of the feature 'dns'
     int64_t dns_port;             // of the masters' mesos-marathon; 0: they answer no queries
     bool has_given_gpus;          // no flag: --resources names gpus
@@ -322,6 +323,7 @@ bool containerizer_caps_cpus(const struct containerizer *c);
 bool containerizer_runs_oci(const struct containerizer *c);
 // Whether the feature `bridge` is on.
 bool containerizer_has_bridge(const struct containerizer *c);
+bool containerizer_has_overlay(const struct containerizer *c); // of model/overlay.h
 // Whether --isolation names that isolator, or --container_limits has added it.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 

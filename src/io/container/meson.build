@@ -91,6 +91,7 @@ container_lib = static_library('meseta-container', files(
     'oci/filter.c',
     'oci/isolator.c',
     'order_write.c',
+    'overlay/members.c',
     'parts.c',
     'places.c',
     'processors.c',
@@ -161,6 +162,9 @@ network_lib = static_library('meseta-network', files(
     'network/network_files.c',
     'network/network_reach.c',
     'network/port_set.c',
+    'overlay/plan.c',
+    'overlay/rules.c',
+    'overlay/tunnel.c',
     'network/repair.c',
   ) + port_hold_source, include_directories: inc, dependencies: [env_dep, model_dep, wire_dep])
-network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, wire_dep])
+network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, model_dep])

@@ -2,7 +2,7 @@
 master_world = static_library('test-master-world', 'world.c', dependencies: [master_dep, cmocka_dep])
 master_invariants = static_library('test-master-invariants', 'invariants.c', dependencies: [master_dep, cmocka_dep])
 foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'id_ranges', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'ranks', 'removal', 'operations',
-                'duplicates', 'gpu_shares', 'obstacle', 'operations_random', 'orders', 'overload', 'owners', 'shares', 'silence', 'troubles']
+                'duplicates', 'gpu_shares', 'obstacle', 'operations_random', 'orders', 'overlay', 'overload', 'owners', 'shares', 'silence', 'troubles']
   test('master-' + name,
     executable('test_master_' + name,
       files('test_' + name + '.c') + (name == 'random' ? files('snapshots.c') : []) +

@@ -166,6 +166,8 @@ export default {
     'nenhum agente com espaço tem o runtime oci, que exige root, imagens, namespaces de usuário e esta versão nos agentes e nos masters',
   'no agent with room has a bridge, which needs containernetworking-plugins, iptables and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge':
     'nenhum agente com espaço tem uma bridge, que exige containernetworking-plugins, iptables e um endereço diferente de 127.0.0.1; `networks: [{mode: host}]` dispensa a bridge',
+  'no agent with room has private networks, which need the bridge, nftables, conntrack and this release on agents and masters':
+    'nenhum agente com espaço tem redes privadas, que exigem a bridge, nftables, conntrack e esta versão nos agentes e nos masters',
   'no agent with room meets its constraints': 'nenhum agente com espaço atende às restrições dele',
   'no agent offers its reservation': 'nenhum agente oferece a reserva dele',
   'the agents are drained, or in maintenance': 'os agentes estão esvaziados ou em manutenção',
@@ -203,6 +205,8 @@ export default {
     'nenhum agente tem o runtime oci, que exige root, imagens, namespaces de usuário e esta versão nos agentes e nos masters',
   'no agent has a bridge, which needs containernetworking-plugins, iptables and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge':
     'nenhum agente tem uma bridge, que exige containernetworking-plugins, iptables e um endereço diferente de 127.0.0.1; `networks: [{mode: host}]` dispensa a bridge',
+  'no agent has private networks, which need the bridge, nftables, conntrack and this release on agents and masters':
+    'nenhum agente tem redes privadas, que exigem a bridge, nftables, conntrack e esta versão nos agentes e nos masters',
   'no agent meets its constraints': 'nenhum agente atende às restrições dela',
   'no agent has all that it needs together': 'nenhum agente tem tudo de que ela precisa ao mesmo tempo',
   'it needs {0} on a node, and no agent for it has more than {1}': 'ela precisa de {0} num nó, e nenhum agente que sirva tem mais de {1}',

@@ -193,6 +193,8 @@ static void read_broken_parts(const struct json_tree *json, struct node *node)
         node->broken_parts |= AGENT_PART_OCI;
     if (node->state != NODE_UNREACHABLE && !json_tree_is_true(json, "has_bridge"))
         node->broken_parts |= AGENT_PART_BRIDGE;
+    if (node->state != NODE_UNREACHABLE && !json_tree_is_true(json, "has_private_networks"))
+        node->broken_parts |= AGENT_PART_OVERLAY;
     if (node->state != NODE_UNREACHABLE && node->total.of[ROOM_GPUS] > 0 &&
         !json_tree_is_true(json, "shares_gpus"))
         node->broken_parts |= AGENT_PART_GPU_SHARES;

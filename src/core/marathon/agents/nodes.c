@@ -244,6 +244,9 @@ const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spe
     if ((lacking & AGENT_PART_OCI) != 0)
         return "no agent has the runtime oci, which needs root, images, user namespaces and "
                "this release on agents and masters";
+    if ((lacking & AGENT_PART_OVERLAY) != 0)
+        return "no agent has private networks, which need the bridge, nftables, conntrack and this "
+               "release on agents and masters";
     if ((lacking & AGENT_PART_BRIDGE) != 0)
         return "no agent has a bridge, which needs containernetworking-plugins, iptables and an "
                "address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";

@@ -19,6 +19,7 @@
 #include "marathon/state/findings.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
+#include "model/broken_parts.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
 #define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow
@@ -249,6 +250,9 @@ const char *watch_tell_lacking_runtime(const struct app *app)
     if (app->lacks_part && app->lacks_oci)
         return "no agent with room has the runtime oci, which needs root, images, user namespaces "
                "and this release on agents and masters";
+    if (app->lacks_part && app->lacks_bridge && (app->current.spec.parts & AGENT_PART_OVERLAY) != 0)
+        return "no agent with room has private networks, which need the bridge, nftables, "
+               "conntrack and this release on agents and masters";
     if (app->lacks_part && app->lacks_bridge)
         return "no agent with room has a bridge, which needs containernetworking-plugins, iptables "
                "and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";

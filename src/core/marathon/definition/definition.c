@@ -12,6 +12,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/oci_options.h"
 #include "marathon/definition/pod.h"
+#include "marathon/definition/private_networks.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 #include "model/project.h"
@@ -180,6 +181,7 @@ static void fit(struct problems *p, const struct definition_rules *rules, Marath
     runtime_fit(p->arena, app->container);
     if (!runtime_is_oci(app->container))
         oci_options_drop(p, app);
+    private_networks_fit(p->arena, app);
     definition_fit_networks(p->arena, rules, app);
     if (definition_mode(app) == NETWORK_HOST)
         fit_host_ports(p, app, at);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "marathon/definition/runtime.h"
+#include "marathon/definition/private_networks.h"
 #include "model/project.h"
 
 // No image's name has spaces. An agent quotes the name when it refuses the task.
@@ -55,10 +56,10 @@ static bool wants_bridge(const Marathon__App *app, const struct definition_order
     if (!runtime_is_oci(app->container) || app->n_networks > 0 || app->n_port_definitions > 0 ||
         app->n_ports > 0)
         return false;
-    bool has_mappings = app->container->n_port_mappings > 0;
+    bool needs_bridge = app->container->n_port_mappings + app->container->n_private_networks > 0;
     if (order->former != NULL)
-        return has_mappings && definition_mode(order->former) == NETWORK_HOST;
-    return has_mappings || prefers_oci ||
+        return needs_bridge && definition_mode(order->former) == NETWORK_HOST;
+    return needs_bridge || prefers_oci ||
            (order->stored != NULL && runtime_is_oci(order->stored->container) &&
             definition_mode(order->stored) == NETWORK_BRIDGE);
 }
@@ -156,6 +157,7 @@ void runtime_check(struct problems *p, const Marathon__App *app, const struct pl
     if (container == NULL)
         return;
     check_mappings(p, app, inner);
+    private_networks_check(p, app, inner);
     if (container->runtime != NULL && definition_is_docker(app))
         problem_add_member(p, inner, "runtime",
                            "is for containers of type MESOS; leave 'type' out, since DOCKER asks "

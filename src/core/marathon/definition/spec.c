@@ -9,6 +9,7 @@
 #include "base/timer.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/pod.h"
+#include "marathon/definition/private_networks.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
@@ -161,6 +162,8 @@ static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
         parts |= AGENT_PART_IMAGES;
     if (runtime_is_oci(app->container))
         parts |= AGENT_PART_OCI | (spec->mode == NETWORK_BRIDGE ? AGENT_PART_BRIDGE : 0);
+    if (private_networks_are_needed(app))
+        parts |= AGENT_PART_OVERLAY;
     WIRE_FOREACH (app, containers, one)
         if (one->image != NULL)
             parts |= AGENT_PART_IMAGES;

@@ -20,6 +20,7 @@
 #include "model/broken_parts.h"
 #include "model/gpu_share.h"
 #include "model/id_range.h"
+#include "model/overlay.h"
 #include "model/value.h"
 
 // ---- constraints ----
@@ -66,6 +67,8 @@ bool offer_lacks_oci(const struct offer *o, const struct spec *spec)
 
 bool offer_lacks_bridge(const struct offer *o, const struct spec *spec)
 {
+    if ((spec->parts & AGENT_PART_OVERLAY) != 0) // it implies the bridge
+        return offer_value_of(o, OVERLAY_ATTRIBUTE) == NULL;
     return (spec->parts & AGENT_PART_BRIDGE) != 0 && offer_value_of(o, BRIDGE_ATTRIBUTE) == NULL;
 }
 

@@ -8,6 +8,7 @@
 
 #include "marathon/definition/id.h"
 #include "marathon/definition/oci_options.h"
+#include "marathon/definition/private_networks.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
@@ -208,6 +209,7 @@ static Mesos__V1__NetworkInfo *make_network(const struct launch *l,
     Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
     info->name = spec->mode == NETWORK_BRIDGE ? TEXT(BRIDGE_NETWORK) : network->name;
     info->labels = task_labels(network->labels, network->n_labels, 0, arena);
+    private_networks_put(arena, l->version->definition, l->instance->app->owner->is_lasting, info);
     WIRE_RESERVE(arena, info, port_mappings, 2 * spec->port_count);
     for (size_t at = 0; !is_docker && at < spec->port_count; at++) {
         const char *protocols[2];

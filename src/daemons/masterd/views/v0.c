@@ -333,6 +333,8 @@ void master_v0_put_brief_agent(struct json_writer *w, struct v0_texts *texts, co
         JSON_KEY_BOOL(w, "runs_oci", true);
     if (a->runs_oci && a->has_bridge)
         JSON_KEY_BOOL(w, "has_bridge", true);
+    if (a->has_overlay)
+        JSON_KEY_BOOL(w, "has_private_networks", true);
     if (a->shares_gpus)
         JSON_KEY_BOOL(w, "shares_gpus", true);
     if (a->broken_parts != 0)

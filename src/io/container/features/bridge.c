@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The network mesos-bridge, which apps with the mode container/bridge join. Each node has its own,
-// with the same subnet: traffic that leaves the node gets the node's address.
+// with the same subnet: traffic that leaves the node gets the node's address. The overlay of
+// private networks (../overlay) comes with the bridge.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -18,12 +19,15 @@
 #include "base/text.h"
 #include "container/container.h"
 #include "container/features/features.h"
+#include "container/parts.h"
+#include "env/program.h"
 #include "model/bridge.h"
 
 #define DEVICE "mesos-bridge"
 #define USUAL_PLUGINS_DIRS "/usr/lib/cni:/usr/libexec/cni:/opt/cni/bin"
 
 enum { PREFIX_MIN = 16, PREFIX_MAX = 28, ROUTES_SIZE_MAX = 16 << 20 };
+enum { PRIVATE_PREFIX_MIN = 8, PRIVATE_PREFIX_MAX = 20 }; // half of it must hold OVERLAY_NAMES_MAX
 
 struct subnet {
     uint32_t address, mask; // in the machine's byte order
@@ -39,27 +43,39 @@ static bool parse_subnet(const char *text, struct subnet *ret_subnet)
         return false;
     *slash = '\0';
     if (inet_pton(AF_INET, copy, &address) != 1 || text_parse_u64(slash + 1, &prefix, NULL) < 0 ||
-        prefix < PREFIX_MIN || prefix > PREFIX_MAX)
+        prefix < PRIVATE_PREFIX_MIN || prefix > PREFIX_MAX)
         return false;
     *ret_subnet = (struct subnet){ntohl(address.s_addr), UINT32_MAX << (32 - prefix)};
     return (ret_subnet->address & ~ret_subnet->mask) == 0;
 }
 
-int bridge_check_subnet(const char *text, struct error *err)
+static int check_subnet(const char *flag, const char *text, int prefix_min, int prefix_max,
+                        const char *example, struct error *err)
 {
     struct subnet subnet;
-    if (parse_subnet(text, &subnet))
+    int prefix = parse_subnet(text, &subnet) ? __builtin_popcount(subnet.mask) : 0;
+    if (prefix >= prefix_min && prefix <= prefix_max)
         return 0;
     return error_set(err, -EINVAL,
-                     "Flag 'bridge_subnet' must be an IPv4 network from /%d to /%d, such as "
-                     "10.213.0.0/22, not '%s'",
-                     PREFIX_MIN, PREFIX_MAX, text);
+                     "Flag '%s' must be an IPv4 network from /%d to /%d, such as %s, not '%s'",
+                     flag, prefix_min, prefix_max, example, text);
+}
+
+int bridge_check_subnets(const struct containerizer_options *options, struct error *err)
+{
+    int code = check_subnet("bridge_subnet", options->bridge_subnet, PREFIX_MIN, PREFIX_MAX,
+                            "10.213.0.0/22", err);
+    if (code < 0)
+        return code;
+    return check_subnet("private_subnet", options->private_subnet, PRIVATE_PREFIX_MIN,
+                        PRIVATE_PREFIX_MAX, "10.214.0.0/15", err);
 }
 
 // ---- what the node must have ----
 
 // A route of a quarter of all addresses or more is a default route, or part of one.
-static int check_routes(const char *text, struct subnet subnet, struct error *what)
+static int check_routes(const char *text, struct subnet subnet, const char *setting,
+                        struct error *what)
 {
     enum { DEVICE_COLUMN = 0, ADDRESS_COLUMN = 1, MASK_COLUMN = 7, COLUMNS, WIDE_PREFIX = 2 };
     AUTO_FREE char *routes = NULL;
@@ -79,8 +95,8 @@ static int check_routes(const char *text, struct subnet subnet, struct error *wh
             ((address ^ subnet.address) & mask & subnet.mask) == 0)
             return error_set(what, -EADDRINUSE,
                              "The subnet %s overlaps a route of %s. Choose another: mesos cluster "
-                             "set bridge_subnet=ADDRESS/22",
-                             text, columns[DEVICE_COLUMN]);
+                             "set %s",
+                             text, columns[DEVICE_COLUMN], setting);
     }
     return 0;
 }
@@ -118,6 +134,56 @@ static int try_to_make_bridge(void)
     return fd < 0 || ioctl(fd, SIOCBRADDBR, name) < 0 ? -errno : 0;
 }
 
+// ---- the overlay ----
+
+static int try_to_make_tunnel(void)
+{
+    static const char lines[] = "link add trial up type vxlan id 1 dstport 1\n"
+                                "route add default encap ip id 0 dev trial\n";
+    const struct program_order order = {
+        .arguments = (const char *[]){"/bin/sh", "-c", "exec ip -batch -", NULL},
+        .input = lines,
+        .input_size = sizeof(lines) - 1,
+        .timeout_ns = 30 * NS_PER_S};
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    if (unshare(CLONE_NEWNET) < 0 || program_run(&order, &result, NULL) < 0)
+        return -ENOTSUP;
+    return result.end == PROGRAM_SUCCEEDED ? 0 : -ENOTSUP;
+}
+
+static int try_overlay(struct containerizer *c, struct subnet bridge, struct error *what)
+{
+    static const char *const needs[][2] = {
+        {"bridge", "iproute2"}, {"nft", "nftables"}, {"conntrack", "conntrack"}};
+    const char *text = c->options.private_subnet, *setting = "private_subnet=ADDRESS/15";
+    AUTO_BUF struct buf packages = BUF_INIT;
+    struct subnet subnet = {0};
+    (void)parse_subnet(text, &subnet);
+    for (size_t i = 0; i < ARRAY_COUNT(needs); i++)
+        if (features_find_program(c, needs[i][0]) == NULL)
+            buf_printf(&packages, "%s%s", packages.size > 0 ? " and " : "", needs[i][1]);
+    if (packages.size > 0)
+        return error_set(what, -ENOENT, "Install %s", packages.data);
+    if (((bridge.address ^ subnet.address) & bridge.mask & subnet.mask) == 0)
+        return error_set(
+            what, -EADDRINUSE,
+            "The subnet %s overlaps the bridge's. Choose another: mesos cluster set %s", text,
+            setting);
+    int code = check_routes(text, subnet, setting, what);
+    if (code < 0)
+        return code;
+    if ((code = features_try_on_thread(try_to_make_tunnel)) < 0)
+        return error_set(what, code, "The kernel needs the module 'vxlan', and CONFIG_LWTUNNEL");
+    c->features.overlay_subnet = subnet.address;
+    c->features.overlay_prefix = (uint32_t)__builtin_popcount(subnet.mask);
+    return 0;
+}
+
+bool containerizer_has_overlay(const struct containerizer *c)
+{
+    return c->features.overlay_prefix != 0;
+}
+
 // ---- the configuration ----
 
 static int write_config(const char *directory, const char *subnet, struct error *err)
@@ -141,9 +207,10 @@ int bridge_try(struct containerizer *c, struct error *what)
         o->network_cni_plugins_dir != NULL ? o->network_cni_plugins_dir : USUAL_PLUGINS_DIRS;
     const char *directory = arena_printf(c->arena, "%s/networks", o->runtime_dir);
     struct subnet subnet = {0};
-    (void)parse_subnet(o->bridge_subnet, &subnet); // bridge_check_subnet has passed
+    (void)parse_subnet(o->bridge_subnet, &subnet); // bridge_check_subnets has passed
     int code = check_programs(c, plugins, what);
-    if (code < 0 || (code = check_routes(o->bridge_subnet, subnet, what)) < 0)
+    if (code < 0 ||
+        (code = check_routes(o->bridge_subnet, subnet, "bridge_subnet=ADDRESS/22", what)) < 0)
         return code;
     if ((code = features_try_on_thread(try_to_make_bridge)) < 0)
         return error_set(what, code,
@@ -159,6 +226,8 @@ int bridge_try(struct containerizer *c, struct error *what)
     o->network_cni_plugins_dir = plugins;
     if (o->network_cni_config_dir == NULL)
         o->network_cni_config_dir = directory;
+    if (try_overlay(c, subnet, what) < 0)
+        parts_set(c, "private networks", what);
     return error_set(what, 0, "the network " BRIDGE_NETWORK ", %s", o->bridge_subnet);
 }
 

@@ -228,7 +228,7 @@ int features_check(const struct containerizer_options *options, struct error *er
     bool is_wished[FEATURE_COUNT] = {false};
     int code = parse(options->node_features, is_wished, err);
     if (code == 0)
-        code = bridge_check_subnet(options->bridge_subnet, err);
+        code = bridge_check_subnets(options, err);
     return code < 0 ? code : resolver_check(options, err);
 }
 

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/error.h"
@@ -34,9 +35,10 @@ struct features {
     const char *networks_dir;   // has the configuration of mesos-bridge; NULL: there is no bridge
     const char *bridge_address; // the node's own address on that bridge; or NULL
     struct resolver *resolver;  // resolver.c
+    uint32_t overlay_subnet, overlay_prefix; // The prefix is 0 if the node has no overlay.
 };
 
-// Checks --node_features and --bridge_subnet.
+// Checks --node_features and the subnets.
 int features_check(const struct containerizer_options *options, struct error *err);
 // Tries each named feature, and adds its options and isolators. Call it before the isolators start.
 void features_choose(struct containerizer *c);
@@ -69,4 +71,4 @@ int features_try_mounts(const struct containerizer *c, struct error *what);
 
 // A trial returns 0 with what it has found in `what`, or a negative code with what is missing.
 int bridge_try(struct containerizer *c, struct error *what);
-int bridge_check_subnet(const char *text, struct error *err);
+int bridge_check_subnets(const struct containerizer_options *options, struct error *err);

@@ -25,7 +25,10 @@
 #include "container/network/firewall.h"
 #include "container/network/port_hold.h"
 #include "container/network/repair.h"
+#include "container/overlay/tunnel.h"
 #include "model/bridge.h"
+#include "model/overlay.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 enum {
@@ -293,6 +296,22 @@ static int join_all(const Meseta__NetworkOrder *order, Mesos__V1__ContainerStatu
     return r;
 }
 
+// The host name gets the address in the overlay, since programs tell that address to their peers.
+static void add_overlay_address(const Meseta__Overlay__View *view,
+                                Mesos__V1__ContainerStatus *status, struct network_names *names,
+                                struct arena *arena)
+{
+    Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
+    Mesos__V1__NetworkInfo__IPAddress *address =
+        WIRE_NEW(arena, Mesos__V1__NetworkInfo__IPAddress, mesos__v1__network_info__ipaddress);
+    names->address = address->ip_address = overlay_address_text(arena, view->self->address);
+    info->name = arena_strdup(arena, OVERLAY_NETWORK);
+    WIRE_RESERVE(arena, info, ip_addresses, 1);
+    WIRE_PUSH(info, ip_addresses, address);
+    WIRE_RESERVE(arena, status, network_infos, 1);
+    WIRE_PUSH(status, network_infos, info);
+}
+
 // network_attach calls this first, in case an earlier container with the same id left something.
 static int leave_all(const Meseta__NetworkOrder *order, struct error *err);
 
@@ -319,14 +338,25 @@ int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
     }
     if (r == 0 && order->n_networks > 0)
         r = join_all(order, status, &names, arena, err);
+    if (order->overlay != NULL)
+        add_overlay_address(order->overlay, status, &names, arena);
     if (r == 0)
         r = network_write_files(order->folder, &names, err);
+    if (r == 0 && order->overlay != NULL)
+        r = overlay_apply(order, err);
     wire_json_encode(&status->base, &text);
     if (r == 0)
         r = write_file(order->folder, "status", text.data, err);
     if (r == 0)
         *ret_status = status;
     return r;
+}
+
+int network_update(const Meseta__NetworkOrder *order, struct error *err)
+{
+    AUTO_CLOSE int lock = -1;
+    int r = lock_folder(order->folder, &lock, err);
+    return r < 0 || order->overlay == NULL ? r : overlay_apply(order, err);
 }
 
 // ---- leaving ----

@@ -9,6 +9,7 @@
 //     NETWORK/INTERFACE/network.info     their result
 //     NETWORK/INTERFACE/firewall         its rules of firewall.h
 //     hosts, hostname, resolv.conf       for its /etc
+//     overlay                            its view of private networks (../overlay)
 //     status                             its ContainerStatus as JSON
 // The configuration is saved before a plugin is called. So a later process can always take the
 // container out of its networks, even if the agent or this program was killed. A lock on the folder
@@ -29,6 +30,9 @@
 // The folder must exist. After a failure, call network_detach.
 int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
                    Mesos__V1__ContainerStatus **ret_status, struct error *err);
+
+// Applies the order's `overlay` to an attached container.
+int network_update(const Meseta__NetworkOrder *order, struct error *err);
 
 // Removes the folder and the namespace. -EIO: a plugin failed; then its configuration stays, and
 // the next agent tries again.

@@ -18,6 +18,7 @@
 #include "container/container.h"
 #include "container/features/resolver.h"
 #include "container/network/port_aliases.h"
+#include "container/overlay/members.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
 
@@ -113,6 +114,7 @@ int networks_new(const struct containerizer_options *options, struct networks **
 struct networks *networks_free(struct networks *networks)
 {
     if (networks != NULL) {
+        overlay_free(networks->overlay);
         mem_free(networks->runtime_folder);
         mem_free(networks->lasting_folder);
         arena_free(networks->arena);
@@ -159,6 +161,7 @@ struct container_network *container_network_free(struct container_network *netwo
 {
     if (network == NULL)
         return NULL;
+    overlay_leave(network->container);
     list_remove(&network->link);
     end_program(network);
     // A running program goes on; the next agent finds what it leaves behind.
@@ -251,6 +254,7 @@ static void on_attached(struct container_network *network, const struct program_
         return;
     }
     take_status(network, result->output);
+    overlay_end_attach(container);
     container_enqueue(container);
 }
 
@@ -302,6 +306,7 @@ static void put_order(const struct container_network *network, struct buf *out)
     order.dns = (Meseta__ContainerDns *)(uintptr_t)networks->dns;
     order.patience_ms = o->network_cni_timeout_ns / NS_PER_MS;
     order.has_is_closed = order.is_closed = container->is_oci;
+    order.overlay = overlay_begin_attach(container, arena);
     order.networks =
         arena_calloc(arena, info != NULL ? info->n_network_infos + 1 : 1, sizeof(*order.networks));
     for (size_t i = 0; info != NULL && i < info->n_network_infos; i++)
@@ -344,12 +349,15 @@ int container_join_networks(struct container *container, struct error *err)
     if (network == NULL || network->state != NETWORK_WANTED)
         return network != NULL && network->state == NETWORK_ATTACHING;
     struct networks *networks = container->owner->networks;
+    int r = overlay_join(container, err);
+    if (r != 0)
+        return r;
     if (networks->joining >= PROGRAMS_MAX) {
         list_append(&networks->waiting, &network->link);
         return 1;
     }
     // Make the folder before the program starts, so that a later agent finds the container.
-    int r = path_make_directories(network->folder, 0700, err);
+    r = path_make_directories(network->folder, 0700, err);
     if (r < 0)
         return r;
     r = start(network, "attach", &networks->joining, err);
@@ -372,6 +380,7 @@ int container_leave_networks(struct container *container, struct error *err)
 {
     struct container_network *network = container->network;
     struct networks *networks = container->owner->networks;
+    overlay_leave(container);
     if (network == NULL || network->state == NETWORK_WANTED || network->state == NETWORK_LEFT)
         return 0;
     if (network->state == NETWORK_ATTACHED) {
@@ -415,6 +424,7 @@ static void take_over(struct container *container, const char *folder)
     network->state = NETWORK_ATTACHED;
     if (is_whole)
         take_status(network, status);
+    overlay_recover(container);
 }
 
 static void recover_folder(struct containerizer *c, const char *folder)

@@ -25,7 +25,8 @@ struct networks {
     const struct port_aliases *aliases; // or NULL
     // Running programs. They are limited, because plugins wait for each other and have a timeout.
     size_t joining, leaving;
-    struct list waiting; // container_network.link; waiting to join
+    struct list waiting;     // container_network.link; waiting to join
+    struct overlay *overlay; // ../overlay/members.h
 };
 // -EINVAL: the flags are invalid.
 int networks_new(const struct containerizer_options *options, struct networks **ret_networks,

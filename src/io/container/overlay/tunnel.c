@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "container/overlay/tunnel.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "container/network/cni_run.h"
+#include "container/network/network.h"
+#include "container/order.h"
+#include "container/overlay/members.h"
+#include "container/overlay/plan.h"
+#include "env/program.h"
+#include "wire/shape.h"
+#include "wire/wire.h"
+
+#define WORDS(...) ((const char *[]){__VA_ARGS__, NULL})
+#define ON_DEVICE " dev " OVERLAY_DEVICE
+
+// The MTU fits Ethernet. On a narrower path, the kernel lowers it or fragments the outer packets.
+enum { MTU = 1450, OUTPUT_SIZE_MAX = 16 << 20 };
+
+struct tunnel {
+    const Meseta__NetworkOrder *order;
+    struct arena *arena;
+    const struct overlay_plan *plan;
+    const struct overlay_plan *former; // It is empty, and has no view, for a new container.
+};
+
+// Does nothing if `input` is NULL, as the data of an empty buffer is.
+static int run(const struct tunnel *t, const char *const *words, const char *input,
+               struct error *err)
+{
+    if (input == NULL)
+        return 0;
+    const char *path = getenv("PATH");
+    AUTO_FREE char *file = cni_find_program(path != NULL ? path : ORDER_PATH_DEFAULT, words[0]);
+    if (file == NULL)
+        return error_set(err, -ENOENT, "There is no %s in the agent's PATH", words[0]);
+    const struct program_order program = {
+        .file = file,
+        .arguments = words,
+        .input = input,
+        .input_size = strlen(input),
+        .timeout_ns = t->order->patience_ms * NS_PER_MS + 1, // never 0, which would mean none
+        .output_size_max = OUTPUT_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    if (program_run(&program, &result, err) < 0)
+        return error_wrap(err, -EIO, "%s", words[0]);
+    if (result.end == PROGRAM_TIMED_OUT)
+        return error_set(err, -ETIMEDOUT, "%s did not end within --network_cni_timeout", words[0]);
+    if (result.end != PROGRAM_SUCCEEDED)
+        return error_set(err, -EIO, "%s has failed: %s", words[0], text_trim(result.errors));
+    return 0;
+}
+
+static const char *mac_text(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (int shift = 40; shift >= 0; shift -= 8)
+        buf_printf(&text, ":%02x", (unsigned)(endpoint->mac >> shift & 255));
+    return arena_strdup(arena, text.data + 1);
+}
+
+// ---- the device ----
+
+// Runs in the node's namespace, where the device's socket stays. The device itself never shows
+// there.
+static int create_device(const struct tunnel *t, const char *ns, struct error *err)
+{
+    const Meseta__Overlay__Endpoint *self = t->plan->view->self;
+    AUTO_CLOSE int fd = open(ns, O_RDONLY | O_CLOEXEC); // ip cannot read every path
+    if (fd < 0)
+        return error_errno(err, -errno, "Failed to open '%s'", ns);
+    const char *line =
+        arena_printf(t->arena,
+                     "link add " OVERLAY_DEVICE " netns /proc/%d/fd/%d address %s mtu %d "
+                     "type vxlan id %u dstport %d nolearning\n",
+                     (int)getpid(), fd, mac_text(t->arena, self), MTU, self->vni, OVERLAY_PORT);
+    return run(t, WORDS("ip", "-batch", "-"), line, err);
+}
+
+static int set_kernel_options(struct error *err)
+{
+    // A namespace inherits the node's forwarding, and would be a router into the overlay.
+    int r = file_write("/proc/sys/net/ipv4/ip_forward", "0", 1, err);
+    if (r == 0)
+        r = file_write("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_syn_sent", "1", 1, err);
+    // A link-local address would show the MAC in /proc, and pass by the rules.
+    if (r == 0 && access("/proc/sys/net/ipv6", F_OK) == 0)
+        r = file_write("/proc/sys/net/ipv6/conf/" OVERLAY_DEVICE "/disable_ipv6", "1", 1, err);
+    return r;
+}
+
+// The kernel takes a shortcut between two devices of one node, which loses packets that change
+// their namespace. It skips the shortcut if the route has an `encap`, whose values it ignores.
+static void put_start(const struct tunnel *t, struct buf *ip)
+{
+    const Meseta__Overlay__View *view = t->plan->view;
+    buf_puts(ip, "link set " OVERLAY_DEVICE " arp off multicast off up\n");
+    buf_printf(ip, "address add %s/32" ON_DEVICE "\n",
+               overlay_address_text(t->arena, view->self->address));
+    buf_printf(ip, "route add %s/%u encap ip id 0" ON_DEVICE "\n",
+               overlay_address_text(t->arena, view->subnet), view->prefix);
+}
+
+// ---- peers ----
+
+// `noarp` hides an entry from /proc/PID/net/arp, and `extern_learn` keeps it from expiring.
+static int add_peers(const struct tunnel *t, struct error *err)
+{
+    AUTO_BUF struct buf ip = BUF_INIT;
+    AUTO_BUF struct buf bridge = BUF_INIT;
+    if (t->former->view == NULL)
+        put_start(t, &ip);
+    MAP_FOREACH (&t->plan->peers, entry) {
+        const struct overlay_peer *peer = entry->value;
+        const char *mac = mac_text(t->arena, peer->endpoint);
+        buf_printf(&ip, "neighbour replace %s lladdr %s" ON_DEVICE " nud noarp extern_learn\n",
+                   peer->address, mac);
+        buf_printf(&bridge, "fdb replace %s" ON_DEVICE " dst %s vni %u self permanent\n", mac,
+                   overlay_address_text(t->arena, peer->node->address), peer->endpoint->vni);
+    }
+    int r = run(t, WORDS("ip", "-batch", "-"), ip.data, err);
+    return r < 0 ? r : run(t, WORDS("bridge", "-batch", "-"), bridge.data, err);
+}
+
+// A flow without its tracking entry is translated anew. So UDP moves to another instance, and TCP
+// gets a reset. These programs fail if there is nothing to delete.
+static void remove_peers(const struct tunnel *t)
+{
+    AUTO_BUF struct buf ip = BUF_INIT;
+    AUTO_BUF struct buf bridge = BUF_INIT;
+    MAP_FOREACH (&t->former->peers, entry) {
+        const struct overlay_peer *was = entry->value, *is = map_get(&t->plan->peers, entry->key);
+        if (is == NULL)
+            buf_printf(&ip, "neighbour delete %s" ON_DEVICE "\n", was->address);
+        if (is == NULL || is->endpoint->mac != was->endpoint->mac)
+            buf_printf(&bridge, "fdb delete %s" ON_DEVICE " self\n",
+                       mac_text(t->arena, was->endpoint));
+        if (is == NULL && was->is_named)
+            (void)run(t, WORDS("conntrack", "-D", "--reply-src", was->address), "", NULL);
+        else if (is != NULL && was->is_target && !is->is_target)
+            (void)run(t, WORDS("conntrack", "-D", "-p", "udp", "--reply-src", was->address), "",
+                      NULL);
+    }
+    (void)run(t, WORDS("ip", "-force", "-batch", "-"), ip.data, NULL);
+    (void)run(t, WORDS("bridge", "-force", "-batch", "-"), bridge.data, NULL);
+}
+
+static int load_rules(const struct tunnel *t, struct error *err)
+{
+    AUTO_BUF struct buf rules = BUF_INIT;
+    overlay_put_rules(t->plan, &rules);
+    return run(t, WORDS("nft", "-f", "-"), rules.data, err);
+}
+
+// A new device comes up behind its rules.
+static int start_inside(const struct tunnel *t, struct error *err)
+{
+    int r = load_rules(t, err);
+    if (r == 0)
+        r = set_kernel_options(err);
+    return r < 0 ? r : add_peers(t, err);
+}
+
+// The rules lead to a peer only while that peer can be reached.
+static int update_inside(const struct tunnel *t, struct error *err)
+{
+    int r = add_peers(t, err);
+    if (r == 0)
+        r = load_rules(t, err);
+    if (r == 0)
+        remove_peers(t);
+    return r;
+}
+
+// ---- files ----
+
+// Lines are only appended, so a reader never misses a name. The container owns the file, and
+// O_NONBLOCK keeps its lease from holding this program.
+static int append_hosts(const struct tunnel *t, struct error *err)
+{
+    AUTO_BUF struct buf lines = BUF_INIT;
+    const char *own = overlay_address_text(t->arena, t->plan->view->self->address);
+    MAP_FOREACH (&t->plan->own_names, entry)
+        if (t->former->view == NULL && !text_is_equal(entry->key, t->order->hostname))
+            buf_printf(&lines, "%s %s\n", own, entry->key);
+    MAP_FOREACH (&t->plan->services, entry) {
+        const struct overlay_service *service = entry->value;
+        if (!map_has(&t->former->services, entry->key))
+            buf_printf(&lines, "%s %s\n", service->address, entry->key);
+    }
+    if (lines.size == 0)
+        return 0;
+    const char *path = arena_printf(t->arena, "%s/hosts", t->order->folder);
+    AUTO_CLOSE int fd = open(path, O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC);
+    ssize_t size = fd >= 0 ? write(fd, lines.data, lines.size) : -1;
+    if (size != (ssize_t)lines.size)
+        return error_errno(err, size < 0 ? -errno : -ENOSPC, "Failed to write '%s'", path);
+    return 0;
+}
+
+static int save_view(const struct tunnel *t, const char *path, struct error *err)
+{
+    AUTO_BUF struct buf data = BUF_INIT;
+    Meseta__Overlay__View view = *t->plan->view;
+    WIRE_CLEAR(&view, names);
+    WIRE_RESERVE(t->arena, &view, names, t->plan->services.count);
+    MAP_FOREACH (&t->plan->services, entry)
+        WIRE_PUSH(&view, names, entry->key);
+    wire_encode(&view.base, &data);
+    return file_replace(path, data.data, data.size, 0600, err);
+}
+
+// Leaves `plan` empty if there is no saved view.
+static int load_plan(struct arena *arena, const char *path, struct overlay_plan *plan,
+                     struct error *err)
+{
+    AUTO_FREE char *data = NULL;
+    ProtobufCMessage *message;
+    size_t size;
+    int r = file_read(path, WIRE_SIZE_MAX, &data, &size, err);
+    if (r < 0)
+        return r == -ENOENT ? 0 : r;
+    r = wire_decode(&meseta__overlay__view__descriptor, arena, data, size, &message, err);
+    if (r == 0)
+        *plan = overlay_plan_make(arena, (const void *)message);
+    return r;
+}
+
+int overlay_apply(const Meseta__NetworkOrder *order, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_OVERLAY_PLAN struct overlay_plan former = {0};
+    AUTO_CLOSE int home = -1;
+    const char *ns = arena_printf(arena, "%s/ns", order->folder);
+    const char *path = arena_printf(arena, "%s/" OVERLAY_VIEW_FILE, order->folder);
+    Meseta__Overlay__View view = *order->overlay;
+    int r = load_plan(arena, path, &former, err);
+    if (r < 0)
+        return r;
+    if (former.view != NULL)
+        WIRE_SHARE(&view, names, former.view, names);
+    AUTO_OVERLAY_PLAN struct overlay_plan plan = overlay_plan_make(arena, &view);
+    const struct tunnel t = {.order = order, .arena = arena, .plan = &plan, .former = &former};
+    if (plan.lacks_names)
+        log_warning("Container %s has learned %d names, and learns no more until it is restarted",
+                    order->container_id, OVERLAY_NAMES_MAX);
+    if (former.view == NULL)
+        r = create_device(&t, ns, err);
+    if (r < 0 || (r = network_enter_path(ns, &home, err)) < 0)
+        return r;
+    r = former.view == NULL ? start_inside(&t, err) : update_inside(&t, err);
+    network_go_home(home);
+    if (r == 0)
+        r = append_hosts(&t, err);
+    return r < 0 ? r : save_view(&t, path, err);
+}

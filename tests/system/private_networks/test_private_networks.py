@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Private networks on two nodes. One story shares the cluster, since each container is costly."""
+
+import concurrent.futures
+import contextlib
+import socket
+import struct
+import subprocess
+import time
+
+import pytest
+
+import netns
+from harness import wait_for
+from lib.oci_tasks import OWNER
+from lib.private_networks import NEEDS, SERVE, Site, fetch, is_possible
+
+pytestmark = pytest.mark.skipif(not is_possible(), reason=NEEDS)
+
+HEALTH = [{"protocol": "MESOS_HTTP", "port": 81, "path": "/", "delaySeconds": 0, "intervalSeconds": 1}]
+
+
+@pytest.fixture
+def hub():
+    with netns.Network() as network:
+        yield network
+
+
+def wait_reached(client, name, *servers):
+    seen = set()
+    wait_for(lambda: seen.add(client.fetch(name)) or seen >= {one.id for one in servers}, 60, lambda: f"{name}: {seen}")
+
+
+def receives(server, send):
+    server.settimeout(0.3)
+    with contextlib.suppress(OSError):
+        send()
+        return server.recv(65536)
+    return None
+
+
+def check_bad_definitions(site):
+    for container, text in (({"privateNetworks": [{"name": "a", "aliases": ["db\n1.1.1.1 x"]}]}, "aliases(0)"),
+                            ({"privateNetworks": [{"name": "a:b"}]}, "253 letters"),
+                            ({"privateNetworks": [{"name": "a"}], "runtime": "mesos"}, "oci")):
+        response = site.service.ask("POST", "/v2/apps", {"id": "bad", "container": {"docker": {"image": "plain"}, **container}})
+        assert response.status == 422 and text in response.text, response.text
+
+
+def check_job(site, db):
+    run = {"cmd": "echo migrated | busybox nc db 85", "cpus": 0.1, "mem": 32, "disk": 0, "user": OWNER,
+           "container": {"docker": {"image": "plain"}, "privateNetworks": [{"name": "back"}]}}
+    with db.socket() as server:
+        server.bind(("", 85))
+        server.listen()
+        server.settimeout(60)
+        for path, body in ("/v1/jobs", {"id": "migrate", "run": run}), ("/v1/jobs/migrate/runs", None):
+            response = site.service.ask("POST", path, body)
+            assert response.status == 201, response.text
+        with server.accept()[0] as stream:
+            assert stream.recv(100) == b"migrated\n"
+
+
+def check_outsiders(site, db, containers):
+    """Neither containers, the node nor the LAN reach the database, even with a route to it."""
+    subprocess.run(["ip", "route", "replace", "10.208.0.0/12", "via", site.machines[0].ip], check=True)
+    for address in db.address, db.bridge_address:
+        with site.network.inside(site.machines[0]):
+            on_node = socket.socket()
+        for client in on_node, socket.socket(), *(one.socket() for one in containers):
+            assert fetch(client, address, 81, 0.2) is None
+
+
+def check_tunnel_needs_the_secret(site, db, peer):
+    inside = ["nsenter", f"--net={db.directory}/ns"]
+    words = subprocess.check_output([*inside, "ip", "-d", "link", "show", "eth1"], text=True).split()
+    mac, vni = bytes.fromhex(words[words.index("link/ether") + 1].replace(":", "")), int(words[words.index("id") + 1])
+    assert "eth1" not in subprocess.check_output([*inside, "sh", "-c", "cat /proc/net/arp /proc/net/if_inet6; true"], text=True)
+    header = struct.pack("!BBHIBBH4s4s", 0x45, 0, 29, 0, 64, 17, 0, socket.inet_aton(peer.address), socket.inet_aton(db.address))
+    packet = header[:10] + struct.pack("!H", -sum(struct.unpack("!10H", header)) % 0xffff) + header[12:] + struct.pack("!4H", 9, 9, 9, 0) + b"x"
+    with db.socket(socket.SOCK_DGRAM) as server, socket.socket(type=socket.SOCK_DGRAM) as lan:
+        server.bind(("", 9))
+
+        def arrives(to):
+            frame = struct.pack("!II6s6sH", 8 << 24, vni << 8, to, b"\2" * 6, 0x800) + packet
+            return receives(server, lambda: lan.sendto(frame, (site.machines[0].ip, 789)))
+
+        assert not any(map(arrives, (b"\xff" * 6, b"\1\0\x5e\0\0\1", b"\6" * 6, bytes(6))))
+        wait_for(lambda: arrives(mac), what="the same packet with the right MAC")
+
+
+def check_update(site, client):
+    """The new instances respond wrongly until they are healthy."""
+    slow = "echo unready >/tmp/index.html; busybox httpd -h /tmp -p 80; sleep 1; " + SERVE.partition("exec")[0] + "exec sleep 1000"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        update = pool.submit(site.deploy, "shop/web", {"front": []}, instances=2, cmd=slow, healthChecks=HEALTH)
+        while not update.done():
+            assert client.fetch("web") not in (None, "unready")
+            time.sleep(0.05)
+    wait_reached(client, "web", *update.result())
+    return update.result()
+
+
+def check_move(site, client, db):
+    """One UDP flow follows the move. Its datagrams are larger than the MTU between the nodes, which is unusually small."""
+    subprocess.run(["ip", "link", "set", "bridge0", "mtu", "1300"], check=True)
+    for machine in site.machines:
+        machine.run("link set eth0 mtu 1300")
+    with client.socket(socket.SOCK_DGRAM) as flow:
+        flow.connect((client.resolve("db"), 53))
+
+        def wait_received(instance):
+            with instance.socket(socket.SOCK_DGRAM) as server:
+                server.bind(("", 53))
+                wait_for(lambda: receives(server, lambda: flow.send(bytes(4000))) == bytes(4000), 30, "a datagram")
+
+        wait_received(db)
+        [db] = site.deploy("shop/db", {"back": []}, node=1)
+        wait_received(db)
+    with db.socket() as server, client.socket() as sender:
+        server.bind(("", 82))
+        server.listen()
+        sender.connect((client.resolve("db"), 82))
+        sender.sendall(bytes(20000))
+        with server.accept()[0] as stream, stream.makefile("rb") as data:
+            stream.settimeout(30)
+            assert data.read(20000) == bytes(20000)
+    return db
+
+
+def check_restarts(site, client, db):
+    """A new master and a new agent withdraw nothing of a node whose agent is away. That node returns at another address."""
+    for daemon in site.master, *site.agents:
+        daemon.kill()
+    assert client.fetch("db") == db.id
+    site.master.restart()
+    site.cluster.wait_registered(site.agents[0].restart(), site.master, 60)
+    [late] = site.deploy("shop/late", {"back": []}, node=0)
+    wait_reached(client, "late", late)
+    assert client.fetch("db") == db.id
+    machine, agent, ip = site.machines[1], site.agents[1], netns.SUBNET + "99"
+    machine.run(f"address del {machine.ip}/24 dev eth0", f"address add {ip}/24 dev eth0", f"address add {machine.ip}/32 dev lo")
+    site.network.cut(site.machines[0], machine)
+    agent.flags.update(ip="0.0.0.0", advertise_ip=ip)
+    agent.start()
+    wait_reached(late, "db", db)
+
+
+def test_private_networks(hub, cluster):
+    site = Site(cluster, hub)
+    check_bad_definitions(site)
+    [db] = site.deploy("shop/db", {"back": ["db", "Postgres"]}, node=0, healthChecks=HEALTH)
+    webs = site.deploy("shop/web", {"front": []}, instances=2, healthChecks=HEALTH)
+    first = "busybox wget -qO- http://postgres/ http://web/ || exec sleep 1000; " + SERVE  # it has one attempt
+    [client] = site.deploy("shop/api", {"back": [], "front": []}, node=0, cmd=first)
+    wait_reached(client, "api", client)
+    wait_reached(client, "web", *webs)
+    wait_reached(webs[1], "api", client)
+    assert webs[0].resolve("db") is None
+    check_job(site, db)
+
+    # Staging has the same names, ports, node and owner. Another owner even has the network's name.
+    [staging_db] = site.deploy("staging/db", {"staging": []}, node=0)
+    [staging] = site.deploy("staging/api", {"staging": []}, node=0)
+    [foreign] = site.deploy("other/db", {"back": []}, node=0, user="bin")
+    wait_reached(staging, "db", staging_db)
+    assert {(staging.fetch("db"), client.fetch("db")) for _ in range(5)} == {(staging_db.id, db.id)}
+    assert foreign.resolve("api") is None
+    check_outsiders(site, db, [staging, foreign, webs[0]])
+    for machine in site.machines:
+        subprocess.run([*machine.prefix, "sh", "-ec", "nft flush ruleset; iptables -P FORWARD DROP"], check=True)
+    wait_reached(client, "web", *webs)
+    subprocess.run([*site.machines[0].prefix, "nft", "flush", "ruleset"], check=True)
+    check_outsiders(site, db, [staging, foreign])
+    check_tunnel_needs_the_secret(site, db, client)
+
+    # Only one instance listens on this port, and none on the next.
+    with webs[1].socket() as server:
+        server.bind(("", 83))
+        server.listen()
+        for _ in range(4):
+            with client.socket() as one:
+                one.connect((client.resolve("web"), 83))
+    with client.socket() as one, pytest.raises(ConnectionRefusedError):
+        one.connect((client.resolve("web"), 84))
+
+    webs = check_update(site, client)
+    check_restarts(site, client, check_move(site, client, db))
+
+    wait_reached(client, "web", *webs)
+    site.master.kill()
+    hub.split([site.machines[1]])
+    assert {client.fetch("web") for _ in range(10)} == {webs[0].id}
+    hub.heal()
+    site.master.restart()
