@@ -32,9 +32,8 @@ struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stac
                           json_tree_new(cli->arena, JSON_TREE_TEXT, json_tree_text(app, "id")));
     return (struct cli_change){
         .method = "PUT",
-        .target = arena_printf(cli->arena, "/v2/groups?force=%s%s",
-                               may_force(cli, stack) ? "true" : "false",
-                               cli_has_flag(cli, "no-restart") ? "&restart=false" : ""),
+        .target = arena_printf(cli->arena, "/v2/groups?force=%s",
+                               may_force(cli, stack) ? "true" : "false"),
         .body = cli_json_text(cli, body),
         .id = stack->id,
         .created = ids,
@@ -115,6 +114,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
         return r;
     struct cli_change change =
         cli_stack_change(cli, &stack, file->group, json_tree_get(file->group, "apps"));
+    if (cli_has_flag(cli, "no-restart"))
+        change.target = arena_printf(cli->arena, "%s&restart=false", change.target);
     change.patience = patience;
     change.created = patience > 0 ? change.created : NULL;
     change.done =
