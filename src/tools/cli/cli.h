@@ -89,7 +89,7 @@ struct cli_example {
     const char *what;
 };
 
-enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 40, CLI_EXAMPLES_MAX = 6 };
+enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 48, CLI_EXAMPLES_MAX = 6 };
 
 struct cli;
 struct cli_command {
