@@ -154,6 +154,9 @@ ROWS = [
         ("the same at a failover", "nodes", figure("failover_handshakes"), 1.5, False),
         ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), 30, False),
         ("the same after a failover, kB", "nodes", figure("failover_kb"), 30, False)]),
+    ("a private network", "", [
+        ("throughput, to that of a bare VXLAN link", "network", figure("bare_ratio"), 0.9, True),
+        ("messages for a move to other projects' nodes", "endpoints", figure("other_messages"), 0, False)]),
     ("mesos status with 10,000 agents", "", [
         ("the longest answer, ms", "status", key("longest_ms"), 1000, False)]),
     ("tasks in an image that is there", "", [

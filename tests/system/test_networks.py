@@ -292,8 +292,8 @@ def test_many_at_once(cluster, master):
 
 
 def test_the_page(cluster, master):
-    """The commands of docs/services/networks.md, as they stand there but for places and addresses."""
-    with open(os.path.join(harness.ROOT, "docs/services/networks.md"), encoding="utf-8") as file:
+    """The commands of docs/reference/networks.md, as they stand there but for places and addresses."""
+    with open(os.path.join(harness.ROOT, "docs/reference/networks.md"), encoding="utf-8") as file:
         page = file.read()
     config = json.loads(page.partition("<<'END'\n")[2].partition("END")[0])
     config["plugins"][0]["ipam"]["dataDir"] = cluster.path("leases")
