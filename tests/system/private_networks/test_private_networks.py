@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import shutil
 import socket
 import struct
 import subprocess
@@ -11,9 +12,12 @@ import time
 import pytest
 
 import netns
+from cli import Cli
 from harness import wait_for
+from imaged import start_agent
 from lib.oci_tasks import OWNER
 from lib.private_networks import NEEDS, SERVE, Site, fetch, is_possible
+from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not is_possible(), reason=NEEDS)
 
@@ -134,7 +138,7 @@ def check_restarts(site, client, db):
         daemon.kill()
     assert client.fetch("db") == db.id
     site.master.restart()
-    site.cluster.wait_registered(site.agents[0].restart(), site.master, 60)
+    site.cluster.wait_registered(site.agents[0].start(), site.master, 60)
     [late] = site.deploy("shop/late", {"back": []}, node=0)
     wait_reached(client, "late", late)
     assert client.fetch("db") == db.id
@@ -193,3 +197,18 @@ def test_private_networks(hub, cluster):
     assert {client.fetch("web") for _ in range(10)} == {webs[0].id}
     hub.heal()
     site.master.restart()
+
+
+@pytest.mark.usefixtures("hub")
+def test_a_node_says_what_it_lacks(cluster, tmp_path):
+    ip = netns.SUBNET + "1"
+    for program in "iptables", "bridge":
+        (tmp_path / program).symlink_to(shutil.which(program))
+    master = cluster.start_master(ip=ip)
+    start_agent(cluster, master, str(tmp_path), ip=ip, node_features="bridge", environment={"PATH": str(tmp_path)})
+    service = Marathon(cluster, master, default_runtime="oci").start()
+    service.ask("POST", "/v2/apps", {"id": "db", "container": {"docker": {"image": "plain"}, "privateNetworks": [{"name": "a"}]}})
+    cli = Cli(cluster, master)
+    for words, text in (["status"], b"Install nftables and conntrack"), (["app", "info", "--service=" + service.address, "db"], b"has private networks"):
+        wait_for(lambda words=words, text=text: text in b" ".join(cli.run(words).stdout.split()), 30, text.decode())
+    assert service.tasks("db") == []
