@@ -92,10 +92,10 @@ def test_a_team_shares_its_work(secure, cluster):
     assert len(running()) == 1
 
     assert "the app /shop/web" in refusal(secure, "admin", "project delete shop")
-    mesos("bob", "app delete /shop/web --yes --force --wait")
+    mesos("bob", "app delete /shop/web --yes --wait")
     assert "the volume shop.data" in refusal(secure, "admin", "project delete shop")
     mesos("admin", "project delete shop --force")
     assert "--reuse" in refusal(secure, "admin", "project create shop")
     mesos("admin", "project create shop --reuse")
     refusal(secure, "eve", "app list", **ci)
-    assert "another user's" in refusal(secure, "bob", "volume info shop.data")
+    assert "no volume" in refusal(secure, "bob", "volume info shop.data")
