@@ -1,16 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/services/images.md, typed by the member ann on the README's cluster. Her servers start as root in their images, and she
-reaches neither the node's root nor bob's files. Bob does not reach her servers."""
+reaches neither the node's root nor bob's files. Bob does not reach her servers. The team's story then uses the same cluster."""
 
 import json
 import re
 import tarfile
 
-import netns
-import pages
 import real_images
 import registry
-from lab import VERSION_1_TREES, has_version_1
+import team_cluster
+import team_story
 
 SECRET = "only for bob"
 SHOW = "cat /other/secret; exit 1"
@@ -18,26 +17,11 @@ SHOW = "cat /other/secret; exit 1"
 LINKS = [("data", (tarfile.SYMTYPE, "/home/bob")), ("seed", None), ("seed/link", (tarfile.SYMTYPE, "/home/bob/secret"))]
 
 
-def make_cluster(lab, folder):
-    """Only version 1 of cgroups has limits where the host has its controllers there."""
-    layers = real_images.make_layers()
-    machines = [lab.boot(name, cgroups=1 if has_version_1(VERSION_1_TREES) else 2) for name in ("m1", "m2", "m3")]
-    images = registry.Registry(str(folder / "registry"), ip=netns.SUBNET + "1", port=5000)
-    lab.stack.callback(images.close)
-    real_images.push(images, layers)
-    images.push("links", "latest", [(layers / "base").read_bytes(), registry.make_layer(LINKS)])
-    for machine in machines:
-        machine.install("containernetworking-plugins", "iptables", "dnsmasq-base", "/srv/meseta/meseta-slurm_*.deb")
-    reader = pages.Reader(lab, "README.md", user="ann")
-    reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
-    reader.follow("Three machines")
-    node = machines[0]
+def prepare_node(node, images):
+    images.push("links", "latest", [(real_images.make_layers() / "base").read_bytes(), registry.make_layer(LINKS)])
     # One node pulls the images, which saves two thirds of the time.
-    node.check(f"""mesos user add bob; mesos cluster set docker_registry=http://{images.address}
-        mesos node drain m2 --keep-tasks; mesos node drain m3 --keep-tasks""")
-    node.wait("mesos app list", "bob")
+    node.check("mesos node drain m2 --keep-tasks; mesos node drain m3 --keep-tasks")
     node.check(f'chmod 700 ~; echo "{SECRET}" >secret; tar -c secret | mesos volume import bobs - --size=16M --node=m1', "bob")
-    return node, reader
 
 
 def make_app(name, cmd, *volumes, image="redis"):
@@ -117,8 +101,8 @@ def check_published_port(node):
     his = {"id": "taker", "cpus": 0.1,
            "container": {"docker": {"image": "nginx"}, "portMappings": [{"containerPort": 80, "hostPort": 8081}]}}
     node.check(f"echo '{json.dumps(his)}' | mesos app deploy -", "bob")
-    node.wait("mesos app info taker | grep \"another user's app\"", "bob")
-    node.check("mesos app scale web 1 --wait; mesos app restart web --wait", "ann")
+    node.wait("mesos app info taker | grep 'not at 8081'", "bob")
+    node.check("mesos app scale web 1 --wait; mesos app restart web --wait; mesos app info web | grep :8081$", "ann")
     node.check("mesos app delete taker --yes --wait", "bob")
     node.check("mesos app delete web --yes --wait", "ann")
     node.wait(listen.format("0.0.0.0", "AF_INET"), "bob")
@@ -192,8 +176,7 @@ def check_exec(node):
     assert node.run("mesos app exec links true", "bob")[0] == 125
 
 
-def test_a_member_runs_servers_from_images(lab, tmp_path):
-    node, reader = make_cluster(lab, tmp_path)
+def follow_images_page(node, reader):
     reader.turn_to("docs/services/images.md")
     reader.follow()
     first_id = read_first_id(node, "db", "ann")
@@ -209,3 +192,12 @@ def test_a_member_runs_servers_from_images(lab, tmp_path):
     check_setuid_files(node, first_id)
     check_exec(node)
     check_published_port(node)
+
+
+def test_members_run_images_and_a_compose_file(lab, tmp_path):
+    images, reader = team_cluster.make_cluster(lab, tmp_path)
+    node = lab.machines[0]
+    prepare_node(node, images)
+    follow_images_page(node, reader)
+    node.check("mesos node resume m2; mesos node resume m3; mesos app list -q | xargs -n1 mesos app delete --yes --wait")
+    team_story.follow(lab, reader)
