@@ -214,9 +214,11 @@ static void put_in_any_case(const char *words, struct json_writer *w)
     AUTO_BUF struct buf pattern = BUF_INIT;
     for (const char *c = words; *c != '\0'; c++) {
         int small = *c | 0x20;
-        CHECK(strchr("\\^$.*+?()[]{}", *c) == NULL);
+        CHECK(strchr("\\^$*+?()[]{}", *c) == NULL);
         if (small >= 'a' && small <= 'z')
             buf_printf(&pattern, "[%c%c]", small - 0x20, small);
+        else if (*c == '.')
+            buf_puts(&pattern, "[.]");
         else
             buf_putc(&pattern, *c);
     }
