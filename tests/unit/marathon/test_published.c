@@ -224,6 +224,20 @@ static void test_a_full_cluster_updates_without_a_pull(void **state)
     close_cluster(&w);
 }
 
+static void test_a_stacks_image_gets_no_address_of_the_node(void **state)
+{
+    (void)state;
+    struct world w;
+    begin(&w, 1);
+    change(&w, "ann", "POST", "/v2/apps", APP("/plain", 31000, ""));
+    change(&w, "ann", "POST", "/v2/apps", APP("/s/web", 31001, "},'labels':{'MESOS_STACK':'s'"));
+    assert_non_null(world_variable(world_task(&w, "/plain", 0), "HOST"));
+    assert_string_equal(world_variable(world_task(&w, "/plain", 0), "PORT"), "31000");
+    assert_null(world_variable(world_task(&w, "/s/web", 0), "HOST"));
+    assert_null(world_variable(world_task(&w, "/s/web", 0), "PORT"));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +246,7 @@ int main(void)
         cmocka_unit_test(test_an_app_restarts_on_the_node_of_its_port),
         cmocka_unit_test(test_an_app_with_its_own_volume_publishes_too),
         cmocka_unit_test(test_a_port_outside_the_range_becomes_an_alias),
+        cmocka_unit_test(test_a_stacks_image_gets_no_address_of_the_node),
         cmocka_unit_test(test_an_owner_has_a_hundred_ports),
         cmocka_unit_test(test_an_app_stops_only_for_an_image_that_exists),
         cmocka_unit_test(test_a_full_cluster_updates_without_a_pull),

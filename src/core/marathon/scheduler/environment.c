@@ -184,8 +184,11 @@ Mesos__V1__Environment *task_environment(const struct launch *l, const char *tas
                       ? l->instance->marathon->options.env_prefix
                       : "",
     };
-    variables_set(&v, arena_printf(arena, "%sHOST", v.prefix), l->instance->host);
-    set_ports(&v, l);
+    // Many images listen on $HOST and $PORT, and a Compose file expects their defaults.
+    if (!definition_is_of_stack(l->version->definition)) {
+        variables_set(&v, arena_printf(arena, "%sHOST", v.prefix), l->instance->host);
+        set_ports(&v, l);
+    }
     set_own(&v, l, task_id);
     set_wishes(&v, l);
     if (l->instance->app->owner->set_variables != NULL)
