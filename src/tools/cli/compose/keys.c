@@ -59,18 +59,24 @@ static const struct compose_key gpu_keys[] = {
     {0},
 };
 
-static const struct compose_key resource_keys[] = {
+static const struct compose_key reservation_keys[] = {
     {"cpus", .form = FORM_NUMBER},
     {"devices", LIST_OF(gpu_keys)},
     {"generic_resources", .form = FORM_ANY, .refusal = "Ask for GPUs by 'devices'"},
+    {"memory", .form = FORM_BYTES},
+    {0},
+};
+
+static const struct compose_key limit_keys[] = {
+    {"cpus", .form = FORM_NUMBER},
     {"memory", .form = FORM_BYTES},
     {"pids", .form = FORM_INTEGER, .hint = BY_NODE},
     {0},
 };
 
 static const struct compose_key resources_keys[] = {
-    {"limits", OBJECT(resource_keys)},
-    {"reservations", OBJECT(resource_keys)},
+    {"limits", OBJECT(limit_keys)},
+    {"reservations", OBJECT(reservation_keys)},
     {0},
 };
 
