@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The names and limits of stored secrets.
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "access/secrets.h"
+#include "base/mem.h"
+#include "model/stored_secret.h"
+
+static int put(struct access *a, const char *owner, const char *name, size_t size)
+{
+    static uint8_t zeros[STORED_SECRET_SIZE_MAX + 1];
+    Meseta__Access__Secret secret = MESETA__ACCESS__SECRET__INIT;
+    secret.owner = secret.updated_by = (char *)owner;
+    secret.name = (char *)name;
+    secret.value = (ProtobufCBinaryData){size, zeros};
+    return access_put_secret(a, &secret, NULL);
+}
+
+static int fill(struct access *a, const char *owner, size_t size)
+{
+    for (int count = 0;; count++) {
+        AUTO_FREE char *name = mem_printf("s%d", count);
+        if (put(a, owner, name, size) < 0)
+            return count;
+    }
+}
+
+static void a_full_owner_can_replace_and_remove(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    assert_int_equal(put(a, "ann", "s0", STORED_SECRET_SIZE_MAX + 1), -EINVAL);
+    assert_int_equal(fill(a, "ann", STORED_SECRET_SIZE_MAX), 2 * OWNER_SECRETS_MIB_MAX);
+    assert_int_equal(fill(a, "bob", 0), OWNER_SECRETS_MAX);
+    assert_int_equal(put(a, "bob", "s0", 0), 1);
+    assert_int_equal(put(a, "bob", "s0", 7), 0);
+    assert_int_equal(put(a, "bob", "more", 0), -EPERM);
+    assert_int_equal(access_remove_secret(a, "bob", "s0", NULL), 0);
+    assert_int_equal(access_remove_secret(a, "bob", "s0", NULL), -ENOENT);
+    assert_int_equal(put(a, "bob", "more", 0), 0);
+    assert_int_equal(access_find_secret(a, "ann", "s0")->value.len, STORED_SECRET_SIZE_MAX);
+    access_free(a);
+}
+
+static void bad_names_are_refused(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"",
+                                        "..",
+                                        "-x",
+                                        "a/b",
+                                        "a b",
+                                        "a\n",
+                                        "registry:",
+                                        "registry:ghcr",
+                                        "registry:GHCR.io",
+                                        "registry:ghcr.io/a",
+                                        "registry:index.docker.io"};
+    struct access *a = access_new();
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        assert_int_equal(put(a, "ann", names[i], 1), -EINVAL);
+    assert_int_equal(put(a, "ann/a", "b", 1), -EINVAL);
+    assert_int_equal(put(a, "", "b", 1), -EINVAL);
+    access_free(a);
+}
+
+static void an_image_gets_only_its_registrys_login(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"postgres:17.1", "registry:docker.io"},
+        {"ann/web", "registry:docker.io"},
+        {"index.docker.io/ann/web", "registry:docker.io"},
+        {"GHCR.io/ann/web:1", "registry:ghcr.io"},
+        {"localhost/web", "registry:localhost"},
+        {"store:5000/web", "registry:store:5000"},
+    };
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        assert_string_equal(stored_login_name(arena, rows[i][0]), rows[i][1]);
+        assert_true(stored_login_is_name(rows[i][1]));
+        assert_false(stored_secret_is_name(rows[i][1])); // So no task can name it.
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_full_owner_can_replace_and_remove),
+        cmocka_unit_test(bad_names_are_refused),
+        cmocka_unit_test(an_image_gets_only_its_registrys_login),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
