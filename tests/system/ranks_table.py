@@ -57,6 +57,7 @@ MASTER = {
     "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
     "/portal": ALL,  # it asks for a session: tests/web/test_invitation.py
     "/meseta/sessions": ADMIN,
+    "/meseta/secrets": MEMBERS, "/meseta/secrets/value": set(),  # a value is for a master's key
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
     "/troubles/backup": ADMIN, "/usage/backup": ADMIN,
@@ -157,6 +158,7 @@ COMMANDS = {
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
     "project remove": (ADMIN, "shop eve", "not in the project"), "project delete": (ADMIN, "shop --force"),
     "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),
+    "secret list": (MEMBERS, ""), "secret set": (MEMBERS, "key --file=/dev/null"), "secret remove": (MEMBERS, "none", "has no secret"),
     # These ask nobody.
     "auth can-i": (ALL, "ann run_tasks ann --acls ACLS"), "config": (ALL, ""), "completion": (ALL, "bash"), "help": (ALL, ""),
     # Nobody gets through these, and the error says why. Only root may do the first five to its machine, so `agent` does not try.

@@ -55,6 +55,8 @@ ROWS = [
     ("volume resize", "data 20", {"done": "resized"}), ("volume export", "data {folder}/data.tar", {"done": "exported"}),
     ("volume import", "data {folder}/data.tar", {"done": "imported"}), ("volume move", "data a1", {"done": "unchanged"}),
     ("volume use", "data", {"done": "chosen"}), ("volume remove", "data --yes", {"done": "removed"}),
+    ("secret set", "key --file={folder}/job.json", {"secret": "key", "done": "created"}),
+    ("secret list", "", [{"owner": "root", "name": "key"}]), ("secret remove", "key", {"done": "removed"}),
     ("queue user", "root --weight=2", {}),
     ("queue account", "lab --users=root", {}),
     ("queue reserve", "course --hosts={host} --start=48hrs --duration=1hrs --users=root", {}),

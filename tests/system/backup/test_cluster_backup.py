@@ -100,6 +100,7 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     path, given = secure.cluster.path("cluster.tar"), pathlib.Path(secure.cluster.path("given"))
     tasks = deploy("web", m1)
     run_task(secure, "earlier")
+    secure.mesos("ann", "secret", "set", "KEY", stdin="saved")
     wait_for(lambda: count_recorded(m1.master), 20, "the row of the task")
     assert "sudo" in secure.run("ann", "mesos", "cluster", "backup", "own.tar").stderr
     given.write_text("a letter")
@@ -172,6 +173,7 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     wait_for(lambda: [task["id"] for task in r1.service.tasks("web")] == tasks, 30, "the task of before")
     assert "earlier" in secure.mesos("admin", "usage", "--by=name")
     assert secure.mesos("ann", "app", "list", "-q").split() == ["/web"]
+    secure.mesos("ann", "job", "submit", "--wait", "--sandbox", "--cpus=0.1", "--secret=KEY", "--", "sh", "-c", 'test "$KEY" = saved')
 
     # Only a master's key names other masters, and not while the node has a leader. The saved key counts no more.
     news = {**r1.roster(), "accounts": [], "revoked": []}

@@ -7,7 +7,6 @@ Times, ids and ports vary, so figures may differ in a word of more than three ch
 """
 
 import os
-import pathlib
 import re
 import shutil
 import sys
@@ -31,16 +30,12 @@ def blur(text):
 
 
 def start(secure):
-    secret = pathlib.Path(secure.cluster.path("secrets/shop/db"))
-    secret.parent.mkdir(parents=True)
-    secret.write_text("hunter2\n", "utf-8")
     secure.start(agents=0, services=True, people=("ann", "bob"), master_flags={"allocation_interval": "50ms"},
                  service_flags={"mesos_role": "services", "enable_features": "gpu_resources"})
     for number in 1, 2:
         ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(8)})
         secure.join("agent", name=f"n{number}").start_agent(
-            hostname=f"n{number}", resources=f"cpus:4;mem:8192;disk:1000000;gpus:2;ports:[{ports}]", attributes="gpu_type:a100",
-            secret_resolver=ROOT + "/packaging/secrets/secrets-from-files", environment={"MESOS_SECRETS": secure.cluster.path("secrets")})
+            hostname=f"n{number}", resources=f"cpus:4;mem:8192;disk:1000000;gpus:2;ports:[{ports}]", attributes="gpu_type:a100")
     wait_for(lambda: secure.run("ann", "sinfo", "-h", "-o", "%N").stdout == "n[1-2]\n", 30, "the nodes")
 
 
@@ -71,6 +66,7 @@ def test_a_guide_as_it_is_printed(secure, guide):
 
 def test_each_yaml_fragment_is_a_valid_part_of_an_app(secure):
     start(secure)
+    secure.mesos("admin", "secret", "set", "db_password", "--user=part", stdin="hunter2")
     fragments = [text for guide in GUIDES for _, _, info, text in pages.read_blocks(f"docs/{guide}.md") if info == "yaml"]
     assert len(fragments) > 10
     for text in fragments:
