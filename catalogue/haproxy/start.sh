@@ -1,9 +1,22 @@
 # A load balancer. controller.py starts HAProxy, and keeps it up to date.
 set -eu
 PATH=$PATH:/usr/local/sbin:/usr/sbin
-needs haproxy python3 curl
+for tool in haproxy python3 curl ${INGRESS:+openssl} ${EMAIL:+lego}; do
+    command -v "$tool" >/dev/null || lacks "$tool. Install it there: apt install $tool"
+done
+check() { # OPTION VALUE PATTERN EXAMPLE
+    [ -z "$2" ] || printf %s "$2" | LC_ALL=C grep -Eqzx "$3" || fail "The option $1 must be like $4"
+}
+check email "$EMAIL" '[^@/ ]+@[^@/ ]+' ops@example.com
+check dashboard "$DASHBOARD" '([a-z0-9]+(-+[a-z0-9]+)*\.)*[a-z](-*[a-z0-9])*' cluster.example.com
+check acme_url "$ACME_URL" 'https://[^ ]+' https://ca.example.com/directory
+check acme_ca "$ACME_CA" '/.*' /etc/ssl/ca.pem
 [ -z "$CERTIFICATE" ] || [ -r "$CERTIFICATE" ] || lacks "readable $CERTIFICATE (option certificate)"
+[ -z "$ACME_CA" ] || [ -r "$ACME_CA" ] || lacks "readable $ACME_CA (option acme_ca)"
 [ -n "${MARATHON_PACKAGE_TOKEN:-}" ] || fail "This mesos-marathon is too old for the package haproxy"
-printf '%s\n' "$CONTROLLER" >controller.py
-unset CONTROLLER
-exec python3 controller.py
+[ -z "$INGRESS" ] || [ -z "${MARATHON_PACKAGE_TOKEN##*"?$MESOS_TASK_ID:"*}" ] || fail "This mesos-marathon is too old for an ingress"
+for part in acme certificates config controller hosts labels plan proxy service task; do
+    printenv "SOURCE_$part" >"$part.py"
+    unset "SOURCE_$part"
+done
+exec python3 -B controller.py

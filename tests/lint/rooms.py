@@ -32,12 +32,13 @@ ROOMS = {
     "scheduler": (BASE[:6], "blame_place.h claims.h launch.h member.h offers.h pack.h packer.h placing.h quotas.h "
                             "silent.h spread.h status.h sticky.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
-    "apps": (BASE + ["names"], "apps.h"),
+    "ingress": (BASE, "ingress.h"),
+    "apps": (BASE + ["ingress", "names"], "apps.h"),
     "jobs": (BASE, "jobs.h"),
     "runs": (BASE, "indices.h run.h run_partition.h run_upload.h run_preempt.h runs.h"),
     "queue": (BASE + ["runs"], "order.h"),
     "runs_api": (BASE + ["runs", "queue"], "runs_api.h"),
-    "api": (BASE + ["apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
+    "api": (BASE + ["ingress", "apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
 }
 # Headers that only the rooms of BASE and the top may include.
 BASE_HEADERS = ["instances/fleet.h", "instances/freed.h",

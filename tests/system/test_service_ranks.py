@@ -84,6 +84,7 @@ def make_routes(task, output):
              "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/tasks", "/v2/queue",
              "/v1/queue/partitions",
              "/v1/queue/nodes", "/v1/queue/shares", "/v1/queue/reservations", "/v1/troubles", "/v1/stakes?agent=x",
+             "/v2/ingress",
              "/v2/rests", "/v2/deployments", "/v2/drains/x", "/v2/volumes", "/v1/jobs", "/v1/runs?embed=definition", "/v0/scheduled-jobs",
              "/v1/openapi.json", "/v1/schemas/app.json",
              "/v1/scheduled-jobs", "/v1/queue", "/v1/scheduler/jobs", "/scheduler/jobs"]

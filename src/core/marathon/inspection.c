@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "marathon/agents/blame.h"
 #include "marathon/apps/apps.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
 #include "marathon/recovery/inherit.h"
@@ -20,9 +21,9 @@
 enum { LOOKS_PER_SLICE = 2000 };
 
 static findings_fn *const parts[] = {
-    apps_find_troubles,    jobs_find_troubles,        runs_find_troubles,     blame_find_troubles,
-    status_find_troubles,  inherit_find_troubles,     inherit_find_down_apps, loss_find_trouble,
-    volumes_find_troubles, reservations_find_troubles};
+    apps_find_troubles,    jobs_find_troubles,         runs_find_troubles,     blame_find_troubles,
+    status_find_troubles,  inherit_find_troubles,      inherit_find_down_apps, loss_find_trouble,
+    volumes_find_troubles, reservations_find_troubles, ingress_find_troubles};
 
 struct inspection {
     struct findings findings;

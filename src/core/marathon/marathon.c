@@ -17,6 +17,7 @@
 #include "marathon/agents/presence.h"
 #include "marathon/agents/room.h"
 #include "marathon/apps/apps.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/instances.h"
@@ -115,6 +116,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     reconciler_begin(m);
     yielding_begin(m);
     apps_begin(m);
+    ingress_begin(m, apps_all(m));
     jobs_begin(m);
     runs_begin(m, &order_listener);
     order_begin(m);
@@ -132,6 +134,7 @@ struct marathon *marathon_free(struct marathon *m)
     reclaim_free(m);
     quotas_free(m);
     offers_drop(m);
+    ingress_free(m);
     apps_free(m);
     runs_free(m);
     jobs_free(m);
@@ -172,6 +175,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     m->loaded_at = marathon_now_ms(m);
     epochs_resume(m);
     apps_resume(m);
+    ingress_follow_apps(m);
     runs_resume(m);
     m->may_have_other_roles = true;
     roles_tell(m); // records the initial roles

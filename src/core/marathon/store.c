@@ -12,6 +12,7 @@
 #include "marathon/agents/closing.h"
 #include "marathon/agents/partitions.h"
 #include "marathon/apps/apps.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
@@ -142,6 +143,9 @@ static const struct stored_kind *const kinds[] = {
     &stored_epoch,       // epoch/ID: the number of its last launch
     &stored_restored,    // restored: when the state was last found to be an older copy
     &stored_backup,      // backup: the state comes from a backup, and has not been used since
+
+    &stored_ingress_host,    // ingress-host/NAME: its owner and its certificate
+    &stored_ingress_account, // ingress-account: the key of the ACME account
 };
 
 void marathon_write(struct marathon *m)

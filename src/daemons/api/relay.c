@@ -258,7 +258,7 @@ static void ask(struct relay *p)
         if (value != NULL && p->order.rewrite == NULL)
             headers[count++] = (struct http_header){names[i], value};
     }
-    const char *client = api_speak_for(r);
+    const char *client = p->order.is_own ? NULL : api_speak_for(r);
     if (client != NULL)
         headers[count++] = (struct http_header){API_FOR_HEADER, client};
     else if (p->order.authorization != NULL && (p->order.own_realm == NULL || p->has_logged_in))

@@ -30,6 +30,7 @@ struct relay_order {
     const char *name;   // the peer, for error texts: "Agent X"
     const char *target; // "/files/read?path=..."
     bool is_agent;
+    bool is_own;         // in a secure cluster the daemon asks in its own name, not the client's
     const char *machine; // of an agent in a secure cluster; NULL: unknown
     // A header's value; NULL: none. In a secure cluster, API_FOR_HEADER is sent in its place.
     const char *authorization;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "marathon/ingress/ingress.h"
 #include "marathond/internal.h"
 #include "net/transport.h"
 
@@ -50,7 +51,10 @@ void events_publish(struct marathon_server *server, const char *type, const char
     buf_puts(&frame, "\r\n\r\n");
     // A URL may have a secret in its path or query too, so nothing of it is shown.
     bool has_url = strcmp(type, "subscribe_event") == 0 || strcmp(type, "unsubscribe_event") == 0;
+    bool is_for_balancers = strcmp(type, INGRESS_EVENT) == 0;
     LIST_FOREACH (&server->streams, struct event_listener, link, l) {
+        if (is_for_balancers && !l->is_bare)
+            continue;
         if (has_url && !may_see_subscribers(l))
             continue;
         if (l->types.count > 0 && !map_has(&l->types, type))
@@ -68,7 +72,8 @@ void events_publish(struct marathon_server *server, const char *type, const char
         if (l->is_bare)
             http_stream_send(l->stream, "{}\r\n\r\n", 6);
     }
-    callbacks_publish(server, json, size);
+    if (!is_for_balancers)
+        callbacks_publish(server, json, size);
 }
 
 // Tells all listeners that a stream was attached or detached, including the attached one.

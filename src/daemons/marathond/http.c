@@ -651,8 +651,8 @@ const struct route http_routes[] = {
     {"/package",
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
      "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "
-     "/package/v2/endpoints and /package/v2/events.",
-     FOR_ANYBODY, .serve = packages_serve, .methods = "GET"},
+     "/package/v2/endpoints and /package/v2/events, and the ingress' /package/v2/ingress.",
+     FOR_ANYBODY, .serve = packages_serve, .methods = "GET,POST"},
     {"/mesos_dns/v1/hosts",
      "Not in Marathon. With --dns_port: the addresses of /mesos_dns/v1/hosts/NAME, as DC/OS has "
      "them.",

@@ -11,7 +11,7 @@
 //
 // An app that watches the labels with some prefix, as a load balancer does, gets
 // "GROUP?PREFIX:MAC". That also opens the endpoints of all apps with such a label, and the types of
-// events.
+// events. A task of the ingress gets "GROUP?PREFIX?TASK:MAC", which opens keys while it runs.
 
 #include <openssl/hmac.h>
 #include <string.h>
@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/definition/id.h"
+#include "marathon/ingress/ingress.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "net/tls.h"
@@ -30,6 +31,7 @@
 #define KEY_ENTRY "package_key"
 #define GROUP_VARIABLE "MARATHON_APP_LABEL_MESOS_PACKAGE_GROUP"
 #define WATCH_VARIABLE "MARATHON_APP_LABEL_MESOS_PACKAGE_WATCHES"
+#define INGRESS_VARIABLE "MARATHON_APP_LABEL_MESOS_PACKAGE_INGRESS"
 
 // ---- the token ----
 
@@ -68,19 +70,28 @@ static char *make_token(const struct marathon_server *server, const char *group,
     return arena_strdup(arena, token.data);
 }
 
-// Returns the group that the request's token opens, or NULL. A service without a login is open to
-// all, so it also takes tokens of a state that was lost.
-static const char *find_group(const struct marathon_server *server, struct http_request *r)
+// What a token opens. Each part may be NULL.
+struct scope {
+    const char *group, *prefix, *task_id;
+};
+
+// A service without a login is open to all, so it also takes tokens of a state that was lost. Such
+// a token has the task "", and so gets no keys.
+static struct scope find_scope(const struct marathon_server *server, struct http_request *r)
 {
+    struct scope scope = {0};
     const char *header = http_get_header(r, "Authorization");
     if (header == NULL || !text_starts_with(header, "Bearer /"))
-        return NULL;
+        return scope;
     const char *token = header + strlen("Bearer ");
-    const char *group = arena_strndup(http_arena(r), token, strcspn(token, ":"));
-    return !api_router_is_closed(server->router, API_REALM_READONLY) ||
-                   credential_is_secret(make_token(server, group, http_arena(r)), token)
-               ? group
-               : NULL;
+    char *parts = arena_strndup(http_arena(r), token, strcspn(token, ":"));
+    bool is_signed = credential_is_secret(make_token(server, parts, http_arena(r)), token);
+    if (!is_signed && api_router_is_closed(server->router, API_REALM_READONLY))
+        return scope;
+    scope.group = strsep(&parts, "?");
+    scope.prefix = strsep(&parts, "?");
+    scope.task_id = is_signed || parts == NULL ? parts : "";
+    return scope;
 }
 
 // ---- what a task is told ----
@@ -135,17 +146,24 @@ static Mesos__V1__Environment__Variable *add_variable(Mesos__V1__Environment *en
 void packages_add_variables(void *ctx, Mesos__V1__Environment *environment, struct arena *arena)
 {
     const struct marathon_server *server = ctx;
-    const char *group = NULL, *prefix = NULL;
+    const char *group = NULL, *prefix = NULL, *task_id = "";
+    bool is_ingress = false;
     for (size_t i = 0; i < environment->n_variables; i++) {
         if (strcmp(environment->variables[i]->name, GROUP_VARIABLE) == 0)
             group = environment->variables[i]->value;
         if (strcmp(environment->variables[i]->name, WATCH_VARIABLE) == 0)
             prefix = environment->variables[i]->value;
+        if (strcmp(environment->variables[i]->name, "MESOS_TASK_ID") == 0)
+            task_id = environment->variables[i]->value;
+        if (strcmp(environment->variables[i]->name, INGRESS_VARIABLE) == 0)
+            is_ingress = doc_filled(environment->variables[i]->value) != NULL;
     }
     if (group == NULL)
         return;
     if (prefix != NULL)
         group = arena_printf(arena, "%s?%s", group, prefix);
+    if (prefix != NULL && is_ingress)
+        group = arena_printf(arena, "%s?%s", group, task_id);
     Mesos__V1__Environment__Variable **all =
         arena_calloc(arena, environment->n_variables + 3, sizeof(*all));
     memcpy(all, environment->variables, environment->n_variables * sizeof(*all));
@@ -179,39 +197,16 @@ static void keep_lines(struct buf *text, const char *group, struct arena *arena)
             buf_printf(text, "%s\n", line);
 }
 
-void packages_serve(void *ctx, struct http_request *r)
+static void serve_list(struct marathon_server *server, struct http_request *r, const char *path,
+                       struct scope scope)
 {
-    struct marathon_server *server = ctx;
     struct arena *arena = http_arena(r);
-    const char *path = http_own_path(r) + strlen("/package");
-    bool is_stream = strcmp(path, "/v2/events") == 0;
-    if (is_stream && !server->leads) {
-        events_subscribe_bare(server, r); // redirects, because a stream cannot be forwarded
-        return;
-    }
-    if (!http_is_ready(server, r))
-        return;
-    const char *group = find_group(server, r);
-    if (group == NULL) {
-        http_respond_error(server, r, 403, "This needs the token of a package's task");
-        return;
-    }
-    const char *mark = strchr(group, '?');
-    group = arena_strndup(arena, group, strcspn(group, "?"));
-    if (mark != NULL && is_stream) {
-        events_subscribe_bare(server, r);
-        return;
-    }
     bool is_all = strcmp(path, "/v2/tasks") == 0;
-    bool is_watching = mark != NULL && strcmp(path, "/v2/endpoints") == 0;
+    bool is_watching = scope.prefix != NULL && strcmp(path, "/v2/endpoints") == 0;
     if (!is_all && !is_watching &&
-        (!text_starts_with(path, arena_printf(arena, "/v2/apps%s/", group)) ||
+        (!text_starts_with(path, arena_printf(arena, "/v2/apps%s/", scope.group)) ||
          !text_ends_with(path, "/tasks") || strstr(path, "/.") != NULL)) {
         http_respond_error(server, r, 403, "A package's token opens only its own lists of tasks");
-        return;
-    }
-    if (transport_queued_by_all() > server->flags->max_answers_size) {
-        http_refuse_more(server, r);
         return;
     }
     struct marathon_request request = {.method = "GET",
@@ -222,10 +217,85 @@ void packages_serve(void *ctx, struct http_request *r)
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
     if (is_watching)
-        marathon_show_endpoints(server->core, mark + 1, &held->answer);
+        marathon_show_endpoints(server->core, scope.prefix, &held->answer);
     else
         marathon_request(server->core, &request, &held->answer, env_now(server->env));
     if (is_all)
-        keep_lines(&held->answer.body, group, arena);
+        keep_lines(&held->answer.body, scope.group, arena);
     http_send_answer(server, held);
+}
+
+// The response does not wait for the write. If that is lost, a certificate is ordered again.
+static void serve_report(struct marathon_server *server, struct http_request *r, struct scope scope)
+{
+    size_t size;
+    const char *body = http_body(r, &size);
+    struct json_tree *report;
+    if (size == 0 || json_tree_read(http_arena(r), body, size, &report, NULL) < 0) {
+        http_respond_error(server, r, 400, "The report is no JSON");
+        return;
+    }
+    struct held_answer *held = mem_zalloc(sizeof(*held));
+    held->request = r;
+    ingress_exchange(server->core, scope.task_id, scope.prefix, report, &held->answer,
+                     env_now(server->env));
+    http_send_answer(server, held);
+    server_touch(server);
+}
+
+static void serve_secret(struct marathon_server *server, struct http_request *r, struct scope scope)
+{
+    const char *owner = http_query(r, "owner"), *name = http_query(r, "name");
+    AUTO_BUF struct buf target = BUF_INIT;
+    struct address master;
+    if (owner == NULL || name == NULL ||
+        !ingress_may_read_secret(server->core, scope.task_id, owner, name)) {
+        http_respond_error(server, r, 403, "The ingress reads only the certificates of routes");
+        return;
+    }
+    if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master)) {
+        http_respond_error(server, r, 503, "This service is not connected to a master");
+        return;
+    }
+    buf_puts(&target, "/meseta/secrets/value?owner=");
+    text_percent_encode(&target, owner);
+    buf_puts(&target, "&name=");
+    text_percent_encode(&target, name);
+    relay_request(&server->relays, r,
+                  &(struct relay_order){.host = arena_strdup(http_arena(r), master.host),
+                                        .port = master.port,
+                                        .name = "The master",
+                                        .target = arena_strdup(http_arena(r), target.data),
+                                        .is_own = true});
+}
+
+void packages_serve(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    const char *path = http_own_path(r) + strlen("/package");
+    bool is_stream = strcmp(path, "/v2/events") == 0;
+    bool is_report = strcmp(path, "/v2/ingress") == 0;
+    if (is_report != (strcmp(http_method(r), "POST") == 0)) {
+        http_respond_error(server, r, 405, "Use POST for /package/v2/ingress, and otherwise GET");
+        return;
+    }
+    if (is_stream && !server->leads) {
+        events_subscribe_bare(server, r); // redirects, because a stream cannot be forwarded
+        return;
+    }
+    if (!http_is_ready(server, r))
+        return;
+    struct scope scope = find_scope(server, r);
+    if (scope.group == NULL)
+        http_respond_error(server, r, 403, "This needs the token of a package's task");
+    else if (scope.prefix != NULL && is_stream)
+        events_subscribe_bare(server, r);
+    else if (transport_queued_by_all() > server->flags->max_answers_size)
+        http_refuse_more(server, r);
+    else if (scope.task_id != NULL && is_report)
+        serve_report(server, r, scope);
+    else if (scope.task_id != NULL && strcmp(path, "/v2/ingress/secret") == 0)
+        serve_secret(server, r, scope);
+    else
+        serve_list(server, r, path, scope);
 }

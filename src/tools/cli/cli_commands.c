@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/browser/cli_dashboard.h"
+#include "cli/ingress/cli_ingress.h"
 #include "cli/join/cli_login.h"
 #include "cli/node/cli_node.h"
 #include "cli/status/cli_status.h"
@@ -205,6 +206,7 @@ const struct cli_group cli_groups[] = {
     {"queue", cli_queue_commands,
      "See why jobs are pending, and set fair shares, limits and reservations (mesos-marathon)."},
     {"secret", cli_secret_commands, "Store passwords, keys and registry logins for apps and jobs."},
+    {"ingress", cli_ingress_commands, "Manage host names and their certificates (mesos-marathon)."},
     {"volume", cli_volume_commands,
      "Create, save, resize and move the volumes of apps and jobs (mesos-marathon)."},
     {"package", cli_package_commands,

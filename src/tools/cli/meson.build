@@ -65,6 +65,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'service/cli_run_dependents.c', 'service/cli_run_endings.c', 'service/cli_run_logs.c', 'service/cli_run_report.c', 'service/cli_run_wait.c', 'service/cli_run_words.c',
   'service/cli_run_fetch.c', 'service/cli_run_upload.c',
   'secret/secret_ask.c', 'secret/secret_commands.c', 'secret/secret_input.c', 'secret/secret_users.c',
+  'ingress/ingress_apps.c', 'ingress/ingress_commands.c',
   'volume/volume_archive.c', 'volume/volume_ask.c', 'volume/volume_change.c', 'volume/volume_commands.c', 'volume/volume_list.c',
   'volume/volume_move.c', 'volume/volume_transfer.c',
   'service/cli_run_submit.c', 'service/cli_runs.c'), include_directories: inc, dependencies: command_deps)

@@ -12,6 +12,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/api/stakes.h"
 #include "marathon/apps/apps.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/queue/order.h"
 #include "marathon/recovery/loss.h"
@@ -214,6 +215,15 @@ const struct route marathon_routes[] = {
          {"startDrain", "PUT", "/v2/drains/{agentId}", "Moves the instances off an agent.",
           ANSWER(drain), .errors = "429"},
          {"endDrain", "DELETE", "/v2/drains/{agentId}", "Uses the agent again.", STATUS(204)})},
+
+    {"/v2/ingress", "Not in Marathon. Host names, their owners and their certificates.", FOR_OWNERS,
+     .handler = rest_ingress, .section = "apps",
+     OPERATIONS({"listHostNames", "GET", "/v2/ingress",
+                 "Lists the host names. A member gets her own.", ANSWER(ingress_hosts)},
+                {"freeHostName", "DELETE", "/v2/ingress/{hostName}",
+                 "Frees a host name that no app names.", STATUS(204), .errors = "409"},
+                {"renewCertificate", "POST", "/v2/ingress/{hostName}/renew",
+                 "Orders a new certificate now.", STATUS(202), .errors = "409 429"})},
 
     {"/v2/volumes", "Not in Marathon. Named volumes, and the apps' own persistent volumes.",
      FOR_OWNERS, .handler = rest_volumes, .section = "volumes", .has_narrower_paths = true,

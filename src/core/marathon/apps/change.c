@@ -15,6 +15,7 @@
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/recovery/inherit.h"
@@ -256,6 +257,31 @@ static bool check_locks(const struct marathon *m, const struct change_set *set,
     return set->member == NULL || !takes_a_place || check_member(m, set, answer);
 }
 
+static bool concerns_ingress(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct app *app = app_find(m, set->changes[i].id);
+        if (ingress_is_concerned(m, set->changes[i].definition) ||
+            (app != NULL && ingress_is_concerned(m, app->current.definition)))
+            return true;
+    }
+    return false;
+}
+
+// Returns false after it has set an error response. A rollback is never refused, but gets no host
+// name that has changed its owner.
+static bool check_hosts(struct marathon *m, const struct change_set *set,
+                        struct marathon_answer *answer)
+{
+    struct map next = MAP_INIT;
+    for (size_t i = 0; i < set->count && set->undone == NULL; i++)
+        if (set->changes[i].sets_definition || set->changes[i].definition == NULL)
+            map_put(&next, set->changes[i].id, set->changes[i].definition);
+    bool is_good = ingress_check_claims(m, &next, answer);
+    map_free(&next);
+    return is_good;
+}
+
 // Takes what the change sets away from other deployments. They go on with the rest of their lists.
 static void make_way(struct marathon *m, const struct app *app, const struct change *change)
 {
@@ -368,6 +394,9 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     }
     plan_daemons(m, set);
     plan_changes(m, set);
+    bool has_hosts = concerns_ingress(m, set);
+    if (has_hosts && !check_hosts(m, set, answer))
+        return false;
     if (set->is_dry) {
         answer_dry(m, set, answer);
         return false;
@@ -386,6 +415,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     for (size_t i = 0; i < set->count; i++)
         if (set->changes[i].type != PLAN_NONE)
             make_change(m, d, &set->changes[i]);
+    if (has_hosts)
+        ingress_follow_apps(m);
     if (set->replaces_groups)
         group_drop_replaced(m);
     add_steps(d, set);

@@ -11,6 +11,7 @@
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/steps.h"
 #include "marathon/apps/watch.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
@@ -214,6 +215,7 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     put_lock(own->scaling, w);
     json_array_close(w);
     show_autoscale(app, w);
+    ingress_show_app(app, w);
     once_show(app, w);
     if (what & SHOW_READINESS) {
         JSON_KEY(w, "readinessCheckResults");

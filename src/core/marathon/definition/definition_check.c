@@ -6,6 +6,7 @@
 
 #include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/ingress_routes.h"
 #include "marathon/definition/oci_options.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
@@ -269,6 +270,7 @@ void definition_check(struct problems *p, const struct definition_rules *rules, 
     check_limits(p, app, at);
     definition_check_networks(p, app, at);
     check_ports(p, app, at);
+    ingress_routes_check(p, app, at);
     app_health_verify(p, app, at);
     check_readiness(p, app, at);
     task_check_verify(p, app, at);

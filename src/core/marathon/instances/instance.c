@@ -15,6 +15,7 @@
 #include "marathon/instances/queue.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
+#define DRAIN_NS (3 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
 
 static void on_timer(struct timer *timer, struct instant now);
@@ -365,6 +366,17 @@ static void send_kill(struct marathon *m, const struct instance *i)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
 }
 
+// The ingress drops an instance when it is to be killed. If others serve on, the kill waits for
+// that, and for the requests under way.
+static bool is_draining(const struct instance *i)
+{
+    const struct app *app = i->app;
+    int64_t age_ms = marathon_now_ms(i->marathon) - i->killed_at;
+    return app->current.definition->n_ingress > 0 && !app->is_removed && i->is_stopping &&
+           i->state == INSTANCE_RUNNING && i->due_at == 0 && age_ms < DRAIN_NS / NS_PER_MS &&
+           app->instance_count > app->stopping_count + app->scheduled_count;
+}
+
 void instance_kill_again(struct marathon *m, struct instance *i)
 {
     if (i->is_killing && i->state != INSTANCE_SCHEDULED) {
@@ -398,7 +410,8 @@ void instance_kill(struct marathon *m, struct instance *i, bool for_good)
     i->is_killing = true;
     i->killed_at = marathon_now_ms(m);
     event_instance_changed(m, i, "Killing");
-    send_kill(m, i);
+    if (!is_draining(i))
+        send_kill(m, i);
     instance_set_timer(m, i);
 }
 
@@ -442,7 +455,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
         if (!spec->keeps_unreachable && !i->is_silent)
             after = limit > since ? limit - since : 0;
     } else if (i->is_killing) {
-        after = KILL_AGAIN_NS;
+        after = is_draining(i) ? DRAIN_NS : KILL_AGAIN_NS;
     } else if (i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING) {
         after = m->options.launch_timeout_ns;
     } else if (i->state == INSTANCE_RUNNING && i->readiness == READINESS_PENDING) {

@@ -60,6 +60,7 @@ struct marathon {
     struct nodes *nodes;               // agents/nodes.c
     struct partitions *partitions;     // agents/partitions.c
     struct names *names;               // names/names.c; NULL: DNS is off
+    struct ingress *ingress;           // ingress/
     struct apps *apps;                 // apps/
     struct history *history;           // apps/history.c
     struct jobs *jobs;                 // jobs/

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "cli/cli_progress.h"
+#include "cli/ingress/cli_ingress.h"
 #include "cli/service/cli_app.h"
 
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
@@ -89,7 +90,7 @@ static int wait_for_change(struct cli *cli, const struct cli_change *change,
 
 int cli_app_change(struct cli *cli, const struct cli_change *change, struct error *err)
 {
-    struct json_tree *answer = NULL, *sent;
+    struct json_tree *answer = NULL, *sent = NULL;
     bool has_answer = !change->is_pod || change->body != NULL;
     int r = cli_app_ask(cli, change->method, change->target, change->body,
                         has_answer ? &answer : NULL, err);
@@ -101,6 +102,8 @@ int cli_app_change(struct cli *cli, const struct cli_change *change, struct erro
         json_tree_read(cli->arena, change->body, strlen(change->body), &sent, NULL) == 0)
         cli_app_warn_of_size(cli, change->is_pod ? answer : sent);
     r = cli_has_flag(cli, "wait") ? wait_for_change(cli, change, answer, err) : 0;
+    if (r == 0 && cli_has_flag(cli, "wait") && sent != NULL)
+        r = cli_ingress_await(cli, sent, err);
     if (r != 0 && cli->output == CLI_JSON)
         cli_app_put_result(cli, change->id, NULL, answer);
     if (r != 0)

@@ -13,6 +13,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/compose/cli_compose.h"
+#include "cli/ingress/cli_ingress.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_ports.h"
 #include "cli/stack/cli_stack.h"
@@ -287,6 +288,7 @@ static int run_app_info(struct cli *cli, struct error *err)
     const struct app_view view = cli_app_view_of(cli, json);
     cli_field(cli, "App", id);
     cli_app_put_state(cli, id, state_in_view(&view));
+    cli_ingress_put_fields(cli, app);
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
     if (view.outdated > 0)

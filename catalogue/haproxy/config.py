@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What one process of HAProxy serves, and the text of its configuration."""
+
+from __future__ import annotations
+
+import math
+import pathlib
+from typing import NamedTuple
+
+from task import ENV, join
+
+# The file of the network namespace from which private instances are reached. Only the ingress on a node with a bridge has it.
+NETWORK = ENV.get("MESOS_INGRESS_NETWORK", "")
+CHECK = " check inter 2s fall 3 rise 1"
+DASHBOARD = "dashboard"  # its backend
+PRIVATE = "p"  # begins the name of a slot for a private instance
+
+
+class Server(NamedTuple):
+    ip: str
+    port: int
+    is_private: bool = False
+
+
+class Backend(NamedTuple):
+    """One port of an app with labels, or one route."""
+
+    name: str
+    routes: tuple[str, ...]  # prefixes of "HOST/PATH?"
+    redirect: int  # the status that sends plain requests to HTTPS, or 0
+    mode: str = "http"
+    balance: str = "hash rand"
+    is_checked: bool = True
+    port: int = 0  # its service port here, or 0
+
+
+class Setup(NamedTuple):
+    """All that takes a new process to change."""
+
+    backends: list[Backend]
+    masters: list[tuple[str, str]]  # the name and address of each, for the dashboard
+    authorities: str  # of the masters' certificates
+    site_files: dict[str, bytes]  # of the option `certificate`
+    certificates: dict[str, bytes]  # host name -> PEM
+    challenged: list[str]  # the host names whose ACME challenges it answers
+    thumbprint: str  # of the ACME account
+
+
+Servers = dict[str, set[Server]]  # by the backend's name
+
+# A question mark ends the key of a request, so that "/api?" matches /api but not /apiary.
+HEAD = """global
+  stats socket unix@{name}.sock mode 600 level admin
+  stats timeout 1m
+  maxconn {CONNECTIONS}
+  no strict-limits
+  nbthread {threads}
+  hard-stop-after 1h
+  crt-base {files}
+defaults
+  timeout connect 2s
+  timeout client {TIMEOUT}s
+  timeout server {TIMEOUT}s
+  timeout tunnel 1h
+  timeout http-request 30s
+  timeout http-keep-alive 5s
+  retries {RETRIES}
+  option redispatch 2
+frontend health
+  mode http
+  bind fd@{health}
+  monitor-uri /_haproxy_health_check
+frontend names
+  mode http
+  option idle-close-on-response
+  bind fd@{http}
+  {https}
+  http-request set-var(txn.host) req.hdr(host),field(1,:),lower
+  http-request set-var(txn.path) path
+  http-request return status 400 if {{ var(txn.host) -m sub / }}
+  acl challenged var(txn.host) -m str -f {files}/challenged
+  acl challenge path_reg '^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$'
+  http-request return status 200 content-type text/plain lf-string %[path,field(-1,/)].{thumbprint} if challenged challenge
+  use_backend %[var(txn.host),concat(,txn.path,?),map_beg({name}.map)]
+  default_backend unknown
+backend unknown
+  mode http
+  http-request return status 404
+"""
+# HAProxy waits before a retry only if it stays with a server, and only balancing by a hash lets it
+# stay. So "random" is the hash of a random number, and every other retry waits a second. In that
+# time this program learns of the tasks that replace the killed ones.
+BACKEND = """backend {name}
+  mode {mode}
+  balance {balance}
+  hash-type consistent
+"""
+HTTP = """  option http-server-close
+  option forwardfor
+  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless { method GET HEAD OPTIONS PUT DELETE }
+  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+  http-request set-header X-Forwarded-Port %[dst_port]
+"""
+# Only the leader is ready, and nothing but its portal is exposed.
+PORTAL = """  http-request set-path /portal%[path]
+  timeout server 1h
+  option httpchk
+  http-check send meth GET uri /portal/ready ver HTTP/1.1 hdr Host {host}
+  http-check expect status 200
+  timeout check 10s
+  default-server ssl verify required ca-file {files}/ca.pem init-addr libc,none check inter 1s rise 1 on-marked-down shutdown-sessions
+"""
+
+
+def make_origin(host: str, has_tls: bool) -> str:
+    scheme, port, usual = ("https", ENV["HTTPS_PORT"], "443") if has_tls else ("http", ENV["HTTP_PORT"], "80")
+    return f"{scheme}://{host}" + ("" if port == usual else ":" + port)
+
+
+def make_slots(backend: Backend, servers: set[Server]) -> str:
+    check = CHECK if backend.is_checked else ""
+    public = [join(one.ip, one.port) for one in sorted(servers) if not one.is_private]
+    private = [join(one.ip, one.port) for one in sorted(servers) if one.is_private]
+    if NETWORK:  # HAProxy 2.6 cannot add a server in a namespace later, so these wait for an update's instances
+        private += ["127.0.0.1:1 disabled"] * (len(private) + 4)
+    namespace = f"'../../..{NETWORK}'"  # HAProxy looks in /var/run/netns
+    lines = [f"  server s{at} {server}{check}\n" for at, server in enumerate(public)]
+    lines += [f"  server {PRIVATE}{at} {server}{check} namespace {namespace}\n" for at, server in enumerate(private)]
+    return "".join(lines)
+
+
+def make_backend(backend: Backend) -> str:
+    text = BACKEND.format(**backend._asdict()) + (HTTP if backend.mode == "http" else "")
+    if backend.redirect:
+        origin = make_origin("%[req.hdr(host),field(1,:)]", True)
+        text += f"  http-request redirect code {backend.redirect} location {origin}%[pathq] unless {{ ssl_fc }}\n"
+    return text
+
+
+def make_files(setup: Setup) -> dict[str, bytes]:
+    """The files that HAProxy reads only at its start. A certificate is served for its own host alone, whatever other names it has."""
+    pems = {f"{at}.pem": pem for at, pem in enumerate(setup.certificates.values())}
+    texts = {"crt-list": "".join(f"{at}.pem {host}\n" for at, host in enumerate(setup.certificates)),
+             "challenged": "".join(host + "\n" for host in setup.challenged), "ca.pem": setup.authorities}
+    return {**setup.site_files, **pems, **{name: text.encode() for name, text in texts.items()}}
+
+
+def make_map(setup: Setup) -> str:
+    routes = {route: backend.name for backend in setup.backends for route in backend.routes}
+    return "".join(f"{route} {name}\n" for route, name in sorted(routes.items(), reverse=True))
+
+
+def make_config(name: str, setup: Setup, servers: Servers, fds: dict[str | int, int], files: pathlib.Path) -> str:
+    """`fds` has the listening sockets, by name or service port. `files` has those of make_files."""
+    https = ""
+    if "https" in fds:
+        https = f"bind fd@{fds['https']} ssl {'crt site' if setup.site_files else 'strict-sni'} crt-list {files}/crt-list"
+    text = HEAD.format(
+        name=name, health=fds["health"], http=fds["http"], https=https, files=files, thumbprint=setup.thumbprint,
+        threads=min(64, math.ceil(float(ENV["MARATHON_APP_RESOURCE_CPUS"]))),
+        CONNECTIONS=ENV["CONNECTIONS"], TIMEOUT=ENV["TIMEOUT"], RETRIES=ENV["RETRIES"])
+    for backend in setup.backends:
+        text += make_backend(backend)
+        if backend.name != DASHBOARD:
+            text += make_slots(backend, servers[backend.name])
+        elif setup.masters:
+            text += PORTAL.format(files=files, host=backend.routes[0].rstrip("/"))
+            text += "".join(f"  server m{at} {address} verifyhost '{master}'\n" for at, (master, address) in enumerate(setup.masters))
+        if backend.port:
+            text += f"frontend port:{backend.port}:in\n  mode {backend.mode}\n  bind fd@{fds[backend.port]}\n"
+            text += f"  default_backend {backend.name}\n" + ("  option idle-close-on-response\n" if backend.mode == "http" else "")
+    return text

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""From the service's response to backends and their servers."""
+
+from __future__ import annotations
+
+import hashlib
+import ipaddress
+import os
+import socket
+from typing import NamedTuple
+
+from config import DASHBOARD, NETWORK, Backend, Server, Servers
+from labels import read_backend
+from task import ENV, Json, listen
+
+PORT_MIN, PORT_MAX = map(int, ENV["SERVICE_PORTS"].split())
+PORTS_MAX = 500  # service ports that are open at a time
+
+
+class Wish(NamedTuple):
+    who: str  # an app's id, or the host name of a route
+    backend: Backend
+    tasks: list[Json]
+    place: int = 0  # among each task's endpoints
+
+
+def find_ip(host: str) -> str:
+    try:
+        return str(ipaddress.ip_address(host))
+    except ValueError:
+        return socket.gethostbyname(host)  # for a task that an earlier release has started
+
+
+def list_routes(host: Json) -> list[Json]:
+    return [{"path": "/", "tls": True, "version": 0, "tasks": []}] if host["isDashboard"] else list(host["routes"])
+
+
+def make_route_backend(host: Json, route: Json) -> Backend:
+    """The service has checked the letters of the name and the path."""
+    prefix = host["name"] + route["path"]
+    name = DASHBOARD if host["isDashboard"] else f"route:{host['name'][:40]}:{hashlib.sha256(prefix.encode()).hexdigest()[:32]}"
+    return Backend(name, (prefix,) if route["path"] == "/" else (prefix + "/", prefix + "?"), 308 if route["tls"] else 0)
+
+
+def read_labels(answer: Json, problems: set[str]) -> list[Wish]:
+    """The oldest app comes first. A label gets no host name of another owner."""
+    entitled = {host["name"]: host["apps"] for host in answer.get("hosts", [])}
+    wishes = []
+    for app in sorted(answer["apps"], key=lambda app: (app["since"], app["id"])):
+        for index in range(len(app["servicePorts"])):
+            backend = read_backend(app, index, problems)
+            if backend is None:
+                continue
+            routes = tuple(route for route in backend.routes if app["id"] in entitled.get(route.partition("/")[0], [app["id"]]))
+            problems.update(f"{app['id']}: {route} belongs to another owner" for route in backend.routes if route not in routes)
+            wishes.append(Wish(app["id"], backend._replace(routes=routes), app["tasks"], index))
+    return wishes
+
+
+class Plan:
+    """What HAProxy should do. It remembers who had each port and route, and which tasks were served."""
+
+    def __init__(self) -> None:
+        self.backends: list[Backend] = []  # a route's comes after the labels', and so wins
+        self.servers: Servers = {}
+        self.sockets: dict[int, socket.socket] = {}  # by service port
+        self.owners: dict[int | str, str] = {}  # port or route -> app's id
+        self.tasks: set[str] | None = None  # ids
+
+    def open_port(self, port: int) -> str | None:
+        """Returns why that is impossible, or None."""
+        if not PORT_MIN <= port <= PORT_MAX:
+            return f"is not between {PORT_MIN} and {PORT_MAX}"
+        if port not in self.sockets and len(self.sockets) >= PORTS_MAX:
+            return f"is one more than {PORTS_MAX}"
+        try:
+            self.sockets[port] = self.sockets.get(port) or listen(port)
+        except OSError as error:
+            return "cannot be opened: " + os.strerror(error.errno or 0)
+        return None
+
+    def settle_claims(self, wishes: list[Wish], problems: set[str]) -> list[Backend]:
+        """A port or route stays with the app that has it. Otherwise the oldest app gets it."""
+        claims: list[tuple[int | str, Wish]] = [(wish.backend.port, wish) for wish in wishes if wish.backend.port]
+        claims += [(route, wish) for wish in wishes for route in wish.backend.routes]
+        winners: dict[int | str, Wish] = {}
+        for claim, wish in sorted(claims, key=lambda one: self.owners.get(one[0]) != one[1].who):
+            if winners.setdefault(claim, wish) is not wish:
+                problems.add(f"{wish.who}: {claim} belongs to {winners[claim].who}")
+        self.owners = {claim: wish.who for claim, wish in winners.items()}
+        for port in [port for port in self.sockets if port not in winners]:
+            self.sockets.pop(port).close()
+        backends = []
+        for wish in wishes:
+            port = wish.backend.port if winners.get(wish.backend.port) is wish else 0
+            why = port and self.open_port(port)
+            if why:
+                problems.add(f"{wish.who}: the service port {port} {why}")
+            routes = tuple(route for route in wish.backend.routes if winners[route] is wish)
+            backends.append(wish.backend._replace(port=0 if why else port, routes=routes))
+        return backends
+
+    def find_servers(self, wish: Wish, problems: set[str]) -> set[Server]:
+        servers = set()
+        for task in wish.tasks:
+            endpoint = task["endpoints"][wish.place] if wish.place < len(task["endpoints"]) else None
+            if not endpoint or task["id"] not in (self.tasks or ()) or ("private" in endpoint and not NETWORK):
+                continue
+            try:
+                servers.add(Server(find_ip(endpoint["host"]), endpoint["port"], "private" in endpoint))
+            except (OSError, ValueError):
+                problems.add(f"{wish.who}: the host {endpoint['host']!r} has no address")
+        return servers
+
+    def update(self, answer: Json, problems: set[str]) -> None:
+        labelled = read_labels(answer, problems)
+        routed = [Wish(host["name"], make_route_backend(host, route), route["tasks"])
+                  for host in answer.get("hosts", []) for route in list_routes(host)]
+        wishes = labelled + routed
+        self.backends = sorted(self.settle_claims(labelled, problems))
+        self.backends += sorted({wish.backend.name: wish.backend for wish in routed}.values())  # a rollback may have doubled a route
+        # A new leader may not know a task's health at first. The task then stays as it was.
+        self.tasks = {task["id"] for wish in wishes for task in wish.tasks
+                      if task.get("ready", self.tasks is None or task["id"] in self.tasks)}
+        self.servers = {wish.backend.name: self.find_servers(wish, problems) for wish in wishes}

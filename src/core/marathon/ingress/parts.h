@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this room share. Times are ms since 1970, and 0 means none.
+
+#pragma once
+
+#include "marathon/definition/ingress_routes.h"
+#include "marathon/ingress/ingress.h"
+#include "marathon/instances/instance.h"
+
+#define DASHBOARD_OWNER "(dashboard)" // no account has this name
+#define MINUTE_MS INT64_C(60000)
+#define HOUR_MS (60 * MINUTE_MS)
+
+struct host {
+    char *name, *owner;
+    // Without it, only labels have named the host. Admins write those, and may share it among
+    // users.
+    bool is_exclusive;
+    int64_t unused_since;
+    // The certificate that was ordered.
+    char *pem;         // with its key; NULL: none
+    char *issuer;      // the URL of its ACME directory
+    int64_t issued_at; // also its revision
+    bool is_forced;    // a person has asked for a new certificate
+    char *failure;     // of the last order; NULL: it has succeeded
+    int64_t failure_count, retry_at;
+    // Not stored.
+    struct map apps;                    // id -> struct app: those that name it, and may
+    int64_t forced_count, forced_since; // limit a member's renewals
+};
+
+// A task of the ingress that has reported. catalogue/haproxy/README.md describes the report.
+struct balancer {
+    char *node;
+    int64_t heard_at;     // monotonic
+    struct arena *arena;  // of all its parts
+    struct map hosts;     // name -> struct json_tree: its report about that host
+    const char *ordering; // the name of a host; "": none
+    bool can_order;
+};
+
+struct ingress {
+    const struct map *apps;
+    struct map hosts;     // name -> struct host
+    struct map balancers; // task id -> struct balancer
+    struct map installed; // id -> struct app: the apps whose tasks are balancers
+    char *account_key;    // for ACME, as PEM; NULL: none yet
+};
+
+// ---- hosts.c ----
+
+// A definition's use of a host name.
+struct claim {
+    const char *host, *owner;
+    const Marathon__IngressRoute *route; // NULL for the dashboard, and for a label
+    bool is_label;
+    struct claim *next;
+};
+struct claim *claims_read(const struct marathon *m, const Marathon__App *app, struct arena *arena);
+bool host_admits(const struct host *host, const struct claim *claim);
+bool host_has_lapsed(const struct marathon *m, const struct host *host); // so it is free again
+bool host_is_dashboard(const struct host *host);
+void host_remove(struct marathon *m, struct host *host);
+void host_keep(struct marathon *m, const struct host *host); // and tells the balancers
+void ingress_wake_balancers(struct marathon *m);
+
+struct host_route {
+    const struct app *app;
+    const Marathon__IngressRoute *route;
+    struct host_route *next;
+};
+struct host_route *host_list_routes(const struct host *host, struct arena *arena);
+
+// ---- balancers.c ----
+void balancers_prune(struct marathon *m); // forgets those that have ended or fallen silent
+void balancers_free(struct marathon *m);
+
+// ---- endpoints.c: each writes a key and its value ----
+void endpoints_put_labelled(const struct marathon *m, const char *prefix, struct json_writer *w);
+void endpoints_put_tasks(const struct host_route *served, struct json_writer *w);
+
+// ---- orders.c ----
+void orders_take_outcome(struct marathon *m, const struct json_tree *outcome);
+const struct host *orders_find_next(const struct marathon *m); // NULL: no order is due
+
+// ---- status.c ----
+void status_show_host(struct marathon *m, const struct host *host, struct json_writer *w);

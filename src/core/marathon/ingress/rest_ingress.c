@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// /v2/ingress: lists the host names, frees a name, and asks for a new certificate.
+
+#include "marathon/ingress/parts.h"
+#include "marathon/state/asker.h"
+
+#define PATH "/v2/ingress"
+
+enum { RENEWALS_PER_HOUR_MAX = 5 }; // for members, since the CA's limits are the whole cluster's
+
+static void list_hosts(struct rest_call *c)
+{
+    struct json_writer w;
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "hosts");
+    MAP_FOREACH (&c->marathon->ingress->hosts, entry) {
+        const struct host *host = entry->value;
+        if (!host_has_lapsed(c->marathon, host) &&
+            (host_is_dashboard(host) || asker_reads(c, host->owner)))
+            status_show_host(c->marathon, host, &w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+}
+
+static void free_name(struct rest_call *c, struct host *host)
+{
+    size_t position = 0;
+    const struct map_entry *app = map_next(&host->apps, &position);
+    if (app != NULL) {
+        marathon_answer_error(c->answer, 409, "The app '%s' names '%s'. Change or delete it first",
+                              app->key, host->name);
+        return;
+    }
+    host_remove(c->marathon, host);
+    ingress_follow_apps(c->marathon);
+    c->answer->status = 204;
+}
+
+static bool is_ordered(const struct marathon *m, const struct host *host)
+{
+    MAP_FOREACH (&m->ingress->balancers, entry) {
+        const struct json_tree *told =
+            map_get(&((struct balancer *)entry->value)->hosts, host->name);
+        if (told != NULL && json_tree_is_true(told, "acme"))
+            return true;
+    }
+    return false;
+}
+
+static void renew(struct rest_call *c, struct host *host)
+{
+    if (!is_ordered(c->marathon, host)) {
+        marathon_answer_error(
+            c->answer, 409,
+            "No balancer orders certificates for '%s'. If its certificate is a "
+            "secret or a file, replace that. `mesos ingress list` shows its state",
+            host->name);
+        return;
+    }
+    if (marathon_age_ms(c->marathon, &host->forced_since) > HOUR_MS) {
+        host->forced_since = marathon_now_ms(c->marathon);
+        host->forced_count = 0;
+    }
+    if (asker_is_member(c) && ++host->forced_count > RENEWALS_PER_HOUR_MAX) {
+        marathon_answer_error(c->answer, 429,
+                              "A member may renew '%s' %d times in an hour. Wait, or ask an admin",
+                              host->name, RENEWALS_PER_HOUR_MAX);
+        return;
+    }
+    host->is_forced = true;
+    host->retry_at = 0;
+    mem_free(TAKE_PTR(host->failure));
+    host_keep(c->marathon, host);
+    c->answer->status = 202;
+}
+
+static void change_host(struct rest_call *c, const char *name,
+                        void (*change)(struct rest_call *c, struct host *host))
+{
+    struct host *host = map_get(&c->marathon->ingress->hosts, name);
+    if (host == NULL)
+        marathon_answer_error(c->answer, 404, "Nobody has the host name '%.253s'", name);
+    else if (asker_may_change(c, host->owner, name))
+        change(c, host);
+}
+
+void rest_ingress(struct rest_call *c)
+{
+    const char *tail = c->request->path + strlen(PATH);
+    char *verb = arena_strdup(c->arena, tail + (tail[0] == '/'));
+    const char *name = text_lower(strsep(&verb, "/"));
+    const char *method = verb != NULL ? "POST" : name[0] != '\0' ? "DELETE" : "GET";
+    balancers_prune(c->marathon);
+    if (verb != NULL && strcmp(verb, "renew") != 0)
+        rest_refuse_path(c);
+    else if (strcmp(method, "GET") == 0 && rest_is_get(c))
+        list_hosts(c);
+    else if (!rest_is(c, method))
+        rest_refuse_method(c, method);
+    else
+        change_host(c, name, verb != NULL ? renew : free_name);
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos ingress`: lists host names, renews a certificate, and frees a name.
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/codes.h"
+#include "base/text.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_progress.h"
+#include "cli/ingress/cli_ingress.h"
+
+#define PATH "/v2/ingress"
+
+static int read_hosts(struct cli *cli, const struct json_tree **ret_hosts, struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_app_ask(cli, "GET", PATH, NULL, &json, err);
+    if (r == CLI_ERROR_NOT_FOUND && err->cause != CODE_NO_SUCH_FRAMEWORK)
+        return error_set(err, CLI_ERROR_FAILED, "This mesos-marathon has no ingress: upgrade it");
+    if (r == 0)
+        *ret_hosts = json_tree_get(json, "hosts");
+    return r;
+}
+
+static const char *text_of(struct cli *cli, const struct json_tree *host, const char *key)
+{
+    return cli_clean(cli->arena, json_tree_text(host, key));
+}
+
+// Finds a host name in use whose member `key` has that value. `*ret_host` is NULL if none has.
+static int find_host(struct cli *cli, const char *key, const char *value,
+                     const struct json_tree **ret_host, struct error *err)
+{
+    const struct json_tree *hosts = NULL;
+    int r = read_hosts(cli, &hosts, err);
+    if (r != 0)
+        return r;
+    *ret_host = NULL;
+    JSON_TREE_FOREACH (hosts, host)
+        if (text_is_equal_nocase(json_tree_text(host, key), value) &&
+            strcmp(json_tree_text(host, "state"), "unused") != 0)
+            *ret_host = host;
+    return 0;
+}
+
+int cli_ingress_find_dashboard(struct cli *cli, const struct json_tree **ret_host,
+                               struct error *err)
+{
+    return find_host(cli, "owner", "(dashboard)", ret_host, err);
+}
+
+static int list_hosts(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {{"HOST", CLI_COLUMN_TEXT},
+                                                {"OWNER", CLI_COLUMN_TEXT},
+                                                {"STATE", CLI_COLUMN_STATE},
+                                                {"EXPIRES", CLI_COLUMN_TEXT}};
+    const struct json_tree *hosts = NULL;
+    int r = read_hosts(cli, &hosts, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, hosts);
+        return 0;
+    }
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (hosts, host) {
+        cli_table_add(table, text_of(cli, host, "host"));
+        cli_table_add(table, text_of(cli, host, "owner"));
+        cli_table_add(table, text_of(cli, host, "state"));
+        cli_table_addf(table, "%.10s",
+                       json_tree_has(host, "expiresAt") ? text_of(cli, host, "expiresAt") : "-");
+    }
+    cli_table_print_or(table, "No app names a host");
+    JSON_TREE_FOREACH (hosts, host)
+        if (json_tree_has(host, "message"))
+            cli_print("\n%s: %s\n", text_of(cli, host, "host"), text_of(cli, host, "message"));
+    return 0;
+}
+
+static bool is_waiting(const struct json_tree *host)
+{
+    return json_tree_is_true(host, "renewing") ||
+           strcmp(json_tree_text(host, "state"), "pending") == 0;
+}
+
+static int renew(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0];
+    const struct json_tree *host = NULL;
+    double deadline = cli_now() + CLI_INGRESS_PATIENCE_S;
+    int r = cli_app_ask(cli, "POST", cli_app_path(cli, PATH, name, "/renew"), "{}", NULL, err);
+    if (r != 0)
+        return r;
+    do {
+        cli_progress(cli, "Waiting for the certificate");
+        usleep(CLI_INGRESS_PAUSE_US);
+        r = find_host(cli, "host", name, &host, err);
+    } while (r == 0 && host != NULL && is_waiting(host) && cli_now() < deadline);
+    cli_progress_end();
+    if (r != 0)
+        return r;
+    if (host != NULL && json_tree_has(host, "message"))
+        fprintf(stderr, "%s\n", text_of(cli, host, "message"));
+    if (host == NULL || json_tree_has(host, "message") || is_waiting(host))
+        return error_set(err, CLI_ERROR_FAILED, "%s is not served with a new certificate yet",
+                         name);
+    cli_done(cli, "host", name, "renew", "%s has a new certificate, which expires on %.10s", name,
+             text_of(cli, host, "expiresAt"));
+    return 0;
+}
+
+static int free_name(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0];
+    int r = cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, ""), NULL, NULL, err);
+    if (r == 0)
+        cli_done(cli, "host", name, "free", "The host name %s is free", name);
+    return r;
+}
+
+const struct cli_command cli_ingress_commands[] = {
+    {.name = "ingress list",
+     .summary = "List the host names, and say why any is not served.",
+     .help = "A member sees her own, and her projects'. An admin starts the ingress with `mesos "
+             "package install haproxy --set email=ADDRESS`.",
+     .flags = {AT_SERVICE},
+     .examples = {{"ingress list", "with owners, and the certificates' last days"}},
+     .has_output = true,
+     .run = list_hosts},
+    {.name = "ingress renew",
+     .summary = "Order a new certificate now.",
+     .help = "Certificates renew themselves. Use this after you have fixed the cause of a failed "
+             "order. It waits until all balancers serve the new certificate.",
+     .words = {ONE("HOST", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"ingress renew shop.example.com", "after a fix in the DNS"}},
+     .has_output = true,
+     .run = renew},
+    {.name = "ingress free",
+     .summary = "Give up a host name that no app names.",
+     .help = "Anybody can then take the name, and its ordered certificate is deleted. Otherwise "
+             "that happens after 30 days. An admin can free anybody's name.",
+     .words = {ONE("HOST", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"ingress free shop.example.com", "so that another project can use it"}},
+     .has_output = true,
+     .run = free_name},
+    {0},
+};

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who owns a host name, and which balancer orders its certificate when.
+
+#include "marathon/ingress/ingress.h"
+#include "member_stories.h"
+
+#define SHOP "'ingress':[{'host':'shop.test'}]"
+#define LABEL "'labels':{'HAPROXY_0_VHOST':'other.test, Shop.test'}"
+#define DUE "'canOrder':true,'hosts':{'shop.test':{'acme':true,'due':true}}"
+#define FAILED DUE ",'outcome':{'host':'shop.test','error':'no DNS'}"
+#define ISSUED DUE ",'outcome':{'host':'shop.test','pem':'KEY'}"
+
+enum { DAY_S = 24 * 3600 };
+
+static void put(struct world *w, const char *login, const char *id, const char *fields, int status,
+                const char *words)
+{
+    as(w, login, "PUT", FORMAT(w, "/v2/apps/%s?force=true", id),
+       FORMAT(w, "{'cmd':'x','cpus':0.1,%s}", fields), status, words);
+    world_turn(w, 5);
+}
+
+static const struct json_tree *exchange(struct world *w, const char *task_id, const char *report)
+{
+    struct marathon_answer answer = {0};
+    ingress_exchange(w->core, task_id, "HAPROXY_",
+                     doc_parse(w->arena, requote(w, FORMAT(w, "{%s}", report))), &answer, w->now);
+    const struct json_tree *json = doc_parse(w->arena, arena_strdup(w->arena, answer.body.data));
+    marathon_answer_free(&answer);
+    return json;
+}
+
+static const char *balancer(struct world *w, size_t index)
+{
+    return world_task(w, "/lb", index)->id;
+}
+
+static bool gets_order(struct world *w, size_t index, const char *report)
+{
+    return json_tree_has(exchange(w, balancer(w, index), report), "order");
+}
+
+static void open_site(struct world *w, void **state)
+{
+    open_cluster(w, state);
+    put(w, "ann", "web", SHOP, 201, "");
+    expect_at(w, "/v2/apps/web", "{'app':{'ingressState':[{'state':'no_ingress','url':null}]}}");
+    put(w, "zoe", "lb", "'instances':2,'labels':{'MESOS_PACKAGE_INGRESS':'true'}", 201, "");
+}
+
+static void test_bad_routes_are_refused(void **state)
+{
+    static const char *const rows[][2] = {
+        {"{'host':'https://a.test'}", "DNS name"},
+        {"{'host':'*.a.test'}", "DNS name"},
+        {"{'host':'a.test\\nlisten x'}", "DNS name"},
+        {"{'host':'-a.test'}", "DNS name"},
+        {"{'host':'127.0.0.1'}", "DNS name"},
+        {"{'host':''}", "DNS name"},
+        {"{'path':'/'}", "host"},
+        {"{'host':'a.test','path':'/a b'}", "such as /api"},
+        {"{'host':'a.test','path':'/a'},{'host':'A.test.','path':'/a/'}", "earlier route"},
+        {"{'host':'a.test','port':22}", "listen on $PORT0"},
+        {"{'host':'a.test','portIndex':1}", "portIndex"},
+        {"{'host':'a.test','certificate':'/etc/a.pem'}", "name of a secret"},
+    };
+    struct world w;
+    open_cluster(&w, state);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+        put(&w, "ann", "web", FORMAT(&w, "'ingress':[%s]", rows[i][0]), 422, rows[i][1]);
+    close_cluster(&w);
+}
+
+static void test_a_host_name_has_one_owner(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    put(&w, "bob", "b", "'ingress':[{'host':'SHOP.test','path':'/pay'}]", 409, "belongs to 'ann'");
+    put(&w, "zoe", "z", LABEL, 409, "belongs to 'ann'");
+    put(&w, "zoe", "z", "'labels':{'MESOS_PACKAGE_DASHBOARD':'shop.test'}", 409, "belongs to");
+    put(&w, "ann", "staging", SHOP, 409, "leads to the app '/web'");
+    as(&w, "bob", "GET", "/v2/ingress", "", 200, "[]");
+    as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 409, "/web");
+
+    as(&w, "ann", "DELETE", "/v2/apps/web", "", 200, "");
+    world_turn(&w, 5);
+    world_crash(&w);
+    put(&w, "bob", "b", SHOP, 409, "mesos ingress free shop.test");
+    as(&w, "bob", "DELETE", "/v2/ingress/shop.test", "", 403, "");
+    as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 204, "");
+
+    put(&w, "zoe", "z", LABEL, 201, "");
+    put(&w, "zoe", "y", "'user':'www'," LABEL, 201, ""); // labels share a name, as they always did
+    put(&w, "bob", "b", SHOP, 409, "belongs to 'root'");
+    put(&w, "zoe", "z", "'labels':{}", 200, "");
+    put(&w, "zoe", "y", "'labels':{}", 200, "");
+    w.now.wall += 29 * NS_PER_S * DAY_S;
+    put(&w, "bob", "b", SHOP, 409, "belongs to 'root'");
+    w.now.wall += 2 * NS_PER_S * DAY_S;
+    put(&w, "bob", "b", SHOP, 201, "");
+    expect_at(&w, "/v2/ingress", "{'hosts':[{'host':'shop.test','owner':'bob'}]}");
+    close_cluster(&w);
+}
+
+static void test_one_balancer_orders_with_backoff(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    assert_false(gets_order(&w, 1, "'canOrder':true"));
+    assert_false(gets_order(&w, 0, DUE)); // the other cannot answer the challenge yet
+    assert_true(gets_order(&w, 1, DUE));
+    assert_false(gets_order(&w, 0, DUE));
+    skip_time(&w, 60); // the other has died
+    assert_true(gets_order(&w, 0, DUE));
+    for (int64_t wait_s = 120; wait_s < 500; wait_s *= 2) {
+        assert_false(gets_order(&w, 0, FAILED));
+        world_store(&w);
+        world_crash(&w);
+        skip_time(&w, wait_s - 10);
+        assert_false(gets_order(&w, 0, DUE));
+        skip_time(&w, 20);
+        assert_true(gets_order(&w, 0, DUE));
+    }
+    for (int i = 0; i < 6; i++) {
+        assert_false(gets_order(&w, 0, FAILED));
+        as(&w, "ann", "POST", "/v2/ingress/shop.test/renew", "", i < 5 ? 202 : 429, "");
+        assert_int_equal(gets_order(&w, 0, DUE), i < 5);
+    }
+    as(&w, "bob", "POST", "/v2/ingress/shop.test/renew", "", 403, "");
+    close_cluster(&w);
+}
+
+static void test_keys_are_stored_and_go_only_to_balancers(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    exchange(&w, balancer(&w, 0), ISSUED ",'accountKey':'FIRST'");
+    put(&w, "ann", "web", "'ingress':[{'host':'shop.test','certificate':'tls'}]", 200, "");
+    world_crash(&w);
+    expect_json(&w, exchange(&w, balancer(&w, 1), DUE ",'accountKey':'SECOND'"),
+                "{'accountKey':'FIRST','hosts':[{'ordered':{'pem':'KEY'}}]}");
+    assert_true(ingress_may_read_secret(w.core, balancer(&w, 0), "ann", "tls"));
+    assert_false(ingress_may_read_secret(w.core, balancer(&w, 0), "ann", "password"));
+    assert_false(ingress_may_read_secret(w.core, balancer(&w, 0), "bob", "tls"));
+
+    const char *const others[] = {"", world_task(&w, "/web", 0)->id, balancer(&w, 0)};
+    world_end_task(&w, world_task(&w, "/lb", 0), MESOS__V1__TASK_STATE__TASK_FAILED);
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        expect_json(&w, exchange(&w, others[i], DUE),
+                    "{'accountKey':null,'hosts':[{'ordered':null}]}");
+        assert_false(ingress_may_read_secret(w.core, others[i], "ann", "tls"));
+    }
+    close_cluster(&w);
+}
+
+static void test_an_instance_is_dropped_before_its_kill(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    put(&w, "ann", "web", "'instances':2", 200, "");
+    put(&w, "ann", "web", "'instances':1", 200, "");
+    const struct json_tree *host = json_tree_get(exchange(&w, balancer(&w, 0), ""), "hosts")->first;
+    assert_int_equal(json_tree_get(json_tree_get(host, "routes")->first, "tasks")->count, 1);
+    assert_int_equal(world_count(&w, "/web"), 2);
+    world_pass(&w, 4);
+    assert_int_equal(world_count(&w, "/web"), 1);
+    close_cluster(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_bad_routes_are_refused),
+        cmocka_unit_test(test_a_host_name_has_one_owner),
+        cmocka_unit_test(test_one_balancer_orders_with_backoff),
+        cmocka_unit_test(test_keys_are_stored_and_go_only_to_balancers),
+        cmocka_unit_test(test_an_instance_is_dropped_before_its_kill),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
