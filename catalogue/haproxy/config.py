@@ -4,13 +4,14 @@
 from __future__ import annotations
 
 import math
+import os
 import pathlib
 from typing import NamedTuple
 
 from task import ENV, join
 
-# The file of the network namespace from which private instances are reached. Only the ingress on a node with a bridge has it.
-NETWORK = ENV.get("MESOS_INGRESS_NETWORK", "")
+# The file of the network namespace from which private instances are reached. It takes root, and a node with a bridge.
+NETWORK = ENV.get("MESOS_INGRESS_NETWORK", "") if os.geteuid() == 0 else ""
 CHECK = " check inter 2s fall 3 rise 1"
 DASHBOARD = "dashboard"  # its backend
 PRIVATE = "p"  # begins the name of a slot for a private instance

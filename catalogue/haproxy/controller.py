@@ -17,7 +17,7 @@ from certificates import READERS, Site
 from config import NETWORK, Setup
 from hosts import Host
 from plan import Plan
-from proxy import Proxy
+from process import Proxy
 from service import Service
 from task import ENV, Json, fail, join, listen, log, write
 
@@ -126,7 +126,7 @@ class Balancer:
             fail(self.site.problem)
         told: set[str] = set()
         while self.proxy is None or self.proxy.process.poll() is None:
-            began, problems = time.monotonic(), {self.site.problem} - {""}
+            began, problems = time.monotonic(), {self.site.problem} if self.site.problem else set()
             self.sent = self.make_report()
             try:
                 answer = self.service.exchange(self.sent)

@@ -196,6 +196,9 @@ static bool has_labels_for_plugins(const Mesos__V1__NetworkInfo *network)
 static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
                                    const Mesos__V1__TaskInfo *oci_task)
 {
+    for (size_t i = 0; i < network->n_groups; i++)
+        if (strcmp(network->groups[i], OVERLAY_PROXY) == 0)
+            return "the ingress' access to other owners' ports";
     if (network->name == NULL && network->n_port_mappings == 0)
         return NULL;
     if (oci_task == NULL)
@@ -207,9 +210,6 @@ static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
     if (network->n_ip_addresses > 0 || !overlay_are_groups(network->groups, network->n_groups) ||
         has_labels_for_plugins(network))
         return "a network's labels, groups or addresses";
-    for (size_t i = 0; i < network->n_groups; i++)
-        if (strcmp(network->groups[i], OVERLAY_PROXY) == 0)
-            return "the ingress' access to other owners' ports";
     if (network->n_port_mappings > MAPPING_COUNT_MAX)
         return "more than 2000 port mappings";
     const char *found = NULL;

@@ -279,7 +279,8 @@ static const char *assign(const struct agent *a, Mesos__V1__ContainerInfo *conta
                           const char *owner, size_t capacity, struct launch_ranges *ranges)
 {
     struct master *m = a->master;
-    if (!a->has_overlay && overlay_find_request(container) != NULL)
+    if (!a->has_overlay && overlay_find_request(container) != NULL &&
+        !overlay_is_ingress(container))
         return arena_printf(
             m->scratch,
             "Agent %s has no private networks. Use an offer with the attribute " OVERLAY_ATTRIBUTE,

@@ -64,8 +64,19 @@ char **overlay_list_items(struct arena *arena, const char *group)
     return items;
 }
 
+bool overlay_is_ingress(const Mesos__V1__ContainerInfo *info)
+{
+    if (info == NULL || info->n_network_infos != 1)
+        return false;
+    const Mesos__V1__NetworkInfo *network = info->network_infos[0];
+    return network->name == NULL && network->n_groups == 1 &&
+           strcmp(network->groups[0], OVERLAY_PROXY) == 0;
+}
+
 const Mesos__V1__NetworkInfo *overlay_find_request(const Mesos__V1__ContainerInfo *info)
 {
+    if (overlay_is_ingress(info))
+        return info->network_infos[0];
     WIRE_FOREACH (info, network_infos, network)
         WIRE_FOREACH (network, groups, group)
             if (bridge_is_named(network) && overlay_is_group(group))

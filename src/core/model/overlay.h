@@ -36,6 +36,9 @@ bool overlay_is_group(const char *text);
 char **overlay_list_items(struct arena *arena, const char *group);
 // Returns the NetworkInfo by which the container asks for the overlay, or NULL. `info` may be NULL.
 const Mesos__V1__NetworkInfo *overlay_find_request(const Mesos__V1__ContainerInfo *info);
+// The ingress has its group in a NetworkInfo without a name, and stays in the node's network. If
+// the node has the overlay, MESOS_INGRESS_NETWORK names the file of a namespace with its endpoint.
+bool overlay_is_ingress(const Mesos__V1__ContainerInfo *info);
 bool overlay_are_groups(char *const *groups, size_t count);
 bool overlay_is_endpoint(const Meseta__Overlay__Endpoint *endpoint);
 

@@ -46,10 +46,10 @@ class Site:
     def __init__(self, secure, network):
         self.secure, self.network, self.path = secure, network, secure.cluster.path
         self.edges = [network.add(), network.add()]
+        first = secure.init(address=HUB)
         self.pebble = Pebble(secure, HUB, self.edges[1].ip)
         self.trust = ssl.create_default_context(cafile=self.pebble.root)
         self.wildcard = self.make_trusted("site.pem", "*.site.test")
-        first = secure.init(address=HUB)
         first.start_door()
         first.start_master(ip="0.0.0.0", advertise_ip=HUB, hostname=HUB)
         secure.masters.wait_leader()

@@ -69,6 +69,8 @@ static void test_bad_routes_are_refused(void **state)
     open_cluster(&w, state);
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
         put(&w, "ann", "web", FORMAT(&w, "'ingress':[%s]", rows[i][0]), 422, rows[i][1]);
+    put(&w, "ann", "web", "'container':{'isIngress':true}", 403, "other owners' ports");
+    put(&w, "ann", "web", "'labels':{'MESOS_PACKAGE_INGRESS':'true'}", 403, "a package");
     close_cluster(&w);
 }
 

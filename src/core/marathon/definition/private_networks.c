@@ -17,8 +17,7 @@ static bool is_backend(const Marathon__App *app)
 
 bool private_networks_are_needed(const Marathon__App *app)
 {
-    return WIRE_GET(app->container, n_private_networks) > 0 ||
-           WIRE_GET(app->container, is_ingress) || is_backend(app);
+    return WIRE_GET(app->container, n_private_networks) > 0 || is_backend(app);
 }
 
 void private_networks_fit(struct arena *arena, Marathon__App *app)
@@ -49,10 +48,13 @@ static void check_network(struct problems *p, const Marathon__PrivateNetwork *ne
 void private_networks_check(struct problems *p, const Marathon__App *app, const struct place *at)
 {
     const Marathon__Container *container = app->container;
+    if (container->is_ingress &&
+        (definition_mode(app) != NETWORK_HOST || container->docker != NULL))
+        problem_add_member(p, at, "isIngress", "needs the host's network, and no image");
     if (!private_networks_are_needed(app))
         return;
     if (definition_mode(app) != NETWORK_BRIDGE || definition_is_docker(app))
-        problem_add_member(p, at, container->is_ingress ? "isIngress" : "privateNetworks",
+        problem_add_member(p, at, "privateNetworks",
                            "can be used only with the type MESOS and the mode container/bridge");
     if (container->n_private_networks > 0 && !runtime_is_oci(container))
         problem_add_member(p, at, "privateNetworks", "need \"runtime\": \"oci\" beside them");
@@ -87,7 +89,7 @@ static char *make_backend_group(struct arena *arena, const Marathon__App *app)
 void private_networks_put(struct arena *arena, const Marathon__App *app, bool has_default_alias,
                           Mesos__V1__NetworkInfo *info)
 {
-    if (!private_networks_are_needed(app))
+    if (!private_networks_are_needed(app) && !WIRE_GET(app->container, is_ingress))
         return;
     const char *slash = has_default_alias ? strrchr(app->id, '/') : NULL;
     WIRE_RESERVE(arena, info, groups, app->container->n_private_networks + 2);

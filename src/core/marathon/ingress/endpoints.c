@@ -3,6 +3,7 @@
 // What a load balancer needs to know of apps and pods. It has none of their commands, variables or
 // other labels, which may be secret.
 
+#include "marathon/definition/private_networks.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/state/rest.h"
@@ -51,6 +52,14 @@ static void put_port(const struct instance *i, size_t at, struct json_writer *w)
 
 // ---- routes ----
 
+static bool admits_ingress(const Marathon__App *definition, int32_t port)
+{
+    WIRE_FOREACH (definition, ingress, route)
+        if (route->has_port && route->port == port)
+            return private_networks_are_needed(definition);
+    return false;
+}
+
 // During an update, an old instance listens where its own definition says.
 static void put_routed(const struct instance *i, const Marathon__IngressRoute *current,
                        struct json_writer *w)
@@ -67,7 +76,9 @@ static void put_routed(const struct instance *i, const Marathon__IngressRoute *c
     route = route != NULL ? route : current;
     int at = ingress_route_port_index(definition, route);
     open_task(i, w);
-    if (at >= 0 && (size_t)at < i->port_count)
+    if (i->address_count == 2 && admits_ingress(definition, route->port))
+        put_endpoint(i->addresses[1], route->port, true, w); // the first is the bridge's
+    else if (at >= 0 && (size_t)at < i->port_count)
         put_port(i, (size_t)at, w);
     close_task(w);
 }

@@ -346,7 +346,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const ch
         oci_options_add(container, app->container, arena);
     }
     // Docker's own bridge has no name.
-    if (l->version->spec.mode != NETWORK_HOST &&
+    if ((l->version->spec.mode != NETWORK_HOST || WIRE_GET(app->container, is_ingress)) &&
         !(is_docker && l->version->spec.mode == NETWORK_BRIDGE))
         task_add_networks(l, container, arena);
     if (app->tty)

@@ -15,6 +15,7 @@
 #include "container/isolators/isolator.h"
 #include "container/network/networks.h"
 #include "container/order_write.h"
+#include "model/overlay.h"
 
 enum {
     HOSTNAME_SIZE_MAX = 64, // the kernel's limit
@@ -75,7 +76,8 @@ static int check(struct container *container, struct error *err)
     int r = check_networks(container, &count, err);
     if (r == 0 && hostname != NULL)
         r = check_hostname(hostname, err);
-    if (r < 0 || (count == 0 && hostname == NULL))
+    bool is_ingress = overlay_is_ingress(spec->info) && containerizer_has_overlay(container->owner);
+    if (r < 0 || (count == 0 && hostname == NULL && !is_ingress))
         return r;
     if (count == 0 && container_is_nested(container)) {
         return error_set(err, -ENOTSUP,
@@ -114,6 +116,10 @@ static int enter(struct container *container, struct buf *order, struct error *e
     (void)err;
     if (network == NULL)
         return 0;
+    if (overlay_is_ingress(network->container->spec->info)) {
+        container_set_variable(container, "MESOS_INGRESS_NETWORK=%s/ns", network->folder);
+        return 0;
+    }
     if (network->status->n_network_infos > 0) {
         AUTO_FREE char *ns = mem_printf("%s/ns", network->folder);
         if (network->container == container)

@@ -338,7 +338,9 @@ int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
     }
     if (r == 0 && order->n_networks > 0)
         r = join_all(order, status, &names, arena, err);
-    if (order->overlay != NULL)
+    else if (r == 0 && order->overlay != NULL) // see overlay_is_ingress
+        r = network_make_namespace(arena_printf(arena, "%s/ns", order->folder), err);
+    if (order->overlay != NULL && order->n_networks > 0)
         add_overlay_address(order->overlay, status, &names, arena);
     if (r == 0)
         r = network_write_files(order->folder, &names, err);
