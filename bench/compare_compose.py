@@ -121,7 +121,8 @@ def report(results: list[Result]) -> None:
             print(result.path, *result.differences, *(errors or result.messages[-1:]), sep="\n    ")
     for kind in ("invalid", "build", "privileged", "plain"):
         some = [result for result in results if result.kind == kind]
-        print(f"{kind}: {len(some)} files, {sum(not one.differences for one in some)} agree, {sum(one.is_accepted for one in some)} accepted")
+        print(f"{kind}: {len(some)} files, {sum(not one.differences for one in some)} agree, "
+              f"{sum(one.is_accepted for one in some)} accepted")
 
 
 def main() -> None:
