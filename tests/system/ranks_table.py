@@ -157,6 +157,7 @@ COMMANDS = {
     "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
     "project remove": (ADMIN, "shop eve", "not in the project"), "project delete": (ADMIN, "shop --force"),
+    "user invite": (ADMIN, "carla --url=https://cluster.example.com"),
     "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),
     "secret list": (MEMBERS, ""), "secret set": (MEMBERS, "key --file=/dev/null"), "secret remove": (MEMBERS, "none", "has no secret"),
     # These ask nobody.

@@ -45,7 +45,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'join/cli_in_place.c', 'join/cli_lock.c', 'join/cli_lock_check.c', 'join/cli_lock_undo.c',
   'join/cli_lock_logins.c', 'join/cli_readdress.c', 'join/own_host.c',
   'node/node_change.c', 'node/node_commands.c', 'node/node_gpus.c', 'node/node_remove.c', 'node/node_show.c', 'node/node_survey.c',
-  'browser/browser_ports.c', 'browser/browser_users.c', 'browser/browser_watch.c', 'browser/cli_dashboard.c',
+  'browser/browser_ports.c', 'browser/browser_users.c', 'browser/browser_watch.c', 'browser/cli_dashboard.c', 'browser/cli_invite.c',
   'compose/cli_compose.c',
   'ssh/notebook.c', 'ssh/notebook_relay.c', 'ssh/ssh_client.c', 'ssh/ssh_job.c',
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "access/internal.h"
+#include "access/sessions.h"
 #include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -607,6 +608,103 @@ static void test_the_lock_needs_the_pause(void **state)
     OK(change_settings("{'is_locking':false}"));
 }
 
+static int invite_to(const char *url, const char *code, const char *fields)
+{
+    const Meseta__Access__Session *made;
+    const char *wish = arena_printf(arena, "{'url':'%s',%s}", url, fields);
+    return access_invite(a, parse(&meseta__access__new_invitation__descriptor, wish), code, "ops",
+                         now, &made, &err);
+}
+
+static int invite(const char *code, const char *fields)
+{
+    return invite_to("https://Dash.example:443/", code, fields);
+}
+
+static int redeem(const char *code, const char *cookie)
+{
+    const Meseta__Access__Session *session;
+    return access_redeem(a, (struct access_proof){code, "dash.example"}, cookie, now, &session,
+                         &err);
+}
+
+static bool is_signed_in(const char *cookie)
+{
+    return access_find_session(a, (struct access_proof){cookie, "dash.example"}, now) != NULL;
+}
+
+static void test_an_invitation_becomes_one_session_that_expires(void **state)
+{
+    (void)state;
+    OK(invite("replaced", "'name':'carla'"));
+    OK(invite("code", "'name':'carla'"));
+    assert_false(is_signed_in("code"));
+    REFUSED(redeem("replaced", "cookie"), "was used");
+    OK(redeem("code", "cookie"));
+    assert_false(has_new_roster);
+    REFUSED(redeem("code", "second"), "was used");
+    REFUSED(redeem("cookie", "second"), "was used");
+    OK(invite_to("https://dash.example:8443", "elsewhere", "'name':'carla'"));
+    REFUSED(redeem("elsewhere", "second"), "is wrong");
+    OK(invite("late", "'name':'carla'"));
+    now = START + 7 * DAY;
+    REFUSED(redeem("late", "second"), "has expired");
+    tidy_at(START + 30 * DAY - 1);
+    assert_true(is_signed_in("cookie"));
+    now++;
+    assert_false(is_signed_in("cookie"));
+    tidy_at(now);
+    assert_int_equal(access_table(a, ACCESS_SESSIONS)->count, 0);
+}
+
+static void test_a_guest_is_not_the_unix_user_of_her_name(void **state)
+{
+    (void)state;
+    OK(put_account("{'name':'ann'}"));
+    OK(invite("one", "'name':'ann'"));
+    OK(pass("master:m1", "ann"));
+    OK(invite("two", "'name':'carla','role':'viewer'"));
+    OK(put_account("{'name':'carla','role':'member'}"));
+    assert_false(standing_acts_for(roster_find_standing(roster, "carla"), "carla"));
+    REFUSED(pass("master:m1", "carla"), "without a Unix account");
+}
+
+static void test_a_bad_invitation_makes_no_account(void **state)
+{
+    (void)state;
+    static const char *const urls[] = {"http://a.example",    "https://",
+                                       "https://10.0.0.1",    "https://[::1]",
+                                       "https://a.localhost", "https://a.example/b",
+                                       "https://a.example:0", "https://a.example:65536"};
+    for (size_t i = 0; i < ARRAY_COUNT(urls); i++)
+        REFUSED(invite_to(urls[i], "code", "'name':'carla'"), "a DNS name");
+    REFUSED(invite("code", "'name':'carla','session_seconds':0"), "366 days");
+    REFUSED(invite("code", "'name':'carla','role':'boss'"), "is no role");
+    REFUSED(invite("code", "'name':'@staff'"), "not for a group");
+    REFUSED(invite("code", "'name':'root'"), "root cannot");
+    OK(put_account("{'name':'ci','is_login':true}"));
+    REFUSED(invite("code", "'name':'ci'"), "named login");
+}
+
+static void test_sessions_end_with_what_they_rely_on(void **state)
+{
+    (void)state;
+    OK(put_account("{'name':'ops','role':'admin'}"));
+    OK(invite("code", "'name':'carla'"));
+    OK(redeem("code", "before-removal"));
+    OK(access_remove_account(a, "carla", false, now, &err));
+    OK(invite("code", "'name':'carla'"));
+    assert_false(is_signed_in("before-removal"));
+    OK(redeem("code", "cookie"));
+    OK(invite("kept-by-ops", "'name':'carla'"));
+    OK(put_account("{'name':'ops','role':'member'}"));
+    REFUSED(redeem("kept-by-ops", "second"), "is wrong");
+    OK(access_replace_authority(a, authority("second", false), false, now, &err));
+    assert_true(is_signed_in("cookie"));
+    OK(access_replace_authority(a, authority("third", false), true, now, &err));
+    assert_false(is_signed_in("cookie"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -626,6 +724,10 @@ int main(void)
         TEST(test_who_vouches_for_whom),
         TEST(test_a_demoted_admin_loses_her_tokens),
         TEST(test_a_removed_person_keeps_nothing),
+        TEST(test_an_invitation_becomes_one_session_that_expires),
+        TEST(test_a_guest_is_not_the_unix_user_of_her_name),
+        TEST(test_a_bad_invitation_makes_no_account),
+        TEST(test_sessions_end_with_what_they_rely_on),
         TEST(test_accounts_follow_their_groups),
         TEST(test_a_groups_role_is_not_kept),
         TEST(test_a_user_who_has_left_loses_her_role_without_a_login),

@@ -14,6 +14,7 @@
 #include "base/shell_word.h"
 #include "cli/access/cli_access.h"
 #include "cli/access/cli_login_token.h"
+#include "cli/browser/cli_invite.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "env/users.h"
@@ -69,10 +70,9 @@ static const char *tell_role(struct cli *cli, const struct json_tree *person)
 
 static int run_user_list(struct cli *cli, struct error *err)
 {
-    static const struct cli_column columns[] = {{"NAME", CLI_COLUMN_TEXT},
-                                                {"ROLE", CLI_COLUMN_TEXT},
-                                                {"LAPTOPS", CLI_COLUMN_TEXT},
-                                                {"OCI IDS", CLI_COLUMN_TEXT}};
+    struct cli_column columns[5] = {
+        {"NAME", CLI_COLUMN_TEXT}, {"ROLE", CLI_COLUMN_TEXT}, {"LAPTOPS", CLI_COLUMN_TEXT}};
+    size_t column_count = 3;
     struct json_tree *json;
     int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
     if (r != 0)
@@ -82,12 +82,17 @@ static int run_user_list(struct cli *cli, struct error *err)
         json_tree_add(people, json_tree_copy(cli->arena, group));
     JSON_TREE_FOREACH (people, person)
         json_tree_set(person, "laptops", select_laptops(cli, json, json_tree_text(person, "name")));
+    bool has_browsers = cli_user_add_browsers(cli, people);
     if (cli_access_put_plainly(cli, people, "name"))
         return 0;
     bool has_ids = false;
     JSON_TREE_FOREACH (people, person)
         has_ids |= json_tree_has(person, "oci_ids");
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - (has_ids ? 0 : 1));
+    if (has_ids)
+        columns[column_count++] = (struct cli_column){"OCI IDS", CLI_COLUMN_TEXT};
+    if (has_browsers)
+        columns[column_count++] = (struct cli_column){"BROWSERS", CLI_COLUMN_TEXT};
+    struct cli_table *table = cli_table_new(cli, columns, column_count);
     JSON_TREE_FOREACH (people, person) {
         cli_table_add(table, json_tree_text(person, "name"));
         cli_table_add(table, tell_role(cli, person));
@@ -95,6 +100,8 @@ static int run_user_list(struct cli *cli, struct error *err)
         const char *ids = json_tree_text(person, "oci_ids");
         if (has_ids)
             cli_table_add(table, ids[0] != '\0' ? ids : "-");
+        if (has_browsers)
+            cli_table_add(table, cli_user_tell_browsers(cli, person));
     }
     cli_table_print_or(table, "There are no users. Add one with `mesos user add NAME`.");
     return 0;
@@ -296,6 +303,8 @@ static int run_user_remove(struct cli *cli, struct error *err)
     const char *name = cli->words[0], *laptop = cli_flag_value(cli, "laptop");
     const char *target = cli_access_query(cli, path, "name", name);
     struct json_tree *json, *accounts = NULL;
+    if (cli_has_flag(cli, "browsers"))
+        return cli_user_remove_browsers(cli, err);
     if (laptop != NULL)
         target = cli_access_query(cli, target, "laptop", laptop);
     // An admin who removes herself could not ask afterwards.
@@ -358,8 +367,26 @@ const struct cli_command cli_user_commands[] = {
      .has_output = true,
      .has_ids = true,
      .run = run_user_add},
+    {.name = "user invite",
+     .summary = "Create a link with which a user signs in to the dashboard.",
+     .help = "The link works once, and replaces her earlier link. A new NAME becomes a user "
+             "without a Unix account. The ingress serves the dashboard, at the host name in the "
+             "option dashboard of the package haproxy.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .flags = {ROLE,
+               {0, "project", "NAME", "Also add her to this project.", NULL, 0},
+               {0, "ttl", "DURATION", "Let the link last this long. Default: 7days.", NULL, 0},
+               {0, "session", "DURATION", "Keep her signed in this long. Default: 30days.", NULL,
+                0},
+               {0, "url", "URL", "The dashboard's address, behind a proxy of your own.", NULL, 0},
+               AT_SERVICE},
+     .examples = {{"user invite carla --project=shop", "a colleague with only a browser"},
+                  {"user invite dan --role=viewer", "he only looks"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_user_invite},
     {.name = "user list",
-     .summary = "List the users, with their roles and laptops.",
+     .summary = "List the users, with their roles, laptops and browsers.",
      .help = "Root on a master is an admin too, and is not listed. OCI IDS are the user and group "
              "ids of her containers with the runtime oci, once she has had such a container.",
      .examples = {{"user list", "all people"}},
@@ -368,12 +395,13 @@ const struct cli_command cli_user_commands[] = {
      .run = run_user_list},
     {.name = "user remove",
      .summary = "Revoke the access of a user, or of one laptop.",
-     .help =
-         "Her laptops and tokens end too, and no group admits her again. Her work goes on until an "
-         "admin stops it. @NAME removes a group, with the users who have only that group.",
+     .help = "Her laptops, browser sessions and tokens end too, and no group admits her again. Her "
+             "work goes on until an "
+             "admin stops it. @NAME removes a group, with the users who have only that group.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {{0, "laptop", "ID", "Remove only this laptop; `mesos user list` shows its id.", NULL,
-                0}},
+                0},
+               {0, "browsers", NULL, "End only her browser sessions and her invitation.", NULL, 0}},
      .examples = {{"user remove ann", "remove her"},
                   {"user remove ann --laptop=3f9a1c07b2d4", "her laptop was stolen"}},
      .has_output = true,
