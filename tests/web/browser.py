@@ -29,7 +29,7 @@ KEYS = {"Enter": 13, "Escape": 27, "ArrowDown": 40, "ArrowUp": 38, "Home": 36, "
 class Browser:
     """One Chromium process with a profile of its own."""
 
-    def __init__(self):
+    def __init__(self, *flags):
         self.profile = tempfile.mkdtemp(prefix="meseta-chromium-")
         to_read, self.to_write = os.pipe()
         self.from_read, from_write = os.pipe()
@@ -40,7 +40,7 @@ class Browser:
             os.dup2(source[1], 4)
 
         self.process = subprocess.Popen(
-            [CHROMIUM, *FLAGS, "--user-data-dir=" + self.profile, "about:blank"], stdin=subprocess.DEVNULL,
+            [CHROMIUM, *FLAGS, *flags, "--user-data-dir=" + self.profile, "about:blank"], stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=place, close_fds=False,
             start_new_session=True)
         os.close(to_read)
