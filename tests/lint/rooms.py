@@ -29,7 +29,7 @@ ROOMS = {
     "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h partitions.h presence.h room.h"),
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
-    "scheduler": (BASE[:6], "blame_place.h claims.h launch.h member.h offers.h pack.h packer.h placing.h quotas.h "
+    "scheduler": (BASE[:6], "blame_place.h claims.h launch.h member.h secret_use.h offers.h pack.h packer.h placing.h quotas.h "
                             "silent.h spread.h status.h sticky.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),
