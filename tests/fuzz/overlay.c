@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     Meseta__Overlay__View view = {.nodes = &node, .n_nodes = 1, .prefix = 20};
     char *rest = arena_strndup(arena, size > 0 ? (const char *)data : "", size);
     WIRE_RESERVE(arena, node, endpoints, size + 1);
+    node->address = 1;
     for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
         Meseta__Overlay__Endpoint *one =
             WIRE_NEW(arena, Meseta__Overlay__Endpoint, meseta__overlay__endpoint);

@@ -2,6 +2,10 @@
 
 #include "master/overlay.h"
 
+#include <arpa/inet.h>
+#include <endian.h>
+#include <stdio.h>
+
 #include "base/text.h"
 #include "master/internal.h"
 #include "model/overlay.h"
@@ -270,13 +274,11 @@ static bool is_genuine(const struct agent *a, const Meseta__Overlay__Endpoint *e
 // Reads the address in "slave(1)@10.0.0.7:5051".
 static uint32_t address_of(const struct agent *a)
 {
-    uint32_t address = 0, part = 0;
-    for (const char *at = a->pid + strcspn(a->pid, "@"); *at != '\0' && *at != ':'; at++) {
-        if (*at == '.')
-            address = address << 8 | part;
-        part = *at >= '0' && *at <= '9' ? 10 * part + (uint32_t)(*at - '0') : 0;
-    }
-    return address << 8 | part;
+    char text[INET_ADDRSTRLEN];
+    struct in_addr address;
+    if (sscanf(a->pid, "%*[^@]@%15[0-9.]", text) != 1 || inet_pton(AF_INET, text, &address) != 1)
+        return 0;
+    return be32toh(address.s_addr);
 }
 
 // Returns the node's next record, and puts the verdict on each address into `reply`.

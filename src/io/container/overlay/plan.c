@@ -60,7 +60,7 @@ static void add_peer(struct overlay_plan *plan, const struct map *topics,
     const char *address = overlay_address_text(plan->arena, endpoint->address);
     const struct overlay_peer *twin = map_get(&plan->peers, address);
     bool is_in_subnet = (endpoint->address ^ plan->view->subnet) >> (31 - plan->view->prefix) == 0;
-    if (!overlay_is_endpoint(endpoint) || !is_in_subnet || twin != NULL)
+    if (!overlay_is_endpoint(endpoint) || !is_in_subnet || twin != NULL || node->address == 0)
         return;
     struct overlay_peer *peer = arena_alloc(plan->arena, sizeof(*peer));
     *peer = (struct overlay_peer){.endpoint = endpoint, .node = node, .address = address};
