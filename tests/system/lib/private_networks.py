@@ -33,8 +33,7 @@ class Instance:
         return next((words[0] for words in lines if name in words[1:]), None)
 
     def socket(self, kind=socket.SOCK_STREAM):
-        with (self.directory / "ns").open() as ns, self.site.network.inside(types.SimpleNamespace(file=ns.fileno())):
-            return socket.socket(type=kind)
+        return self.site.socket(self.directory, kind)
 
     def fetch(self, host, port=80, timeout=30):
         """Returns the id of the task that responds, or None."""
@@ -64,6 +63,10 @@ class Site:
         self.agents = [start_agent(cluster, self.master, images, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}",
                                    node_features="bridge", docker_store_dir=cluster.path(f"store-{number}"))
                        for number, machine in enumerate(self.machines)]
+
+    def socket(self, directory, kind=socket.SOCK_STREAM):
+        with (directory / "ns").open() as ns, self.network.inside(types.SimpleNamespace(file=ns.fileno())):
+            return socket.socket(type=kind)
 
     def deploy(self, name, networks, node=None, container=None, **fields):
         """Returns the app's instances once its deployment is over. `networks` maps names to aliases."""

@@ -65,6 +65,17 @@ def check_job(site, db):
             assert stream.recv(100) == b"migrated\n"
 
 
+def check_ingress(site, backend, db):
+    """The ingress reaches only the port that an app has named for it."""
+    site.service.ask("POST", "/v2/apps", {"id": "ingress", "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "user": "root",
+                                          "constraints": [["hostname", "IS", "n0"]], "container": {"isIngress": True}})
+    view = wait_for(lambda: next((one for one in db.directory.parent.glob("*/overlay") if not (one.parent / "mesos-bridge").exists()
+                                  and b"ingress:proxy:" in one.read_bytes()), None), 60, "the ingress' namespace")
+    assert fetch(site.socket(view.parent), backend.address, 80, 30) == backend.id
+    for address, port in (backend.address, 81), (db.address, 80):
+        assert fetch(site.socket(view.parent), address, port, 0.2) is None
+
+
 def check_outsiders(site, db, containers):
     """Neither containers, the node nor the LAN reach the database, even with a route to it."""
     subprocess.run(["ip", "route", "replace", "10.208.0.0/12", "via", site.machines[0].ip], check=True)
@@ -81,7 +92,8 @@ def check_tunnel_needs_the_secret(site, db, peer):
     mac, vni = bytes.fromhex(words[words.index("link/ether") + 1].replace(":", "")), int(words[words.index("id") + 1])
     assert "eth1" not in subprocess.check_output([*inside, "sh", "-c", "cat /proc/net/arp /proc/net/if_inet6; true"], text=True)
     header = struct.pack("!BBHIBBH4s4s", 0x45, 0, 29, 0, 64, 17, 0, socket.inet_aton(peer.address), socket.inet_aton(db.address))
-    packet = header[:10] + struct.pack("!H", -sum(struct.unpack("!10H", header)) % 0xffff) + header[12:] + struct.pack("!4H", 9, 9, 9, 0) + b"x"
+    packet = header[:10] + struct.pack("!H", -sum(struct.unpack("!10H", header)) % 0xffff) + header[12:]
+    packet += struct.pack("!4H", 9, 9, 9, 0) + b"x"
     with db.socket(socket.SOCK_DGRAM) as server, socket.socket(type=socket.SOCK_DGRAM) as lan:
         server.bind(("", 9))
 
@@ -133,7 +145,7 @@ def check_move(site, client, db):
 
 
 def check_restarts(site, client, db):
-    """A new master and a new agent withdraw nothing of a node whose agent is away. That node returns at another address."""
+    """A new master and a new agent withdraw nothing of a node whose agent is away."""
     for daemon in site.master, *site.agents:
         daemon.kill()
     assert client.fetch("db") == db.id
@@ -142,11 +154,7 @@ def check_restarts(site, client, db):
     [late] = site.deploy("shop/late", {"back": []}, node=0)
     wait_reached(client, "late", late)
     assert client.fetch("db") == db.id
-    machine, agent, ip = site.machines[1], site.agents[1], netns.SUBNET + "99"
-    machine.run(f"address del {machine.ip}/24 dev eth0", f"address add {ip}/24 dev eth0", f"address add {machine.ip}/32 dev lo")
-    site.network.cut(site.machines[0], machine)
-    agent.flags.update(ip="0.0.0.0", advertise_ip=ip)
-    agent.start()
+    site.agents[1].start()
     wait_reached(late, "db", db)
 
 
@@ -166,7 +174,8 @@ def test_private_networks(hub, cluster):
     # Staging has the same names, ports, node and owner. Another owner even has the network's name.
     [staging_db] = site.deploy("staging/db", {"staging": []}, node=0)
     [staging] = site.deploy("staging/api", {"staging": []}, node=0)
-    [foreign] = site.deploy("other/db", {"back": []}, node=0, user="bin")
+    [foreign] = site.deploy("other/db", {"back": []}, node=0, user="bin", ingress=[{"host": "other.example", "port": 80}])
+    check_ingress(site, foreign, db)
     wait_reached(staging, "db", staging_db)
     assert {(staging.fetch("db"), client.fetch("db")) for _ in range(5)} == {(staging_db.id, db.id)}
     assert foreign.resolve("api") is None
@@ -209,6 +218,7 @@ def test_a_node_says_what_it_lacks(cluster, tmp_path):
     service = Marathon(cluster, master, default_runtime="oci").start()
     service.ask("POST", "/v2/apps", {"id": "db", "container": {"docker": {"image": "plain"}, "privateNetworks": [{"name": "a"}]}})
     cli = Cli(cluster, master)
-    for words, text in (["status"], b"Install nftables and conntrack"), (["app", "info", "--service=" + service.address, "db"], b"has private networks"):
+    info = ["app", "info", "--service=" + service.address, "db"]
+    for words, text in (["status"], b"Install nftables and conntrack"), (info, b"has private networks"):
         wait_for(lambda words=words, text=text: text in b" ".join(cli.run(words).stdout.split()), 30, text.decode())
     assert service.tasks("db") == []

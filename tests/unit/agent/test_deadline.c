@@ -97,6 +97,20 @@ static void test_a_limit_has_no_grace_period(void **state)
                      MESOS__V1__TASK_STATUS__REASON__REASON_MAX_COMPLETION_TIME_REACHED);
 }
 
+static void test_a_kill_waits_for_the_peers_of_a_private_network(void **state)
+{
+    struct fixture *f = *state;
+    run(f, ",'container':{'type':'MESOS','network_infos':[{'name':'mesos-bridge',"
+           "'groups':['private:shop:db']}]}");
+    f_receive(f, KILL ",'kill_policy':{'grace_period':{'nanoseconds':7}}}}");
+    pass(f, 1);
+    f_receive(f, KILL "}}");
+    assert_true(f_task(f, "t")->is_leaving);
+    assert_null(f_last_event(f)->kill);
+    pass(f, 1);
+    assert_int_equal(f_last_event(f)->kill->kill_policy->grace_period->nanoseconds, 7);
+}
+
 // This executor is stopped before it says anything.
 static void test_grace_at_the_limit(void **state)
 {
@@ -537,6 +551,7 @@ int main(void)
         CASE(test_a_task_that_reports_its_own_end),
         CASE(test_an_idle_executor_after_a_restart),
         CASE(test_the_docker_executor_is_left_alone),
+        CASE(test_a_kill_waits_for_the_peers_of_a_private_network),
         CASE(test_the_default_executor),
         CASE(test_a_slow_task_of_a_pod_ends_alone),
         CASE(test_a_pod_cannot_name_anothers_container),

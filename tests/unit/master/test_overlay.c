@@ -24,24 +24,26 @@ static const struct {
 struct scene {
     struct world w;
     struct end e[NODES];
+    int address_shift; // added to the address of a node that joins
 };
 
 static void join(struct scene *c, int node)
 {
     const char *resources = amount(&c->w, "cpus:1;mem:32");
-    c->e[node] = (struct end){0};
-    end_send(&c->w, &c->e[node],
-             "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"hostname\":\"h%d\","
-             "\"id\":{\"value\":\"A%d\"},\"resources\":%s},\"version\":\"1.11.0\","
-             "\"pid\":\"slave(1)@10.0.20.%d:5051\",\"has_overlay\":true},\"frameworks\":[{"
-             "\"info\":{\"user\":\"root\",\"name\":\"f\",\"id\":{\"value\":\"F\"},"
-             "\"checkpoint\":true},\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"t%d\"},"
-             "\"framework_id\":{\"value\":\"F\"},\"agent_id\":{\"value\":\"A%d\"},"
-             "\"state\":\"TASK_RUNNING\",\"resources\":%s,\"user\":\"%s\",\"container\":{"
-             "\"type\":\"MESOS\",\"network_infos\":[{\"name\":\"mesos-bridge\","
-             "\"groups\":[\"%s\"]}]}}]}]}}",
-             node, node, resources, node, node, node, resources, tasks[node].owner,
-             tasks[node].group);
+    c->e[node] = (struct end){.base.machine = arena_printf(c->w.arena, "h%d", node)};
+    end_send(
+        &c->w, &c->e[node],
+        "{\"type\":\"REREGISTER\",\"reregister\":{\"agent\":{\"info\":{\"hostname\":\"h%d\","
+        "\"id\":{\"value\":\"A%d\"},\"resources\":%s},\"version\":\"1.11.0\","
+        "\"pid\":\"slave(1)@10.0.20.%d:5051\",\"boot\":1,\"has_overlay\":true},\"frameworks\":[{"
+        "\"info\":{\"user\":\"root\",\"name\":\"f\",\"id\":{\"value\":\"F\"},"
+        "\"checkpoint\":true},\"tasks\":[{\"name\":\"n\",\"task_id\":{\"value\":\"t%d\"},"
+        "\"framework_id\":{\"value\":\"F\"},\"agent_id\":{\"value\":\"A%d\"},"
+        "\"state\":\"TASK_RUNNING\",\"resources\":%s,\"user\":\"%s\",\"container\":{"
+        "\"type\":\"MESOS\",\"network_infos\":[{\"name\":\"mesos-bridge\","
+        "\"groups\":[\"%s\"]}]}}]}]}}",
+        node, node, resources, node + c->address_shift, node, node, resources, tasks[node].owner,
+        tasks[node].group);
 }
 
 // Announces one endpoint for `task`, with the owner and the group of the task `like`.
@@ -149,9 +151,21 @@ static void test_a_silent_node_stays_and_a_removed_node_goes(void **state)
     assert_int_equal(next_update(c, PROXY)->nodes[0]->n_endpoints, 0);
 }
 
+static void test_peers_follow_a_new_address(void **state)
+{
+    struct scene *c = *state;
+    end_break(&c->w, &c->e[ANN]);
+    c->address_shift = 0x50;
+    join(c, ANN);
+    announce(c, ANN, ANN, ANN, ANN, ",\"is_first\":true");
+    const Meseta__Overlay__Node *node = next_update(c, ANN_TOO)->nodes[0];
+    assert_true(node->address == 0x0a001450 && node->n_endpoints == 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_peers_follow_a_new_address, begin, end),
         cmocka_unit_test_setup_teardown(test_only_peers_hear_of_a_change, begin, end),
         cmocka_unit_test_setup_teardown(test_a_node_speaks_only_for_its_tasks, begin, end),
         cmocka_unit_test_setup_teardown(test_a_new_leader_waits_for_a_node, begin, end),
