@@ -271,6 +271,7 @@ void contain_oci_begin_session(const struct order_record *record, struct order_r
     if (!contain_oci.is_on)
         contain_fail("The container has ended", NULL);
     close(fd);
+    contain_oci.order = kept;
     take_settings(kept, false);
     take_settings(order, true);
 }

@@ -739,6 +739,8 @@ static _Noreturn void become_oci(struct plan *plan, int proc)
     if (!contain_oci.is_session) {
         show_mounts(plan);
         contain_add_image_volumes();
+    } else {
+        set_rlimits(contain_oci.order); // its container's
     }
     set_up_process(plan, proc);
     take_terminal(plan);
