@@ -56,7 +56,10 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
     int64_t lacking = 0; // MB
     for (size_t at = 0; at < count; at++) {
         const Marathon__Volume *entry = entries[at];
-        if (entry->volume == NULL)
+        bool is_repeated = false;
+        for (size_t i = 0; i < at; i++)
+            is_repeated |= text_is_equal(entries[i]->volume, entry->volume);
+        if (entry->volume == NULL || is_repeated)
             continue;
         const struct volume *v = find(c->marathon, entry->volume);
         if (v == NULL && text_is_equal(entry->mode, "RO") && entry->n_beside == 0) {
