@@ -2,6 +2,7 @@
 //
 // What an image's author controls in an OCI container. The input is either an image's configuration
 // as JSON, or USER, /etc/passwd and /etc/group with a '|' between them.
+// It is also read as a bundle of files.
 
 #include <stdint.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "container/oci/accounts.h"
+#include "model/file_bundle.h"
 #include "model/oci_rules.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -37,6 +39,18 @@ static void find_account(struct oci_text rest)
         CHECK(account.groups[i] < OCI_ID_COUNT);
 }
 
+static void read_bundle(struct oci_text text)
+{
+    AUTO_BUF struct buf again = BUF_INIT;
+    const char *at = text.data;
+    for (struct bundle_entry entry; bundle_next(&at, text.data + text.size, &entry);) {
+        CHECK(entry.path[0] != '/' && strstr(entry.path, "/../") == NULL);
+        bundle_put(&again, entry);
+    }
+    CHECK(again.size == (size_t)(at - text.data));
+    CHECK(again.size == 0 || memcmp(again.data, text.data, again.size) == 0);
+}
+
 static void read_configuration(struct oci_text text)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -60,5 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct oci_text text = {(const char *)data, size};
     find_account(text);
     read_configuration(text);
+    if (size > 0)
+        read_bundle(text);
     return 0;
 }

@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Members deploy, update, roll back and delete Compose files on a new secure cluster."""
+
+import json
+import pathlib
+
+import pytest
+
+import harness
+import imaged
+import netns
+from lib import new_cluster
+from lib.oci_tasks import save_images
+from secure import run_secure
+
+pytestmark = [pytest.mark.root, new_cluster.NEEDS_NAMESPACES]
+
+SHOP = """
+name: shop
+services:
+  migrate:
+    image: plain
+    command: [sh, -c, "echo migrating to ${RELEASE}; test ${RELEASE} != bad && echo ${RELEASE} >>/state/log"]
+    volumes: [state:/state]
+  web:
+    image: plain
+    init: true
+    command: [sh, -c, "echo serving ${RELEASE}; exec sleep 1000"]
+    volumes: ["state:/state:ro", "./site:/data:ro"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {state: {}}
+"""
+OPTIONS = """
+name: options
+services:
+  box:
+    image: plain
+    command: [/run.sh]
+    hostname: inner
+    working_dir: /new
+    read_only: true
+    init: true
+    stop_signal: SIGUSR1
+    cap_drop: [ALL]
+    cap_add: [CHOWN]
+    shm_size: 8m
+    tmpfs: ["/scratch:size=2m"]
+    ulimits: {nofile: 500}
+    ports: ["8080:80"]
+    healthcheck: {test: [CMD, busybox, test, a b, "=", a b], interval: 1s}
+    volumes:
+      - ./run.sh:/run.sh:ro
+      - ./conf:/conf:ro
+      - kept:/whole
+      - {type: volume, source: kept, target: /conf/part, volume: {subpath: a/b}}
+volumes: {kept: {}}
+"""
+
+
+@pytest.fixture(scope="module", name="shared")
+def make_cluster():
+    with netns.Network():
+        yield from harness.run_cluster()
+
+
+@pytest.fixture(scope="module", name="lab")
+def make_lab(shared):
+    for lab in run_secure(shared):
+        new_cluster.found(lab)
+        for who in "ann", "bob":
+            lab.mesos("admin", "user", "add", who)
+        node = lab.join("agent", address=netns.SUBNET + "1")
+        node.start_door()
+        node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:16000", launcher=None, isolation=None,
+                         container_limits="cpus,mem,pids", docker_registry=save_images(shared.path("images"), plain={}),
+                         launcher_dir=imaged.find_programs(shared))
+        lab.wait_for_roster()
+        yield lab
+
+
+def write(lab, who, files):
+    for name, text in files.items():
+        path = pathlib.Path(lab.home(who), name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        path.chmod(0o755 if name.endswith(".sh") else 0o644)
+
+
+def deploy(lab, who, *flags, status=0):
+    done = lab.run(who, "mesos", "app", "deploy", "compose.yaml", "--wait", *flags)
+    print(done.stderr, done.stdout)
+    assert done.returncode == status
+    return done.stderr + done.stdout
+
+
+def test_the_life_of_a_stack(lab):
+    def read(who="ann"):
+        return lab.mesos(who, "app", "exec", "shop/web", "sh", "-c", "cat /state/log /data/sub/page; ls /data").split()
+
+    def tasks():
+        return [task["id"] for app in json.loads(lab.mesos("ann", "app", "info", "shop", "-o", "json")) for task in app["tasks"]]
+
+    for who in "ann", "bob":
+        write(lab, who, {"compose.yaml": SHOP, ".env": "RELEASE=1", "site/sub/page": who + "\n"})
+        deploy(lab, who)
+        assert read(who) == ["1", who, "sub"]
+    first = tasks()
+    deploy(lab, "ann")
+    assert "migrating to 1" in lab.mesos("ann", "app", "logs", "shop/migrate")
+    assert "| serving 1" in lab.mesos("ann", "app", "logs", "shop")
+
+    write(lab, "ann", {".env": "RELEASE=bad", "site/sub/page": "new\n"})
+    preview = deploy(lab, "ann", "--dry-run")
+    assert "/ann/shop/migrate would run once" in preview
+    assert "secret set" not in preview
+    assert "| migrating to bad" in deploy(lab, "ann", status=1)
+    assert "failed" in lab.mesos("ann", "app", "info", "shop")
+    assert tasks() == first
+
+    write(lab, "ann", {".env": "RELEASE=2"})
+    deploy(lab, "ann")
+    assert read() == ["1", "2", "new", "sub"]
+    lab.mesos("ann", "app", "rollback", "shop", "--wait")
+    assert read() == ["1", "2", "1", "ann", "sub"]
+
+    assert lab.run("bob", "mesos", "app", "delete", "/ann/shop", "--yes").returncode != 0
+    for who in "ann", "bob":
+        assert f"{who}.shop_state" in lab.mesos(who, "app", "delete", "shop", "--yes", "--wait")
+    assert "ann.shop_state" in lab.mesos("ann", "volume", "list")
+    assert "compose.shop" not in lab.mesos("ann", "secret", "list")
+
+
+def test_dockers_options(lab):
+    def run(command):
+        return lab.mesos("ann", "app", "exec", "options/box", "sh", "-c", command).strip()
+
+    script = "#!/bin/sh\ntrap 'echo stopped $$ >/conf/part/last; exit' USR1\nsleep 1000 & wait\n"
+    write(lab, "ann", {"compose.yaml": OPTIONS, "run.sh": script, "conf/x": ""})
+    assert "port 80 at" in deploy(lab, "ann")
+    assert run("busybox hostname; pwd; ulimit -n; grep CapBnd /proc/2/status").split() == ["inner", "/new", "500", "CapBnd:", "0" * 15 + "1"]
+    assert run("for at in /tmp /conf /scratch; do (: >$at/x) && echo $at; done") == "/scratch"
+    assert "size=2048k" in run("grep /scratch /proc/mounts")
+    assert "size=8192k" in run("grep /dev/shm /proc/mounts")
+    run("busybox dd if=/dev/zero of=/dev/null bs=300M count=1")
+    lab.mesos("ann", "app", "restart", "options/box", "--wait")
+    assert run("cat /whole/a/b/last") == "stopped 2"
+    lab.mesos("ann", "app", "delete", "options", "--yes", "--wait")
+
+
+def test_a_projects_service_that_exits_fails_the_wait(lab):
+    flags = "--stack=staging", "--project=team", "--watch=1"
+    lab.mesos("admin", "project", "create", "team", "ann")
+    lab.wait_for_roster()
+    write(lab, "ann", {"compose.yaml": "services: {db: {image: plain, restart: always, command: echo address in use}}"})
+    assert "| address in use" in deploy(lab, "ann", *flags, status=1)
+    assert "keeps failing" in deploy(lab, "ann", *flags, status=1)
+    write(lab, "ann", {"compose.yaml": "services: {web: {image: plain, init: true, command: sleep 1000}}"})
+    assert "lacks /team/staging/db" in deploy(lab, "ann", *flags, status=2)
+    deploy(lab, "ann", *flags, "--yes")
+    lab.mesos("ann", "app", "delete", "staging", "--project=team", "--yes", "--wait")
+
+
+def test_a_passed_health_check_does_not_hide_a_crash(lab):
+    """Another program may answer the check, at the port that the app then fails to bind."""
+    check = {"protocol": "COMMAND", "command": {"value": ": >checked"}, "delaySeconds": 0, "intervalSeconds": 1}
+    app = {"id": "crash", "cpus": 0.5, "cmd": "until test -e checked; do sleep 0.1; done; sleep 0.5; exit 1", "healthChecks": [check]}
+    done = lab.run("ann", "mesos", "app", "deploy", "-", "--wait", "--watch=1", stdin=json.dumps(app))
+    assert (done.returncode, "keeps failing" in done.stderr) == (1, True), done.stderr
+    lab.mesos("ann", "app", "delete", "crash", "--yes", "--wait")

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the service does for Compose files: `runOnce`, `autoMem`, and volumes that need one node.
+
+#include "member_stories.h"
+
+#define SERVICE "'cpus':0.1,'labels':{'MESOS_STACK':'s'}"
+
+static void deploy(struct world *w, int cpus_of_db, int release)
+{
+    expect_answer(
+        w, "PUT", "/v2/groups/s?force=true",
+        FORMAT(w,
+               "{'apps':[{'id':'db','cmd':'x','cpus':%d,'labels':{'MESOS_STACK':'s'}},"
+               "{'id':'step','cmd':'%d','runOnce':{'retries':1},'dependencies':['db']," SERVICE "},"
+               "{'id':'web','cmd':'%d','dependencies':['step']," SERVICE "}]}",
+               cpus_of_db, release, release),
+        200, "");
+    world_pass(w, 10);
+}
+
+static void end_task(struct world *w, const char *app, Mesos__V1__TaskState state)
+{
+    assert_int_equal(world_count(w, app), 1);
+    world_end_task(w, world_task(w, app, 0), state);
+    world_pass(w, 10);
+    world_crash(w);
+    world_pass(w, 10);
+}
+
+static void expect_release(struct world *w, const char *command)
+{
+    assert_int_equal(world_count(w, "/s/web"), 1);
+    assert_string_equal(world_task(w, "/s/web", 0)->info->command->value, command);
+}
+
+static void test_a_step_runs_once_and_its_failure_stops_the_rest(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    deploy(w, 1, 1);
+    end_task(w, "/s/step", TASK(LOST));
+    end_task(w, "/s/step", TASK(FAILED));
+    assert_int_equal(world_count(w, "/s/web"), 0);
+    end_task(w, "/s/step", TASK(FINISHED));
+    size_t launched = w->task_count;
+    deploy(w, 1, 1);
+    assert_int_equal(w->task_count, launched);
+    expect_at(w, "/v2/apps/s/step", "{'app':{'runOnceState':{'state':'succeeded'}}}");
+    expect_answer(w, "PUT", "/v2/apps/s/step", "{'instances':1}", 422, "runOnce");
+
+    deploy(w, 1, 2);
+    end_task(w, "/s/step", TASK(FAILED));
+    end_task(w, "/s/step", TASK(FAILED));
+    expect_at(w, "/v2/apps/s/step", "{'app':{'tasksRunning':0,'runOnceState':{'state':'failed'}}}");
+    end_task(w, "/s/web", TASK(FAILED));
+    expect_release(w, "1");
+    deploy(w, 1, 2);
+    expect_release(w, "1");
+    end_task(w, "/s/step", TASK(FINISHED));
+    expect_release(w, "2");
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 0);
+    world_close(w);
+}
+
+static void test_a_second_deploy_keeps_the_order_of_the_first(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    deploy(w, 64, 1);
+    deploy(w, 64, 2);
+    assert_int_equal(w->task_count, 0);
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 1);
+    deploy(w, 1, 2);
+    assert_int_equal(world_count(w, "/s/web"), 0);
+    end_task(w, "/s/step", TASK(FINISHED));
+    expect_release(w, "2");
+    world_close(w);
+}
+
+static void test_an_owners_limit_holds(void **state)
+{
+    static const char app[] = "{'cmd':'x','cpus':0.1,'autoMem':true,'resourceLimits':{'mem':9999}}";
+    struct world world, *w = &world;
+    open_cluster(w, state);
+    as(w, "ann", "PUT", "/v2/apps/a", app, 201, "");
+    expect_at(w, "/v2/apps/a", "{'app':{'mem':512,'resourceLimits':{'mem':512}}}");
+    world_pass(w, 1);
+    w->options.auto_mem_limit = UINT64_C(4) << 30;
+    world_crash(w);
+    as(w, "ann", "PUT", "/v2/apps/b", app, 201, "");
+    expect_at(w, "/v2/apps/b", "{'app':{'mem':128,'resourceLimits':{'mem':4096}}}");
+    world_pass(w, 1);
+    as(w, "zoe", "PUT", "/v1/queue/users/ann", "{'maxMem':700}", 200, "");
+    as(w, "ann", "PUT", "/v2/apps/b", "{'instances':2}", 403, "memory");
+    as(w, "ann", "PUT", "/v2/apps/c", "{'cmd':'x','autoMem':true,'runOnce':{}}", 201, "512 MB");
+    world_pass(w, 5);
+    assert_int_equal(world_count(w, "/c"), 0);
+    close_cluster(w);
+}
+
+static void test_a_volume_is_created_beside_another(void **state)
+{
+    (void)state;
+    struct world world, *w = &world;
+    world_open_as(w, 4, "services", "cpus:4;mem:4096;disk:9000;ports:[31000-31099]");
+    expect_answer(w, "PUT", "/v2/apps/a",
+                  "{'cmd':'x','cpus':3,'constraints':[['hostname','IS','a2']],'container':{'"
+                  "volumes':[{'volume':'x','containerPath':'x'}]}}",
+                  201, "");
+    world_pass(w, 10);
+    expect_answer(w, "PUT", "/v2/apps/b",
+                  "{'cmd':'x','container':{'volumes':[{'volume':'y','containerPath':'y','mode':'RO'"
+                  ",'beside':['z','x']}]}}",
+                  201, "");
+    world_pass(w, 10);
+    assert_int_equal(world_count(w, "/b"), 1);
+    assert_int_equal(world_task(w, "/b", 0)->agent, 2);
+    world_close(w);
+}
+
+static void test_bad_options_are_refused(void **state)
+{
+    static const char *const cases[][2] = {
+        {"'capAdd':['NET_ADMIN']", "default capabilities"},
+        {"'capAdd':['ALL']", "default capabilities"},
+        {"'capDrop':['CHOWNS']", "such as CHOWN"},
+        {"'stopSignal':'SIGNONE'", "such as SIGQUIT"},
+        {"'hostname':'a b'", "letters"},
+        {"'volumes':[{'containerPath':'/','tmpfs':true}]", "below"},
+        {"'volumes':[{'containerPath':'/t','tmpfs':true,'fileMode':'999'}]", "octal"},
+        {"'volumes':[{'containerPath':'/t','volume':'v','subPath':'../x'}]", "relative path"},
+    };
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
+        expect_answer(
+            w, "PUT", "/v2/apps/a",
+            FORMAT(w, "{'container':{'runtime':'oci','docker':{'image':'i'},%s}}", cases[i][0]),
+            422, cases[i][1]);
+    expect_answer(w, "PUT", "/v2/apps/a", "{'cmd':'x','container':{'hostname':'a b'}}", 201,
+                  "ignored: /container/hostname");
+    world_close(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_step_runs_once_and_its_failure_stops_the_rest),
+        cmocka_unit_test(test_a_second_deploy_keeps_the_order_of_the_first),
+        cmocka_unit_test(test_an_owners_limit_holds),
+        cmocka_unit_test(test_a_volume_is_created_beside_another),
+        cmocka_unit_test(test_bad_options_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
