@@ -98,7 +98,7 @@ export const stateText = (state) => STATES[state][1];
 
 /** Of a row of the list; `item` is what the queue has of it. */
 export function stateOf(app, item) {
-  if (item?.delay.timeLeftSeconds > 0) return 'delayed';
+  if (item?.delay.timeLeftSeconds > 0 || app.once === 'failed') return 'delayed';
   if (app.isChanging) return 'deploying';
   if (app.unhealthy > 0) return 'unhealthy';
   if (app.instances === 0) return 'suspended';

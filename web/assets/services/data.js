@@ -78,7 +78,7 @@ export const pathOf = (id) => `/v2/apps${id.split('/').map(encodeURIComponent).j
 /** What lists need of an app; the rest goes, so that thousands are light. */
 const rowOf = (app) => ({
   id: app.id, user: app.user, instances: app.instances, running: app.tasksRunning, staged: app.tasksStaged, healthy: app.tasksHealthy,
-  unhealthy: app.tasksUnhealthy, cpus: app.cpus, mem: app.mem, isChanging: app.deployments.length > 0,
+  unhealthy: app.tasksUnhealthy, cpus: app.cpus, mem: app.mem, once: app.runOnceState?.state, isChanging: app.deployments.length > 0,
   labels: Object.entries(app.labels ?? {}).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
 });
 

@@ -74,7 +74,7 @@ function App({ app, warnings }) {
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
-  const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const state = stateOf({ once: app.runOnceState?.state, isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
   const pulling = app.tasks.find((task) => task.pull);
   const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
   const isWell = state === 'running' || state === 'suspended'; // Then its failures are history.
