@@ -137,7 +137,8 @@ def test_dockers_options(lab):
     script = "#!/bin/sh\ntrap 'echo stopped $$ >/conf/part/last; exit' USR1\nsleep 1000 & wait\n"
     write(lab, "ann", {"compose.yaml": OPTIONS, "run.sh": script, "conf/x": ""})
     assert "port 80 at" in deploy(lab, "ann")
-    assert run("busybox hostname; pwd; ulimit -n; grep CapBnd /proc/2/status").split() == ["inner", "/new", "500", "CapBnd:", "0" * 15 + "1"]
+    assert run("busybox hostname; pwd; ulimit -n").split() == ["inner", "/new", "500"]
+    assert int(run("grep CapBnd /proc/2/status").split()[1], 16) == 1
     assert run("for at in /tmp /conf /scratch; do (: >$at/x) && echo $at; done") == "/scratch"
     assert "size=2048k" in run("grep /scratch /proc/mounts")
     assert "size=8192k" in run("grep /dev/shm /proc/mounts")

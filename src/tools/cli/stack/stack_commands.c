@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cli/ingress/cli_ingress.h"
 #include "cli/service/cli_ports.h"
 #include "cli/stack/cli_stack.h"
 
@@ -18,6 +19,7 @@ int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err)
     }
     cli_field(cli, "Stack", stack->id);
     JSON_TREE_FOREACH (stack->apps, app) {
+        cli_ingress_put_fields(cli, app);
         cli_put_ports(cli, app);
     }
     int r = 0;

@@ -64,19 +64,6 @@ static int check_cluster(struct cli *cli, const struct cli_stack *stack,
     return 0;
 }
 
-// The service names an app by its place in the list, which the user has never seen.
-static int name_service(struct cli *cli, const struct compose_stack *file, int code,
-                        struct error *err)
-{
-    size_t index = 0;
-    if (code == 0)
-        return 0;
-    JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), app)
-        if (strstr(err->text, arena_printf(cli->arena, "/apps(%zu)", index++)) != NULL)
-            return cli_wrap(err, code, "%s", json_tree_text(app, "id"));
-    return code;
-}
-
 static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
                  const struct cli_change *change, struct error *err)
 {
@@ -125,7 +112,6 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
                   cli->arena,
                   "The stack is accepted. `mesos app info %s` shows its state and addresses",
                   stack.id);
-    r = cli_has_flag(cli, "dry-run") ? cli_app_preview(cli, &change, err)
-                                     : apply(cli, &stack, file, &change, err);
-    return name_service(cli, file, r, err);
+    return cli_has_flag(cli, "dry-run") ? cli_app_preview(cli, &change, err)
+                                        : apply(cli, &stack, file, &change, err);
 }
