@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The small texts of a secure cluster: the header Meseta-For, machine.json, a caller's cgroup, and
-// the dashboard's cookie.
+// the dashboard's address and cookie.
 
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "access/sessions.h"
 #include "api/identity.h"
 #include "base/check.h"
 #include "base/fd.h"
@@ -70,6 +71,14 @@ static void check_cgroup(const char *path)
     (void)caller_path_is_shared(path, "/system.slice/mesos-door.service");
 }
 
+static void check_url(const char *url)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *host = access_parse_dashboard_url(arena, url);
+    if (host != NULL)
+        CHECK(host[0] != '\0' && strpbrk(host, "/?#@\\ ") == NULL);
+}
+
 static void check_cookie(const char *header)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -86,6 +95,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (text[0] == '{')
         check_machine(data, size);
     check_cgroup(text);
+    check_url(text);
     check_cookie(text);
     return 0;
 }

@@ -41,7 +41,7 @@ fuzz_targets = {
   'marathon_pod': [marathon_dep],
   'master_list': [election_dep],
   'member_names': [replica_dep],
-  'member_texts': [api_dep, door_dep],
+  'member_texts': [access_dep, api_dep, door_dep],
   'oci': [model_dep, order_dep],
   'old_agent': [libprocess_dep],
   'old_registry': [masterd_dep],

@@ -151,6 +151,12 @@ def check_her_project(page):
     page.click("#instances .links a")
     page.wait_text(MARKUP, "document.querySelector('.reader')", 30)
     assert page.text("#injected") is None
+    page.click(".trail a[href^='#/instances/']")
+    page.click("#open-shell")
+    page.wait("document.querySelector('.terminal input')?.disabled === false", timeout=60)
+    fill(page, ".terminal input", "echo $((6 * 7))-is-in")
+    page.run("document.querySelector('.terminal form').requestSubmit()")
+    page.wait_text("42-is-in", "document.querySelector('.terminal .reader')", 30)
 
 
 def check_other_sites(cluster, page, origin, certificate):
@@ -213,6 +219,8 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     sign_in(page, link)
     assert page.run("document.cookie") == "" and "signed in until" in secure.mesos("admin", "user", "list")
     check_her_project(page)
+    page.run("location.hash = '#/members/services'")
+    page.wait_text(f":{secure.service.port}", "document.querySelector('#group')", 30)
     assert [fetch_status(page, *one) for one in ([anns + "stdout"], ["/v2/apps/ann/own", "DELETE"], ["/meseta/accounts"])] == [403] * 3
     check_other_sites(cluster, page, origin, certificate)
     assert len(secure.service.get("/v2/apps/shop/web/versions")["versions"]) == 1

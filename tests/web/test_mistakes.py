@@ -80,9 +80,23 @@ def find_why_it_fails(page, marathon):
     page.wait("document.querySelector('.last-lines')?.innerText == 'no database at db:5432'")
     looks.check_barriers(page)
     looks.keep(page, "services-failing")
+    read_addresses(page)
     page.wait("!!document.querySelector('#failure ~ #instances')")
     assert marathon.ask("PUT", "/v2/apps/sick?force=true", {"cmd": IDLE["cmd"]}).status == 200
     page.wait("!!document.querySelector('#instances ~ #failure')", "its old failures behind its instances", 60)
+
+
+def read_addresses(page):
+    """Only an address that the reader can open is a link."""
+    ports = [{"containerPort": 80, "protocol": "tcp", "port": 31000, "publishedPort": 8080},
+             {"containerPort": 5432, "protocol": "tcp", "port": 5432, "publishedPort": 5432, "hostIp": "127.0.0.1"}]
+    app = {"ingressState": [{"host": "a.example", "state": "no_ingress"}], "tasks": [{"host": "n1", "state": "TASK_RUNNING", "published": ports}]}
+    text, links = page.run("""Promise.all([import('/assets/lib.js'), import('/assets/services/addresses.js')]).then(([lib, part]) => {
+        const box = document.createElement('div');
+        lib.render(part.AppAddresses({app: %s}), box);
+        return [box.textContent, [...box.querySelectorAll('a')].map((one) => one.href)];
+    })""" % json.dumps(app))
+    assert links == ["http://n1:31000/"] and all(one in text for one in ("No ingress", "Port 8080 was not available", "127.0.0.1:5432"))
 
 
 def follow_a_jobs_files(page, marathon):

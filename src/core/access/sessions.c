@@ -35,9 +35,8 @@ static const Meseta__Access__Session *find(const struct access *a, struct access
 
 // ---- invitations ----
 
-// Returns the header Host that a browser sends to "https://NAME[:PORT][/]", or NULL. Browsers apply
-// HSTS to no IP address, and send the secure cookies of localhost also without TLS.
-static char *parse_url(struct arena *arena, const char *url)
+// Browsers apply HSTS to no IP address, and send the secure cookies of localhost also without TLS.
+char *access_parse_dashboard_url(struct arena *arena, const char *url)
 {
     if (!text_starts_with(url, SCHEME))
         return NULL;
@@ -100,7 +99,7 @@ int access_invite(struct access *a, const Meseta__Access__NewInvitation *wish, c
                   struct error *err)
 {
     Meseta__Access__Session invitation = MESETA__ACCESS__SESSION__INIT;
-    invitation.host = parse_url(a->scratch, wish->url);
+    invitation.host = access_parse_dashboard_url(a->scratch, wish->url);
     if (invitation.host == NULL)
         return error_set(err, -EINVAL,
                          "'%.80s' cannot be the dashboard's address: it needs HTTPS and a DNS name "

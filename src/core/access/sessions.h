@@ -6,6 +6,8 @@
 
 #include "access/access.h"
 
+// Returns the header Host that a browser sends to "https://NAME[:PORT][/]", or NULL.
+char *access_parse_dashboard_url(struct arena *arena, const char *url);
 // A name without an account gets a guest's account (auth/guest.h). The user's earlier invitation
 // ends. `hash` is that of the invitation's code.
 int access_invite(struct access *a, const Meseta__Access__NewInvitation *wish, const char *hash,
