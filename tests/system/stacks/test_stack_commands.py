@@ -9,8 +9,10 @@ import pytest
 import harness
 import imaged
 import netns
+from cli import Cli
 from lib import new_cluster
 from lib.oci_tasks import save_images
+from marathon_service import Marathon
 from secure import run_secure
 
 pytestmark = [pytest.mark.root, new_cluster.NEEDS_NAMESPACES]
@@ -91,6 +93,16 @@ def deploy(lab, who, *flags, status=0):
     print(done.stderr, done.stdout)
     assert done.returncode == status
     return done.stderr + done.stdout
+
+
+@pytest.mark.parametrize("more", [{}, {"runOnce": {}}])
+def test_a_task_that_its_node_refuses_fails_the_wait(cluster, more):
+    master = cluster.start_master()
+    cluster.start_agent(master)  # without cgroups
+    service = Marathon(cluster, master).start()
+    app = {"id": "a", "cmd": "true", "resourceLimits": {"cpus": "unlimited"}, "labels": {"MESOS_STACK": "s"}, **more}
+    done = Cli(cluster, master).run(f"app deploy - --wait --watch=1 --service={service.address}", json.dumps(app).encode())
+    assert (done.returncode, b"cgroups/cpu" in done.stderr) == (1, True), done.stderr
 
 
 def test_the_life_of_a_stack(lab):

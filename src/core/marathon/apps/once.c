@@ -41,8 +41,10 @@ bool once_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status
     if (instance_is_outdated(i))
         return true;
     bool has_succeeded = status->state == TASK(FINISHED);
-    if (!has_succeeded && status->state != TASK(FAILED) && status->state != TASK(ERROR) &&
-        status->state != TASK(KILLED))
+    bool is_refused = status->state == TASK(DROPPED) &&
+                      status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_AGENT;
+    if (!has_succeeded && !is_refused && status->state != TASK(FAILED) &&
+        status->state != TASK(ERROR) && status->state != TASK(KILLED))
         return false;
     int64_t earlier = once->configured_at == i->configured_at ? once->failure_count : 0;
     once_clear(once);

@@ -91,8 +91,8 @@ static bool counts(const struct newcomer *n, const struct app_view *view,
     if (!cli_stack_has_app(view->shown))
         return words_have("TASK_FAILED TASK_ERROR", failure->state);
     bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
-    return !is_past &&
-           words_have("TASK_FAILED TASK_ERROR TASK_KILLED TASK_FINISHED", failure->state);
+    return !is_past && words_have("TASK_FAILED TASK_ERROR TASK_DROPPED TASK_KILLED TASK_FINISHED",
+                                  failure->state);
 }
 
 // Counts the failures that were not seen before. Returns the highest count that they bring an
