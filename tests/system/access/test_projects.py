@@ -57,7 +57,8 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("ann", "app deploy - --wait", stdin=json.dumps(APP), environment={"MESOS_PROJECT": "shop"})
     [first] = running()
     assert int(mesos("ann", "app exec /shop/web cat /proc/self/uid_map").split()[1]) > 2_000_000_000
-    for line in "app logs /shop/web", "app exec /shop/web true", "app scale /shop/web 0", "volume export shop.data out.tar --live", "job logs 1":
+    for line in ("app logs /shop/web", "app exec /shop/web true", "app scale /shop/web 0", "volume export shop.data out.tar --live",
+                 "job logs 1"):
         refusal(secure, "bob", line)
 
     # A colleague takes over, and the app outlasts the person who has deployed it.
