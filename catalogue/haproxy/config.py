@@ -103,8 +103,9 @@ HTTP = """  option http-server-close
   http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
   http-request set-header X-Forwarded-Port %[dst_port]
 """
-# Only the leader is ready, and nothing but its portal is exposed.
-PORTAL = """  http-request set-path /portal%[path]
+# Only the leader is ready, and nothing but its portal is exposed. A master holds a body in memory before it knows who asks.
+PORTAL = """  http-request return status 413 if {{ req.hdr_val(content-length) gt 1048576 }} || {{ req.hdr(transfer-encoding) -m found }}
+  http-request set-path /portal%[path]
   timeout server 1h
   option httpchk
   http-check send meth GET uri /portal/ready ver HTTP/1.1 hdr Host {host}

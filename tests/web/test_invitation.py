@@ -147,6 +147,7 @@ def check_her_project(page):
     page.run("window.confirm = () => true; location.hash = '#/apps/shop/web'")
     page.wait(f"document.querySelector('.page-head #addresses a')?.hostname == '{SIBLING}'", timeout=60)
     page.wait_text("Restart", MAIN)
+    assert "ingressState" not in page.text("#configuration")
     looks.keep(page, "invitation-app")
     page.click("#instances .links a")
     page.wait_text(MARKUP, "document.querySelector('.reader')", 30)
@@ -184,6 +185,7 @@ def check_an_admins_session(secure, certificate, sandbox):
     for method, path in (("POST", "/meseta/accounts"), ("POST", "/meseta/pass"), ("GET", "/members/backup"), ("GET", "/troubles/own"),
                          ("GET", "/dashboard/../flags"), ("GET", "/../flags")):
         assert client.ask(method, path).status in (400, 404), path
+    assert client.ask("POST", "/session", **{"Content-Length": str(2 << 20)}).status == 413
     file = client.ask("GET", sandbox + "page.html")
     assert MARKUP in file.text and "sandbox" in file.headers["Content-Security-Policy"]
     assert client.ask("GET", sandbox + "page.html", **{"Sec-Fetch-Dest": "script"}).status == 403
