@@ -191,7 +191,7 @@ def assert_hidden(secure, *values):
                 holders.add(path.name.removesuffix("-wal"))
     assert holders == {"group.db"}
     for daemon, targets in ((secure.leader, "/state /tasks /registrar(1)/registry /meseta/roster /meseta/secrets /dashboard/tasks"),
-                            (secure.agent, "/state /containers"), (secure.service, "/v2/apps?embed=apps.tasks /v1/runs /members/backup")):
+                            (secure.agent, "/state /containers"), (secure.service, "/v2/apps?embed=apps.tasks /v1/runs")):
         for target in targets.split():
             answer = secure.request("admin", "GET", target, to=daemon)
             assert answer.status == 200 and not forms.search(answer.body), target

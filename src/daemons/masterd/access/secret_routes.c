@@ -93,7 +93,7 @@ static void serve_secrets(void *ctx, struct http_request *r)
     if (!standing_acts_for(standing, owner)) {
         api_audit(r, owner, "it does not act for that owner");
         http_respond_text(r, 403,
-                          "Secrets are for admins, and for members: their own and those of their "
+                          "You may not use these secrets. A member has her own, and those of her "
                           "projects. See `mesos whoami`");
     } else if (api_is_get(r)) {
         list_secrets(s, r, standing, named);
