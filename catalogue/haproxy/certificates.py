@@ -16,6 +16,7 @@ from task import ENV, private_files
 
 PEM_SIZE_MAX = 64 * 1024
 SECRET_POLL_S = 10
+FIXING_S = 300  # for so long after a deploy, a bad secret is read more often
 SIDE_FILES = (".key", ".issuer", ".ocsp", ".sctl")  # that HAProxy reads beside a certificate
 BLOCK = rb"-----BEGIN %(kind)s-----[\sA-Za-z0-9+/=]+-----END %(kind)s-----"
 TRIAL = b"global\n  maxconn 1\nfrontend trial\n  timeout client 1s\n  bind unix@unused ssl crt site\n"
@@ -86,7 +87,7 @@ class Secret:
         self.certificate: Certificate | None = None
         self.problem = ""
         self.value: bytes | None = None
-        self.read_at = time.monotonic()
+        self.named_at = self.read_at = time.monotonic()
         self.reading = READERS.submit(self.read)
 
     def read(self) -> None:
@@ -104,7 +105,8 @@ class Secret:
             self.value = None  # the next try checks it anew
 
     def refresh(self) -> None:
-        if self.reading.done() and time.monotonic() - self.read_at > SECRET_POLL_S:
+        is_being_fixed = self.problem and time.monotonic() - self.named_at < FIXING_S
+        if self.reading.done() and time.monotonic() - self.read_at > (2 if is_being_fixed else SECRET_POLL_S):
             self.read_at, self.reading = time.monotonic(), READERS.submit(self.read)
 
 

@@ -126,7 +126,7 @@ POSTED = {"/meseta/join": {}, "/meseta/logout": {}, "/meseta/renew": {}, "/meset
 
 # Every command of `mesos`, but those that ask the service: test_service_ranks.py has these. The asker `agent` is root on an agent's
 # machine, and `task` is ann there. That machine does not vouch.
-OF_SERVICE = ("app ", "job ", "package ", "queue ", "agent rests", "agent wake", "group accept-loss",
+OF_SERVICE = ("app ", "ingress ", "job ", "package ", "queue ", "agent rests", "agent wake", "group accept-loss",
               "volume ")  # volumes/test_volume_commands.py tries these
 
 # Who gets through; the words; and a harmless error that also counts as getting through. The words in capitals are in

@@ -21,7 +21,7 @@ JOB = {"id": "night", "run": {"cmd": "echo dark", "cpus": 0.1, "mem": 32}}
 PLAIN = [
     "agent list", "agent rests", "cluster authority", "cluster-id", "events", "flags", "framework list", "group status", "help",
     "job list", "job runs", "logins list", "machine list", "maintenance status", "move", "offer list", "package list", "queue list",
-    "project list", "queue nodes", "queue partitions",
+    "ingress list", "project list", "queue nodes", "queue partitions",
     "queue reservations", "queue shares", "quota list", "role list", "state", "status", "task list", "usage",
     "node list", "user list", "volume list", "weight list", "whoami",
 ]
@@ -108,6 +108,7 @@ ROWS = [
     ("agent info", "{agent}", {}), ("agent deactivate", "{agent}", {}), ("agent reactivate", "{agent}", {}),
     ("node info", "{agent}", {"name": "a1"}), ("node label", "a1 rack=r7", {"labels": {"rack": "r7"}}),
     ("node drain", "a1 --keep-tasks", {"done": "drain"}), ("node resume", "a1", {"done": "resume"}),
+    ("ingress renew", "a.test", "Nobody has"), ("ingress free", "a.test", "Nobody has"),
     ("agent wake", "{agent}", "rest"), ("group accept-loss", "", "no loss to accept"),
     ("framework info", "marathon", {}), ("framework why", "marathon", None),
     ("agent drain", "{agent} --now", {}), ("agent gone", "{agent} --yes", {}), ("node remove", "a1 --yes", {"done": "removed"}),

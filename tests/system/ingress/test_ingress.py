@@ -37,14 +37,14 @@ hub = pytest.fixture(run_hub)
 
 HUB, SHOP = netns.SUBNET + "1", "shop.example.com"
 # It exits at once on SIGTERM. /cgi-bin/post takes a POST, which HAProxy never repeats.
-SERVE = ("ln -sf busybox /bin/wget; cd /tmp; mkdir cgi-bin; echo ${WORD:-Hello} >index.html; "
+SERVE = ("busybox ln -sf busybox /bin/wget; cd /tmp; mkdir cgi-bin; echo ${WORD:-Hello} >index.html; "
          "printf '#!/bin/sh\\necho; cat /tmp/index.html' >cgi-bin/post; chmod +x cgi-bin/post; "
          "trap exit TERM; busybox httpd -f -p 8080 & wait")
 
 
 class Site:
     def __init__(self, secure, network):
-        self.secure, self.network, self.path = secure, network, secure.cluster.path
+        self.secure, self.path = secure, secure.cluster.path
         self.edges = [network.add(), network.add()]
         first = secure.init(address=HUB)
         self.pebble = Pebble(secure, HUB, self.edges[1].ip)
@@ -60,7 +60,7 @@ class Site:
             secure.join("agent", name=f"edge{number}", address=edge.ip).start_agent(
                 prefix=secure.prefix + edge.prefix, ip=edge.ip, hostname=f"edge{number}", node_features="images,bridge", launcher="linux",
                 resources="cpus:4;mem:8192", docker_registry=images, docker_store_dir=self.path(f"store{number}"),
-                launcher_dir=find_programs(secure.cluster))
+                launcher_dir=find_programs(secure.cluster), isolation="cgroups/cpu,cgroups/mem")
         pathlib.Path(secure.home("ann"), ".curlrc").write_text(f'cacert {self.pebble.root}\nconnect-to "::{self.edges[0].ip}:"\n')
 
     def make_trusted(self, file, *names):
@@ -117,18 +117,18 @@ class Site:
     def deploy_blog(self, *routes):
         """An app in the host's network."""
         app = {"id": "blog", "cmd": "echo Blog | tee index.html blog; exec busybox httpd -f -p $PORT0", "cpus": 0.1, "ingress": routes}
-        return self.secure.run("ann", "mesos", "app", "deploy", "-", "--wait", "--watch=0", stdin=json.dumps(app), timeout=240)
+        return self.secure.run("ann", "mesos", "app", "deploy", "-", "--wait", "--watch=0", stdin=json.dumps(app), timeout=120)
 
 
 def type_the_page(site):
     def blur(text):
-        return re.sub(r"\d{4}-\d\d-\d\d", "DATE", text)
+        return re.sub(r"\d{4}-\d\d-\d\d", "DATE", re.sub(" +", " ", text))
 
     options = f"--set acme_url={site.pebble.url} --set acme_ca={site.pebble.ca} --set certificate={site.wildcard} --set retries=60"
     for step in pages.read_steps("docs/services/load-balancer.md"):
         if "example" not in step.marks:
             commands = step.commands.replace("install haproxy", f"install haproxy {options} --set dashboard=cluster.site.test")
-            done = site.secure.run(step.marks.get("as", "ann"), "bash", "-ec", "exec 2>&1\n" + commands, timeout=240)
+            done = site.secure.run(step.marks.get("as", "ann"), "bash", "-ec", "exec 2>&1\n" + commands, timeout=120)
             assert done.returncode == 0 and pages.find_missing_line(blur(step.shown), blur(done.stdout)) is None, done.stdout
     assert site.pebble.count_certificates() == 2  # the first and its renewal; none for names that the wildcard covers
     assert len(site.find_certificates(SHOP)) == 1
@@ -145,7 +145,7 @@ def fail_and_fix_an_order(site):
     assert [site.ask(SHOP, path, method="GET") for path in ("/blog", "/")] == ["Blog", "Hello"]
     site.await_words("does not serve the host name late.example.com", "status", who="admin")
     site.pebble.point("late.example.com", site.edges[0].ip)
-    site.secure.mesos("ann", "ingress", "renew", "late.example.com", timeout=240)
+    site.secure.mesos("ann", "ingress", "renew", "late.example.com", timeout=120)
     assert site.ask("late.example.com", "/", method="GET") == "Blog"
 
 
@@ -169,13 +169,21 @@ def update_and_renew(site):
     before = site.find_certificates(SHOP)
     with open(os.path.join(site.secure.home("ann"), "compose.yaml"), "a", encoding="ascii") as file:
         file.write("    environment: {WORD: Again}\n")
-    site.secure.mesos("ann", "app", "deploy", "compose.yaml", "--wait", timeout=240)
-    site.secure.mesos("ann", "ingress", "renew", SHOP, timeout=240)
+    site.secure.mesos("ann", "app", "deploy", "compose.yaml", "--wait", timeout=120)
+    site.secure.mesos("ann", "ingress", "renew", SHOP, timeout=120)
     assert site.find_certificates(SHOP).isdisjoint(before)
 
 
-def test_a_site_with_https(hub, secure):
-    site = Site(secure, hub)
+@pytest.fixture
+def site(hub, secure):
+    yield Site(secure, hub)
+    for edge in "edge1", "edge2":  # pytest shows this beside a failure
+        for log in pathlib.Path(secure[edge].agent.flags["work_dir"]).glob("slaves/*-S*/*/*/executors/haproxy*/runs/latest/stderr"):
+            print(edge, log.read_text())
+
+
+@pytest.mark.cgroups
+def test_a_site_with_https(hub, secure, site):
     done = site.deploy_blog({"host": "blog.site.test"})
     assert done.returncode == 0 and "No ingress runs" in done.stderr and "https://" not in done.stdout, done.stderr
     type_the_page(site)

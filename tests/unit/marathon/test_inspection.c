@@ -608,6 +608,7 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
                                            "mesos agent rests",
                                            "mesos node list",
                                            "mesos volume list",
+                                           "mesos ingress list",
                                            "mesos group status --marathon",
                                            "mesos group status --service={0}",
                                            "sudo systemctl start mesos-marathon"};
