@@ -58,6 +58,7 @@ HEAD = """global
   nbthread {threads}
   hard-stop-after 1h
   crt-base {files}
+  {grace}
 defaults
   timeout connect 2s
   timeout client {TIMEOUT}s
@@ -160,7 +161,7 @@ def make_config(name: str, setup: Setup, servers: Servers, fds: dict[str | int, 
         https = f"bind fd@{fds['https']} ssl {'crt site' if setup.site_files else 'strict-sni'} crt-list {files}/crt-list"
     text = HEAD.format(
         name=name, health=fds["health"], http=fds["http"], https=https, files=files, thumbprint=setup.thumbprint,
-        threads=min(64, math.ceil(float(ENV["MARATHON_APP_RESOURCE_CPUS"]))),
+        threads=min(64, math.ceil(float(ENV["MARATHON_APP_RESOURCE_CPUS"]))), grace="grace 45s" if NETWORK else "",  # see Proxy.retire
         CONNECTIONS=ENV["CONNECTIONS"], TIMEOUT=ENV["TIMEOUT"], RETRIES=ENV["RETRIES"])
     for backend in setup.backends:
         text += make_backend(backend)

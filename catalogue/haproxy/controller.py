@@ -93,7 +93,7 @@ class Balancer:
         self.proxy = Proxy("haproxy-b" if old is not None and old.name == "haproxy-a" else "haproxy-a", setup, self.plan.servers, fds)
         log(f"Serving {len(setup.backends)} ports of apps with {self.proxy.name}.cfg")
         if old is not None:
-            old.process.send_signal(signal.SIGUSR1)  # it finishes its requests
+            old.retire()
             self.former.append(old.process)
         for process in self.former[:-FORMER_MAX] if ENV["INGRESS"] else []:
             process.terminate()

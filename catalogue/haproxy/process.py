@@ -7,13 +7,14 @@ import collections
 import csv
 import ipaddress
 import os
+import signal
 import socket
 import subprocess
 import time
 from typing import NamedTuple
 
-from config import CHECK, DASHBOARD, PRIVATE, Backend, Server, Servers, Setup, make_config, make_files, make_map
-from task import ENV, join, private_files, write
+from config import CHECK, DASHBOARD, NETWORK, PRIVATE, Backend, Server, Servers, Setup, make_config, make_files, make_map
+from task import ENV, join, log, private_files, write
 
 CHANGE_S = 2  # HAProxy 3 changes an address a moment after its answer
 IN_MAINTENANCE, CHECK_ENABLED = 0x01, 0x04  # bits of srv_admin_state and srv_check_state
@@ -78,6 +79,23 @@ class Proxy:
             connection.connect(self.name + ".sock")
             connection.sendall(command.encode() + b"\n")
             return b"".join(iter(lambda: connection.recv(65536), b"")).decode().strip()
+
+    def retire(self) -> None:
+        """The process takes no more connections, finishes its requests, and exits.
+
+        A soft stop closes HAProxy's namespaces, though its clients may still send a request each. So `grace` delays that stop, and the
+        frontends are shut down here. That closes an inherited socket only once the process is stopping.
+        """
+        self.process.send_signal(signal.SIGUSR1)
+        if not NETWORK:
+            return
+        try:
+            while "Stopping: 0" in self.ask("show info"):
+                time.sleep(0.01)
+            for name in ["names", "health", *(f"port:{backend.port}:in" for backend in self.setup.backends if backend.port)]:
+                self.ask("shutdown frontend " + name)
+        except OSError as error:
+            log(f"The former HAProxy does not answer: {error}")
 
     def read_slots(self) -> dict[str, Slot]:
         """The table names its columns, and each version of HAProxy may add some."""

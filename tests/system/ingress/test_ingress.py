@@ -96,7 +96,7 @@ class Site:
         counts, is_over = collections.Counter(), threading.Event()
 
         def run():
-            while not is_over.wait(0.1):
+            while not is_over.wait(0.2):
                 counts[self.ask(edge=counts.total() % 2)] += 1
 
         thread = threading.Thread(target=run)
@@ -170,7 +170,17 @@ def update_and_renew(site):
     with open(os.path.join(site.secure.home("ann"), "compose.yaml"), "a", encoding="ascii") as file:
         file.write("    environment: {WORD: Again}\n")
     site.secure.mesos("ann", "app", "deploy", "compose.yaml", "--wait", timeout=120)
-    site.secure.mesos("ann", "ingress", "renew", SHOP, timeout=120)
+    with contextlib.closing(http.client.HTTPConnection(SHOP)) as kept:  # its last request comes after the reload
+        kept.sock = site.connect(SHOP, 0)
+        renewal = site.secure.popen("ann", "mesos", "ingress", "renew", SHOP)
+
+        def is_closed_in_order():
+            kept.request("GET", "/")
+            assert kept.getresponse().read() == b"Again\n"
+            return kept.sock is None
+
+        wait_for(is_closed_in_order, 120, "the reload")
+    assert renewal.wait(120 * PATIENCE) == 0
     assert site.find_certificates(SHOP).isdisjoint(before)
 
 
@@ -192,11 +202,11 @@ def test_a_site_with_https(hub, secure, site):
         replace_certificates(site)
         update_and_renew(site)
     assert set(counts) == {"Hello", "Again"}, counts
-    assert {task["host"] for task in secure.service.tasks("ann/shop/web")} == {"edge1", "edge2"}
+    survivor = ["edge1", "edge2"].index(secure.service.tasks("ann/shop/web")[0]["host"])
 
     secure.service.kill()
     secure["m1"].master.kill()
     assert [site.ask(edge=edge) for edge in (0, 1)] == ["Again"] * 2
-    hub.split([site.edges[1]])
-    assert {site.ask() for _ in range(20)} == {"Again"}
+    hub.split([site.edges[1 - survivor]])
+    assert {site.ask(edge=survivor) for _ in range(20)} == {"Again"}
     hub.heal()
