@@ -26,7 +26,7 @@ services:
     volumes: ["data:/data"]
     ports: ["5432:80", "5432:53/udp", "127.0.0.1:8082:81", "80:80", "8080:80", "9100:80"]
     configs: [{source: site, target: /etc/nginx/conf.d/default.conf}]
-volumes: {data: {}}
+volumes: {data: {x-size: 300M}}
 configs: {site: {content: "server { listen 80; listen 81; return 200 bob; }"}}
 """
 # With SO_REUSEPORT, as here, root's programs do not keep the agent from binding their ports.
@@ -82,7 +82,8 @@ class Story:
     def start_ingress(self):
         self.reader.turn_to(PAGE)
         step = self.reader.steps[0]
-        step.commands = step.commands.replace("--wait", team_cluster.ACME_OPTIONS + " --wait")
+        step.commands = step.commands.replace("--set email", team_cluster.ACME_OPTIONS + " --set email")
+        assert "acme_url" in step.commands
         self.reader.follow("Once, as an admin")
 
     def deploy(self):
@@ -165,7 +166,7 @@ class Story:
                              (deploy('volumes: ["v:/v"]', "volumes: {v: {external: true, name: team.shop_data}}"), "team.shop_data"),
                              (deploy("x-ingress: " + SITE), SITE), (deploy(f"x-ingress: {SITE}/login"), SITE),
                              (deploy("x-ingress: " + STAGING), STAGING), (deploy("init: true") + " --project=team", "team"),
-                             ("echo his | mesos secret set db_password --project=team", "team"),
+                             ("echo his | mesos secret set db_password --project=team", "403"),
                              ("mesos volume export --live team.shop_data - >/dev/null", "team.shop_data"),
                              ("mesos app exec /team/shop/db cat /run/secrets/db_password", "team"),
                              ("mesos app logs /team/shop/web", "team"), ("mesos ingress free " + STAGING, STAGING)]:
