@@ -11,6 +11,7 @@
 #include "marathon/agents/partitions.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/scheduler/spread.h"
@@ -247,6 +248,8 @@ static enum cause find_cause(const struct app *app, const struct look *look, int
 
 const char *watch_tell_lacking_runtime(const struct app *app)
 {
+    if (app_awaits_digest(app, &app->current))
+        return "it waits until another instance has found the image in its registry";
     if (app->lacks_part && app->lacks_oci)
         return "no agent with room has the runtime oci, which needs root, images, user namespaces "
                "and this release on agents and masters";
