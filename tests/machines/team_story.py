@@ -141,8 +141,20 @@ class Story:
             assert other.wait(f"curl -fs -m 5 {node.address}:{port}") == "bob"
         assert node.check("curl -fsS 127.0.0.1:8082") == "bob"
         assert other.run(f"curl {node.address}:8082")[0] == 7
+        for port, status in (80, 0), (81, 7):
+            assert node.run(f"curl --interface {node.address} {task['ipAddresses'][0]['ipAddress']}:{port}")[0] == status
         assert "-p udp -m udp --dport 5432 -j DNAT" in node.check("iptables -t nat -S")
         self.login.wait(f"mesos app exec shop/db curl -fs -m 5 http://{node.gateway}:5000/v2/", "bob")
+
+    def stop_nodes_program(self):
+        """Bob's next task does not get its port either. The last task takes its restored rules with it."""
+        (task,) = self.list_tasks("/bob/shop/db", "bob")
+        node = self.find_node(task)
+        node.check("systemctl stop exporter; systemctl restart mesos-slave")
+        output = self.login.check("mesos app restart shop/db --wait -q; mesos app info shop/db", "bob")
+        assert re.findall(r"not at (\d+)", output) == ["80", "8080", "9100"], output
+        node.check("python3 -c \"import socket; socket.create_server(('', 9100))\"")
+        node.wait(f"! iptables-save | grep -wF {task['ipAddresses'][0]['ipAddress']}")
 
     def check_closed_ports(self):
         """Bob tries each address of each instance, from his container and from a login on each node."""
@@ -221,5 +233,6 @@ def follow(lab, reader):
     story.check_closed_ports()
     story.check_refusals()
     story.flush_firewalls()
+    story.stop_nodes_program()
     story.stop_masters()
     story.cut_power()
