@@ -301,6 +301,7 @@ def test_commands(secure):
     known = {"mesos " + name for area in ("app", "job", "package", "queue")
              for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
     tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
+    known.remove("mesos app check")  # it asks no cluster
     assert tried | set(apart) == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
 
 
