@@ -250,6 +250,19 @@ static void test_volumes(void **state)
     expect_finding("takes the place of ./data");
 }
 
+static void test_the_home_directory_is_not_uploaded(void **state)
+{
+    (void)state;
+    input.environment = (char *[]){arena_printf(arena, "HOME=%s", top), NULL};
+    put("../.ssh/key", "private");
+    put("site/page", "public");
+    load(WEB "  volumes: ['~/.ssh:/root/.ssh:ro']\n");
+    expect_finding("R compose.yaml:4 ~/.ssh");
+    assert_null(stack->secrets);
+    load(WEB "  volumes: ['~/Shop/site:/site:ro', '~/new:/data']\n");
+    assert_non_null(app("web"));
+}
+
 static void test_secrets(void **state)
 {
     (void)state;
@@ -361,6 +374,7 @@ int main(void)
         TEST(test_lifecycle),
         TEST(test_network),
         TEST(test_volumes),
+        TEST(test_the_home_directory_is_not_uploaded),
         TEST(test_secrets),
         TEST(test_uploaded_directory),
         TEST(test_all_findings_come_at_once),

@@ -203,6 +203,11 @@ static void use_bind(struct compose *c, const struct json_tree *mount, struct js
                "%s does not exist. Put it beside the Compose file, or mount a named volume", path);
     } else if (root != NULL) {
         use_volume_for_bind(c, bind, root, volume);
+    } else if (path[0] == '~' && bind->kind != BIND_EMPTY) {
+        REFUSE(c, mount,
+               "%s is not uploaded, since it may hold your private keys. Copy what the service "
+               "needs beside the Compose file",
+               path);
     } else {
         compose_upload_path(c, volume, bind->path, false);
         if (!json_tree_is_true(mount, "read_only") && json_tree_has(volume, "secret"))
