@@ -142,6 +142,28 @@ def test_the_life_of_a_stack(lab):
     assert "compose.shop" not in lab.mesos("ann", "secret", "list")
 
 
+def test_a_bind_mount_keeps_its_volume(lab):
+    def deploy_mounts(mounts, *flags, status=0):
+        write(lab, "bob", {"compose.yaml": "services: {db: {image: plain, scale: 0, volumes: [" + mounts + "]}}"})
+        return deploy(lab, "bob", "--stack=binds", "--yes", *flags, status=status)
+
+    deploy_mounts("./data/db:/db")
+    deploy_mounts("./data/db:/db, ./logs:/logs")
+    assert "/db in the volume bob.binds_db-" in deploy_mounts("./data/db:/db, ./data:/all", status=1)
+    write(lab, "bob", {"data/db/local": ""})
+    assert "a read-only copy of local files" in deploy_mounts("./data/db:/db", status=1)
+    deploy_mounts("./data/db:/db", "--force")
+
+
+def test_a_rollback_deletes_no_other_app(lab):
+    write(lab, "bob", {"compose.yaml": "services: {web: {image: plain, scale: 0}}"})
+    deploy(lab, "bob", "--stack=mixed")
+    other = {"id": "/bob/mixed/other", "cmd": "true", "instances": 0}
+    assert lab.run("bob", "mesos", "app", "deploy", "-", "--wait", stdin=json.dumps(other)).returncode == 0
+    assert "has more than the stack" in lab.run("bob", "mesos", "app", "rollback", "mixed").stderr
+    lab.mesos("bob", "app", "info", other["id"])
+
+
 def test_dockers_options(lab):
     def run(command):
         return lab.mesos("ann", "app", "exec", "options/box", "sh", "-c", command).strip()

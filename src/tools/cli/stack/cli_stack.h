@@ -51,5 +51,9 @@ struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stac
 int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err);
 // The tasks and failures of all services, for `mesos app logs`. Their names begin with the service.
 int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
+// Fails if the group has more than the stack. A deletion or rollback of the group could delete that
+// too, with persistent volumes.
+int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack,
+                                  struct error *err);
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err);
 int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err);

@@ -104,8 +104,7 @@ static void tell_kept_volumes(struct cli *cli, const struct cli_stack *stack)
                 names.data);
 }
 
-// Deleting a group deletes all that is in it, with persistent volumes.
-static int check_only_services(struct cli *cli, const struct cli_stack *stack, struct error *err)
+int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack, struct error *err)
 {
     struct json_tree *group;
     int r =
@@ -117,7 +116,7 @@ static int check_only_services(struct cli *cli, const struct cli_stack *stack, s
         has_more |= !cli_stack_has_app(app) || cli_app_has_volumes(app);
     return has_more
                ? error_set(err, CLI_ERROR_FAILED,
-                           "The group %s has more than the stack. Delete the services one by one",
+                           "The group %s has more than the stack. Name the services one by one",
                            stack->id)
                : 0;
 }
@@ -130,7 +129,7 @@ int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct erro
         .id = stack->id,
         .done = "Deleted",
     };
-    int r = check_only_services(cli, stack, err);
+    int r = cli_stack_check_only_services(cli, stack, err);
     if (r == 0)
         r = cli_confirm(cli, err, "Delete all services of the stack %s, and keep its volumes?",
                         stack->id);

@@ -64,6 +64,55 @@ static int check_cluster(struct cli *cli, const struct cli_stack *stack,
     return 0;
 }
 
+// ---- bind mounts that would leave their data ----
+
+static const struct json_tree *find_mount(const struct json_tree *app, const char *path)
+{
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one)
+        if (strcmp(json_tree_text(one, "containerPath"), path) == 0)
+            return one;
+    return NULL;
+}
+
+// A bind mount's source depends on local files, and on the other mounts of the stack. So that
+// source can change although nobody has edited the service.
+static int check_binds_of(const struct json_tree *service, const struct json_tree *former,
+                          const struct json_tree *next, struct error *err)
+{
+    JSON_TREE_FOREACH (json_tree_get(service, "volumes"), mount) {
+        const char *path = json_tree_text(mount, "target");
+        const struct json_tree *was = find_mount(former, path), *is = find_mount(next, path);
+        if (strcmp(json_tree_text(mount, "type"), "bind") != 0 || was == NULL || is == NULL)
+            continue;
+        const char *volume = json_tree_text(was, "volume");
+        if (volume[0] != '\0' && !json_tree_has(is, "hostPath") &&
+            strcmp(volume, json_tree_text(is, "volume")) != 0)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "The service '%s' has %s in the volume %s, and would get %s instead. "
+                             "Mount that volume by its name, with 'external: true', or add --force",
+                             service->key, path, volume,
+                             json_tree_has(is, "volume") ? "another volume"
+                                                         : "a read-only copy of local files");
+    }
+    return 0;
+}
+
+static int check_binds(const struct cli_stack *stack, const struct compose_stack *file,
+                       struct error *err)
+{
+    int r = 0;
+    const struct json_tree *next = json_tree_get(file->group, "apps")->first;
+    JSON_TREE_FOREACH (json_tree_get(file->model, "services"), service) {
+        JSON_TREE_FOREACH (stack->apps, former)
+            if (r == 0 && strcmp(json_tree_text(former, "id"), json_tree_text(next, "id")) == 0)
+                r = check_binds_of(service, former, next, err);
+        next = next->next; // the apps have the order of the services
+    }
+    return r;
+}
+
+// ---- deploying ----
+
 static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
                  const struct cli_change *change, struct error *err)
 {
@@ -97,6 +146,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
     r = cli_stack_read_apps(cli, &stack, err);
     if (r == 0)
         r = check_cluster(cli, &stack, file, err);
+    if (r == 0 && !cli_has_flag(cli, "force"))
+        r = check_binds(&stack, file, err);
     if (r != 0)
         return r;
     struct cli_change change =

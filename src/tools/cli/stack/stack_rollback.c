@@ -84,6 +84,8 @@ int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct er
     struct json_tree *group = NULL, *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     int r = cli->word_count > 1 ? read_version(cli, stack, cli->words[1], &group, err)
                                 : find_former(cli, stack, &group, err);
+    if (r == 0)
+        r = cli_stack_check_only_services(cli, stack, err);
     if (r != 0)
         return r;
     const char *version = json_tree_text(group, "version");
