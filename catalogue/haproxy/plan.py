@@ -25,6 +25,8 @@ class Wish(NamedTuple):
 
 
 def find_ip(host: str) -> str:
+    if "%" in host:  # Python takes any text as the zone of an IPv6 address, also a line break
+        raise ValueError("an address has no zone")
     try:
         return str(ipaddress.ip_address(host))
     except ValueError:

@@ -297,12 +297,21 @@ void agent_set_networks(const struct agent *agent, Mesos__V1__ContainerStatus *c
     c->network_infos[c->n_network_infos++] = network;
 }
 
+// That executor reports no container. Its user can speak for it, and must not choose the address
+// to which the ingress connects.
+static bool is_command_in_container(const struct agent_executor *executor)
+{
+    const Mesos__V1__ContainerInfo *container = executor->info->container;
+    return executor->is_generated && container != NULL &&
+           container->type == MESOS__V1__CONTAINER_INFO__TYPE__MESOS;
+}
+
 // Fills in the container id, pid and addresses if the executor left them out, as Mesos does.
 static void add_container_status(struct agent_executor *executor, Mesos__V1__TaskStatus *s,
                                  struct arena *arena)
 {
     Mesos__V1__ContainerStatus *c = s->container_status;
-    if (c == NULL) {
+    if (c == NULL || is_command_in_container(executor)) {
         c = s->container_status =
             WIRE_NEW(arena, Mesos__V1__ContainerStatus, mesos__v1__container_status);
     }

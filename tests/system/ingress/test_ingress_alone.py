@@ -37,6 +37,12 @@ def test_a_certificate_is_due_after_two_thirds_of_its_life(tmp_path):
     assert output.splitlines() == ["False True", "True True", "True False", "True True"]
 
 
+def test_an_address_brings_no_text_into_the_configuration():
+    command = [sys.executable, "-Bc", "import sys, plan; print(plan.find_ip(sys.argv[1]))", "fe80::1%a\nb"]
+    done = subprocess.run(command, cwd=PACKAGE, env={**os.environ, **OPTIONS}, capture_output=True, text=True, check=False)
+    assert done.stdout == "" and "ValueError" in done.stderr
+
+
 @pytest.mark.skipif(not all(map(shutil.which, ("haproxy", "lego"))), reason="needs haproxy and lego")
 @pytest.mark.parametrize(("lacking", "options", "words"), [
     ("lego", {}, "The agent n1 has no lego. Install it there: apt install lego"),

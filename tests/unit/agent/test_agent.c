@@ -128,6 +128,25 @@ static void test_addresses(void **state)
     map_free(&f->addresses);
 }
 
+static void test_a_command_executor_cannot_choose_its_address(void **state)
+{
+    struct fixture *f = *state;
+    int stream;
+    f_register(f);
+    f_run_task(f, "t", ",'container':{'type':'MESOS'}");
+    agent_container_launched(f->agent, f->launched[0], 4711, f->now);
+    assert_int_equal(f_subscribe(f, "t", &stream), 0);
+    int r = f_call(
+        f, NULL,
+        "{'executor_id':{'value':'t'},'framework_id':{'value':'F'},'type':'UPDATE','update':{"
+        "'status':{'task_id':{'value':'t'},'state':'TASK_RUNNING','source':'SOURCE_EXECUTOR',"
+        "'uuid':'AAAAAAAAQAAAAAAAAA01AA==','container_status':{'network_infos':["
+        "{'ip_addresses':[{'ip_address':'10.9.9.9'}]}]}}}}");
+    assert_int_equal(r, 0);
+    const Mesos__V1__ContainerStatus *status = f_last_status(f)->container_status;
+    assert_string_equal(status->network_infos[0]->ip_addresses[0]->ip_address, "10.0.0.7");
+}
+
 static void test_environment(void **state)
 {
     struct fixture *f = *state;
@@ -646,6 +665,7 @@ int main(void)
         TEST(command_task_lives),
         TEST(command_is_cut_between_characters),
         TEST(addresses),
+        TEST(a_command_executor_cannot_choose_its_address),
         TEST(environment),
         TEST(resources_are_completed),
         TEST(custom_executor_is_shared),
