@@ -19,6 +19,6 @@ const char *project_from_owner(const char *owner);
 bool owner_is_project(const char *owner);
 
 // Returns the owner's *namespace*, a DNS label of up to 32 bytes: the project's or user's name, or
-// a form of it with a hash. Only the owner takes new app ids below "/NAMESPACE/", and new volume
-// names that begin with "NAMESPACE.".
+// a form of it with a hash. New app ids below "/NAMESPACE/", and new volume names that begin with
+// "NAMESPACE.", are reserved for a project, but not for a Unix account.
 char *owner_namespace(struct arena *arena, const char *owner);

@@ -2,6 +2,7 @@
 //
 // Projects in mesos-marathon. ann and bob are in the project shop, cat is not, and zoe is an admin.
 
+#include "marathon/apps/deployed.h"
 #include "member_stories.h"
 #include "model/project.h"
 
@@ -17,6 +18,7 @@ static void set_project(struct world *w, const char *fields)
             w,
             "{'version':%u,'authorities':['x'],'masters':[{'name':'m','key':'k','address':'m:1'}],"
             "'accounts':[{'name':'ann','role':'member'},{'name':'bob','role':'member'},"
+            "{'name':'ci','role':'none'},"
             "{'name':'cat','role':'member'},{'name':'eve','role':'viewer'},{'name':'zoe','role':'"
             "admin'}],"
             "'projects':[{'name':'shop',%s}]}",
@@ -86,16 +88,29 @@ static void test_a_forgotten_project_takes_nothing_from_it(void **state)
     close_cluster(&w);
 }
 
-static void test_each_owner_has_a_namespace(void **state)
+static void test_only_a_projects_namespace_is_reserved(void **state)
 {
     struct world w;
     open_shop(&w, state);
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/shop/a/web','cmd':'x'}", 403, "project:shop");
-    as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann','cmd':'x'}", 403, "Choose another");
+    as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann/x','cmd':'x'}", 201, "");
     as(&w, "cat", "POST", "/v2/volumes", "{'name':'shop.db','size':1}", 403, "project:shop");
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/cat/a/web','cmd':'x'}", 201, "");
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/shop/a/web'," SHOP "," IMAGE "}", 201, "");
     assert_string_equal(owner_namespace(w.arena, "CORP\\ann"), "corpann-32ea0862");
+    close_cluster(&w);
+}
+
+static void test_nothing_starts_for_a_removed_guest(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    set_accounts(&w, "member", "project:@ci");
+    as(&w, "ci", "POST", "/v2/apps", "{'id':'/own','user':'project:@ci'," IMAGE "}", 201,
+       "project:@ci");
+    assert_false(app_is_barred(app_find(w.core, "/own")));
+    set_project(&w, "'accounts':[]");
+    assert_true(app_is_barred(app_find(w.core, "/own")));
     close_cluster(&w);
 }
 
@@ -105,7 +120,8 @@ int main(void)
         cmocka_unit_test(test_only_its_members_act_for_a_project),
         cmocka_unit_test(test_a_project_has_a_members_restrictions_whoever_asks),
         cmocka_unit_test(test_a_forgotten_project_takes_nothing_from_it),
-        cmocka_unit_test(test_each_owner_has_a_namespace),
+        cmocka_unit_test(test_only_a_projects_namespace_is_reserved),
+        cmocka_unit_test(test_nothing_starts_for_a_removed_guest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <strings.h>
 
+#include "auth/guest.h"
 #include "auth/privileges.h"
 #include "auth/roster.h"
 #include "marathon/definition/check.h"
@@ -71,7 +72,8 @@ void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***
         return;
     if (doc_filled(*user) == NULL)
         *user = arena_strdup(c->arena, c->request->user);
-    maker_set(c->arena, labels, label_count, owner_is_project(*user) ? NULL : c->request->login);
+    bool is_shared = owner_is_project(*user) && !user_is_guest(*user);
+    maker_set(c->arena, labels, label_count, is_shared ? NULL : c->request->login);
 }
 
 // ---- the task ----

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 
+#include "auth/guest.h"
 #include "auth/roster.h"
 #include "marathon/state/outline.h"
 #include "model/project.h"
@@ -116,7 +117,7 @@ void asker_trim(struct rest_call *c, const char *user, size_t start)
 bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
 {
     struct standing standing = roster_find_standing(m->options.roster, principal);
-    if (owner_is_project(user)) // its work outlasts the people who have started it
+    if (owner_is_project(user) && !user_is_guest(user)) // its work outlasts its people
         return false;
     if (standing.user == NULL) // a machine, or a login of a file
         return false;
