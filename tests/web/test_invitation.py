@@ -249,3 +249,10 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     with second.losing_its_streams():
         secure.mesos("admin", "user", "remove", "carla")
     page.wait_text("Sign in to see this page", MAIN, 60)
+
+    Client(invite(secure, "ada", "--url=" + origin), certificate)
+    assert "Change or delete it first" in secure.run("admin", "mesos", "ingress", "free", HOST).stderr
+    assert "signed in until" in secure.mesos("admin", "user", "list")
+    assert secure.request("admin", "DELETE", "/v2/apps/haproxy/balancer", to=secure.service).status == 200
+    secure.mesos("admin", "ingress", "free", HOST)
+    assert "signed in until" not in secure.mesos("admin", "user", "list")

@@ -121,6 +121,8 @@ int access_store_account(struct access *a, const Meseta__Access__NewAccount *wis
     if (former != NULL && rank_from_role(former->role) == RANK_ADMIN &&
         rank_from_role(account.role) != RANK_ADMIN)
         access_withdraw_tokens_of(a, account.name);
+    if (former == NULL && (wish->is_login || is_guest(&account)))
+        access_leave_projects(a, account.name); // those of a Unix user who has left her group
     access_put(a, ACCESS_ACCOUNTS, account.name, &account.base);
     return 0;
 }

@@ -6,6 +6,8 @@
 
 #include "access/sessions.h"
 
+#include <strings.h>
+
 #include "access/internal.h"
 #include "auth/guest.h"
 
@@ -172,6 +174,17 @@ size_t access_end_sessions_of(struct access *a, const char *user)
     MAP_FOREACH (&a->tables[ACCESS_SESSIONS], entry) {
         const Meseta__Access__Session *session = entry->value;
         if (strcmp(session->user, user) == 0)
+            access_end_session(a, session);
+    }
+    return former_count - a->tables[ACCESS_SESSIONS].count;
+}
+
+size_t access_end_sessions_at(struct access *a, const char *name)
+{
+    size_t former_count = a->tables[ACCESS_SESSIONS].count, size = strlen(name);
+    MAP_FOREACH (&a->tables[ACCESS_SESSIONS], entry) {
+        const Meseta__Access__Session *session = entry->value;
+        if (strcspn(session->host, ":") == size && strncasecmp(session->host, name, size) == 0)
             access_end_session(a, session);
     }
     return former_count - a->tables[ACCESS_SESSIONS].count;

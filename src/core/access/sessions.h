@@ -28,6 +28,8 @@ const Meseta__Access__Session *access_find_session(const struct access *a,
 void access_end_session(struct access *a, const Meseta__Access__Session *session);
 // Ends the user's sessions and her invitation. Returns their number.
 size_t access_end_sessions_of(struct access *a, const char *user);
+// The same for all sessions and invitations at that host name, with any port.
+size_t access_end_sessions_at(struct access *a, const char *name);
 void access_withdraw_invitations_by(struct access *a, const char *maker);
 void access_drop_ended_sessions(struct access *a, int64_t now);
 

@@ -699,10 +699,27 @@ static void test_sessions_end_with_what_they_rely_on(void **state)
     OK(invite("kept-by-ops", "'name':'carla'"));
     OK(put_account("{'name':'ops','role':'member'}"));
     REFUSED(redeem("kept-by-ops", "second"), "is wrong");
+    OK(invite_to("https://dash.ex:8443", "elsewhere", "'name':'carla'"));
+    assert_int_equal(access_end_sessions_at(a, "Dash.ex"), 1);
     OK(access_replace_authority(a, authority("second", false), false, now, &err));
     assert_true(is_signed_in("cookie"));
     OK(access_replace_authority(a, authority("third", false), true, now, &err));
     assert_false(is_signed_in("cookie"));
+}
+
+// A user who leaves her Unix group keeps her projects, since she may return.
+static void test_a_guest_or_login_inherits_no_projects_with_its_name(void **state)
+{
+    (void)state;
+    OK(put_account("{'name':'ann'}"));
+    OK(put_account("{'name':'bob'}"));
+    const char *shop = "{'name':'shop','create':true,'add':['ann','bob']}";
+    OK(access_change_project(a, parse(&meseta__access__project_change__descriptor, shop), &err));
+    access_close_account(a, "ann");
+    access_close_account(a, "bob");
+    OK(invite("code", "'name':'ann'"));
+    OK(put_account("{'name':'bob','is_login':true,'user':'www'}"));
+    assert_int_equal(roster_find_project(roster, "project:shop")->n_accounts, 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -728,6 +745,7 @@ int main(void)
         TEST(test_a_guest_is_not_the_unix_user_of_her_name),
         TEST(test_a_bad_invitation_makes_no_account),
         TEST(test_sessions_end_with_what_they_rely_on),
+        TEST(test_a_guest_or_login_inherits_no_projects_with_its_name),
         TEST(test_accounts_follow_their_groups),
         TEST(test_a_groups_role_is_not_kept),
         TEST(test_a_user_who_has_left_loses_her_role_without_a_login),

@@ -105,6 +105,21 @@ static void test_a_host_name_has_one_owner(void **state)
     close_cluster(&w);
 }
 
+static void test_the_dashboards_former_name_stays_reserved(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    put(&w, "zoe", "lb", "'labels':{'MESOS_PACKAGE_DASHBOARD':'shop.test'}", 201, "");
+    put(&w, "zoe", "lb", "'labels':{'MESOS_PACKAGE_DASHBOARD':'new.test'}", 200, "");
+    w.now.wall += 400 * NS_PER_S * DAY_S;
+    put(&w, "bob", "b", SHOP, 409, "belongs to '(dashboard)'");
+    as(&w, "bob", "DELETE", "/v2/ingress/shop.test?force=true", "", 403, "");
+    as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 409, "sessions");
+    as(&w, "zoe", "DELETE", "/v2/ingress/shop.test?force=true", "", 204, "");
+    put(&w, "bob", "b", SHOP, 201, "");
+    close_cluster(&w);
+}
+
 static void test_one_balancer_orders_with_backoff(void **state)
 {
     struct world w;
@@ -175,6 +190,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_a_host_name_has_one_owner),
+        cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),
         cmocka_unit_test(test_one_balancer_orders_with_backoff),
         cmocka_unit_test(test_keys_are_stored_and_go_only_to_balancers),
         cmocka_unit_test(test_an_instance_is_dropped_before_its_kill),

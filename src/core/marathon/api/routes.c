@@ -221,7 +221,9 @@ const struct route marathon_routes[] = {
      OPERATIONS({"listHostNames", "GET", "/v2/ingress",
                  "Lists the host names. A member gets her own.", ANSWER(ingress_hosts)},
                 {"freeHostName", "DELETE", "/v2/ingress/{hostName}",
-                 "Frees a host name that no app names.", STATUS(204), .errors = "409"},
+                 "Frees a host name that no app names. For a former name of the dashboard, end its "
+                 "sessions and add `force`.",
+                 STATUS(204), .errors = "409", .obeys = "force"},
                 {"renewCertificate", "POST", "/v2/ingress/{hostName}/renew",
                  "Orders a new certificate now.", STATUS(202), .errors = "409 429"})},
 

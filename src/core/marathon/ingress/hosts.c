@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A host name belongs to the first owner whose app names it. Its record, with the certificate,
-// outlasts that app by 30 days.
+// outlasts that app by 30 days. A former name of the dashboard stays until an admin frees it, since
+// browsers would send their cookies to its next owner.
 
 #include <errno.h>
 
@@ -63,7 +64,8 @@ bool host_admits(const struct host *host, const struct claim *claim)
 
 bool host_has_lapsed(const struct marathon *m, const struct host *host)
 {
-    return host->unused_since != 0 && marathon_now_ms(m) - host->unused_since > HOLD_MS;
+    return !host_is_dashboard(host) && host->unused_since != 0 &&
+           marathon_now_ms(m) - host->unused_since > HOLD_MS;
 }
 
 bool host_is_dashboard(const struct host *host)

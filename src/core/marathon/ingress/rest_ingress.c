@@ -33,6 +33,14 @@ static void free_name(struct rest_call *c, struct host *host)
                               app->key, host->name);
         return;
     }
+    if (host_is_dashboard(host) && c->marathon->options.roster != NULL &&
+        !rest_is_set(c, "force", false)) {
+        marathon_answer_error(c->answer, 409,
+                              "'%s' was the dashboard's name, and its next owner would get the "
+                              "cookies of its sessions. `mesos ingress free` ends them first",
+                              host->name);
+        return;
+    }
     host_remove(c->marathon, host);
     ingress_follow_apps(c->marathon);
     c->answer->status = 204;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The admin's route /meseta/sessions: POST makes an invitation, GET lists the invitations and
-// sessions, and DELETE ends those of one user.
+// sessions, and DELETE ends those of one user or host name.
 
 #include "api/understood.h"
 #include "auth/guest.h"
@@ -48,14 +48,17 @@ static int end_sessions(struct portal *portal, struct http_request *r, struct js
                         struct error *err)
 {
     struct access *core = portal->server->access->core;
-    const char *name = http_query(r, "name");
-    if (name == NULL)
-        return error_set(err, -EINVAL, "Parameter 'name' is missing");
-    if (!map_has(access_table(core, ACCESS_ACCOUNTS), name))
+    const char *name = http_query(r, "name"), *host = http_query(r, "host");
+    if ((name == NULL) == (host == NULL))
+        return error_set(err, -EINVAL, "Give either the parameter 'name' or 'host'");
+    if (name != NULL && !map_has(access_table(core, ACCESS_ACCOUNTS), name))
         return error_set(err, -ENOENT, "There is no account '%.80s': see 'mesos user list'", name);
-    json_key_u64(w, "ended", access_end_sessions_of(core, name));
+    json_key_u64(w, "ended",
+                 name != NULL ? access_end_sessions_of(core, name)
+                              : access_end_sessions_at(core, host));
     portal_relays_sweep(portal->relays);
-    note_change(r, arena_printf(http_arena(r), "end the browser sessions of %s", name));
+    note_change(r, arena_printf(http_arena(r), "end the browser sessions of %.253s",
+                                name != NULL ? name : host));
     return 0;
 }
 
@@ -81,7 +84,7 @@ void portal_serve_sessions(void *ctx, struct http_request *r)
     const Meseta__Access__NewInvitation *wish = NULL;
     bool is_removal = strcmp(http_method(r), "DELETE") == 0;
     if (!access_require_leader(access, r) || !master_require_admin(r) ||
-        !api_require_understood(r, is_removal ? "name" : ""))
+        !api_require_understood(r, is_removal ? "name host" : ""))
         return;
     if (strcmp(http_method(r), "POST") == 0 &&
         !access_read_body(r, http_arena(r), &meseta__access__new_invitation__descriptor, true,

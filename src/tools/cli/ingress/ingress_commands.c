@@ -8,11 +8,13 @@
 
 #include "base/codes.h"
 #include "base/text.h"
+#include "cli/access/cli_access.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_progress.h"
 #include "cli/ingress/cli_ingress.h"
 
 #define PATH "/v2/ingress"
+#define DASHBOARD_OWNER "(dashboard)"
 
 static int read_hosts(struct cli *cli, const struct json_tree **ret_hosts, struct error *err)
 {
@@ -49,7 +51,7 @@ static int find_host(struct cli *cli, const char *key, const char *value,
 int cli_ingress_find_dashboard(struct cli *cli, const struct json_tree **ret_host,
                                struct error *err)
 {
-    return find_host(cli, "owner", "(dashboard)", ret_host, err);
+    return find_host(cli, "owner", DASHBOARD_OWNER, ret_host, err);
 }
 
 static int list_hosts(struct cli *cli, struct error *err)
@@ -113,10 +115,37 @@ static int renew(struct cli *cli, struct error *err)
     return 0;
 }
 
+static bool was_dashboard(struct cli *cli, const char *name)
+{
+    const struct json_tree *hosts = NULL;
+    struct error ignored;
+    if (read_hosts(cli, &hosts, &ignored) != 0)
+        return false;
+    JSON_TREE_FOREACH (hosts, host)
+        if (text_is_equal_nocase(json_tree_text(host, "host"), name))
+            return strcmp(json_tree_text(host, "owner"), DASHBOARD_OWNER) == 0 &&
+                   strcmp(json_tree_text(host, "state"), "unused") == 0;
+    return false;
+}
+
+// Browsers will send their cookies to the name's next owner, so those sessions end first.
+static int free_dashboard_name(struct cli *cli, const char *name, struct error *err)
+{
+    struct json_tree *ended;
+    const char *sessions = cli_access_query(cli, "/meseta/sessions", "host", name);
+    int r = cli_access_ask(cli, "DELETE", sessions, NULL, &ended, err);
+    if (r != 0)
+        return r;
+    return cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, "?force=true"), NULL, NULL,
+                       err);
+}
+
 static int free_name(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0];
     int r = cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, ""), NULL, NULL, err);
+    if (r != 0 && cli->status == 409 && was_dashboard(cli, name))
+        r = free_dashboard_name(cli, name, err);
     if (r == 0)
         cli_done(cli, "host", name, "free", "The host name %s is free", name);
     return r;
@@ -143,7 +172,8 @@ const struct cli_command cli_ingress_commands[] = {
     {.name = "ingress free",
      .summary = "Give up a host name that no app names.",
      .help = "Anybody can then take the name, and its ordered certificate is deleted. Otherwise "
-             "that happens after 30 days. An admin can free anybody's name.",
+             "that happens after 30 days. An admin can free anybody's name. A former name of the "
+             "dashboard is freed only in this way, which ends its browser sessions.",
      .words = {ONE("HOST", CLI_TEXT)},
      .flags = {AT_SERVICE},
      .examples = {{"ingress free shop.example.com", "so that another project can use it"}},
