@@ -63,7 +63,9 @@ static int64_t read_restart_policy(const struct translation *t, bool is_once)
     if (policy == NULL)
         return 0;
     char *rest = arena_strdup(t->c->arena, policy->text);
-    const char *word = strsep(&rest, ":"), *count = attempts != NULL ? attempts->text : rest;
+    const char *word = rest;
+    strsep(&rest, ":");
+    const char *count = attempts != NULL ? attempts->text : rest;
     bool is_always = words_have("always unless-stopped any", word),
          is_never = words_have("no none false", word);
     if ((!is_always && !is_never && strcmp(word, "on-failure") != 0) ||
