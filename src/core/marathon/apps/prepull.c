@@ -135,10 +135,15 @@ static void launch(struct placing *p, struct offer *o)
     i->only_pulls = i->is_stopping = true;
     p->app->stopping_count++;
     AUTO_RESOURCES struct resources *found = placing_take(p, i, o);
-    if (found != NULL)
-        placing_start(p, i, o, found);
-    else
+    if (found == NULL) {
         instance_remove(p->marathon, i);
+        return;
+    }
+    size_t at = o->task_count;
+    placing_start(p, i, o, found);
+    // The task points into its version, which is freed before the offer is accepted.
+    if (at < o->task_count)
+        o->tasks[at] = WIRE_COPY(o->arena, Mesos__V1__TaskInfo, o->tasks[at]);
 }
 
 void prepull_place(struct app *app)
