@@ -44,9 +44,11 @@ def sparing(admin, *nodes):
     admin.check("".join(f"mesos node resume {node.name}; " for node in nodes))
 
 
-def read_manuals_ports():
+def read_manuals_ports(protocol):
     table = disks.read("docs/admin/production.md").partition("## Firewall ports")[2]
-    return {ports.replace(" to ", ":") for ports in re.findall(r"\| (\d+(?: to \d+)?)[^|]*\|[^|]*\|$", table, re.M)}
+    cells = re.findall(r"\| (\d[^|]*)\|[^|]*\|$", table, re.M)
+    cells = [cell for cell in cells if ("UDP" in cell if protocol == "udp" else "only UDP" not in cell)]
+    return set(re.findall(r"[\d:]+", " ".join(cells).replace(" to ", ":")))
 
 
 class Story:
@@ -124,7 +126,8 @@ class Story:
         m1, m2, m3 = self.machines
         resolver = m1.check(RESOLVER)
         self.start_an_app_on_each_node()
-        assert set(re.search(r"--dports (\S+)", self.firewall.commands).group(1).split(",")) == {"22", *read_manuals_ports()}
+        opened = {protocol: set(ports.split(",")) for protocol, ports in re.findall(r"-p (\w+) .*--dports (\S+)", self.firewall.commands)}
+        assert opened == {"tcp": {"22", *read_manuals_ports("tcp")}, "udp": read_manuals_ports("udp")}
         self.follow("Set up a firewall")
         with sparing(m1, m2):
             self.reader.follow("Run an image")
