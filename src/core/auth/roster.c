@@ -35,8 +35,7 @@ static void index_user(struct roster *roster, Meseta__Roster__Roster__Account *a
         return;
     if (is_login || !map_has(&roster->by_user, user))
         map_put(&roster->by_user, user, account);
-    if (owner_is_project(user)) // Released scripts may use ids below any Unix account's name.
-        map_put(&roster->namespaces, owner_namespace(roster->arena, user), (void *)user);
+    map_put(&roster->namespaces, owner_namespace(roster->arena, user), (void *)user);
 }
 
 static void index_project(struct roster *roster, Meseta__Roster__Roster__Project *project)

@@ -89,6 +89,9 @@ static const struct flag rows[] = {
     ROW(members_queue_only, FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_RULE,
         "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps and "
         "no defined jobs, which the queue's limits do not count."),
+    ROW(personal_groups, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. In a secure cluster, keeps the group /NAME, and volume names that begin "
+        "with 'NAME.', for the user NAME, whose stacks need them. `mesos cluster init` sets it."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),

@@ -80,6 +80,7 @@ struct marathon_flags {
     char *describe; // the document to print, in place of serving; NULL: none
     char *http_submitters;
     bool members_queue_only;
+    bool personal_groups;
     char *default_runtime;
     char *run_order;
     int64_t run_history_age;

@@ -619,6 +619,7 @@ static struct marathon *make_core(struct marathon_server *server)
     options.user = framework_user(flags);
     text_format(server->user, sizeof(server->user), "%s", options.user);
     options.keeps_members_to_queue = flags->members_queue_only;
+    options.has_personal_groups = flags->personal_groups;
     options.auto_mem_limit = flags->auto_mem_limit;
     options.app_log_size = flags->app_log_size;
     options.serves_names = flags->dns_port != 0;

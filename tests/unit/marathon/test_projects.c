@@ -101,6 +101,20 @@ static void test_only_a_projects_namespace_is_reserved(void **state)
     close_cluster(&w);
 }
 
+static void test_personal_groups_keep_a_users_namespace(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    as(&w, "cat", "POST", "/v2/apps", "{'id':'/bob/old','cmd':'x'}", 201, "");
+    w.core->options.has_personal_groups = true;
+    as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann/x','cmd':'x'}", 403, "belong to 'ann'");
+    as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann','cmd':'x'}", 403, "belong to 'ann'");
+    as(&w, "cat", "POST", "/v2/volumes", "{'name':'ann.db','size':1}", 403, "belong to 'ann'");
+    as(&w, "cat", "POST", "/v2/apps", "{'id':'/bob/new','cmd':'x'}", 201, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/ann/shop/web','cmd':'x'}", 201, "");
+    close_cluster(&w);
+}
+
 static void test_nothing_starts_for_a_removed_guest(void **state)
 {
     struct world w;
@@ -121,6 +135,7 @@ int main(void)
         cmocka_unit_test(test_a_project_has_a_members_restrictions_whoever_asks),
         cmocka_unit_test(test_a_forgotten_project_takes_nothing_from_it),
         cmocka_unit_test(test_only_a_projects_namespace_is_reserved),
+        cmocka_unit_test(test_personal_groups_keep_a_users_namespace),
         cmocka_unit_test(test_nothing_starts_for_a_removed_guest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ids are first come, first served. A member takes a new id only if nothing of another user is in
-// its top-level group, or has its name in the DNS. A top-level group with a project's namespace as
-// its name is kept for that project.
+// its top-level group, or has its name in the DNS. A top-level group with an owner's namespace as
+// its name is kept for that owner (model/project.h).
 
 #include "marathon/apps/rest_rights.h"
 

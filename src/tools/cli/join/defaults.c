@@ -53,6 +53,9 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "auto_mem_limit", "4GB",
      .effect = "A Compose service without a memory limit reserves 128MB, and may use up to 4GB, "
                "unless its owner has a limit on memory. A role's quota counts only the 128MB."},
+    {"marathon", "personal_groups", "true",
+     .effect = "A member can no longer take the group /ann, or a volume name such as ann.data, if "
+               "ann is another user. She keeps the groups and volumes that she has."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",
