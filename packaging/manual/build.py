@@ -19,13 +19,15 @@ import sys
 from pathlib import Path
 
 import reference
+import sections
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 DOCS = ROOT / "docs"
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^):#\s]+)(?:#[^)\s]*)?\)")
-# The Debian packages whose scripts and styles Sphinx copies into the site.
-BUNDLED = ["sphinx-common", "furo", "libjs-jquery", "libjs-underscore", "node-normalize.css"]
+# The Debian packages whose scripts and styles are copied into the site.
+BUNDLED = ["sphinx-common", "furo", "libjs-jquery", "libjs-underscore", "node-normalize.css", "libjs-lunr"]
+LUNR = Path("/usr/share/javascript/lunr/lunr.min.js")
 
 
 def adapt_links(page: str, text: str) -> str:
@@ -41,11 +43,11 @@ def adapt_links(page: str, text: str) -> str:
 def add_navigation(contents: str, pages: list[str]) -> str:
     """Makes the sidebar from the lists of docs/index.md. A page that no list has goes last in its directory's section."""
     unplaced = list(pages)
-    sections = {section.partition("\n")[0]: re.findall(r"^- \[[^]]+\]\(([\w/-]+\.md)\)", section, re.M)
-                for section in contents.split("\n## ")[1:]}
-    for listed in sections.values():
+    lists = {section.partition("\n")[0]: re.findall(r"^- \[[^]]+\]\(([\w/-]+\.md)\)", section, re.M)
+             for section in contents.split("\n## ")[1:]}
+    for listed in lists.values():
         unplaced = [page for page in unplaced if page not in listed]
-    for caption, listed in sections.items():
+    for caption, listed in lists.items():
         others = [page for page in unplaced if listed and posixpath.dirname(page) == posixpath.dirname(listed[0])]
         contents += reference.toctree(listed + others, ":hidden:", ":caption: " + caption)
     return contents
@@ -95,6 +97,8 @@ def run_sphinx(sources: dict[str, bytes], work: Path, site: Path) -> None:
     (work / "warnings").write_text(done.stdout.replace(f"{work}/", ""), "utf-8")
     move_inline_scripts(work / "html")
     bundle_theme(work / "html/_static")
+    sections.write_index(work / "html")
+    shutil.copy(LUNR, work / "html/_static")
     for package in BUNDLED:
         notice = Path("/usr/share/doc", package, "copyright")
         if notice.exists():
@@ -107,7 +111,7 @@ def run_sphinx(sources: dict[str, bytes], work: Path, site: Path) -> None:
 def update(build: Path, prefix: Path, site: Path) -> str:
     """Brings the site up to date, and returns Sphinx's warnings."""
     sources = collect_sources(prefix)
-    settings = [path.read_bytes() for path in sorted(HERE.iterdir()) if path.is_file()]
+    settings = [path.read_bytes() for path in sorted([*HERE.iterdir(), *HERE.glob("templates/*")]) if path.is_file()]
     work = build / "manual"
     stamp = work / hashlib.sha256(repr((sources, settings)).encode()).hexdigest()
     with open(build / "manual.lock", "a", encoding="utf-8") as lock:
@@ -127,8 +131,8 @@ def main() -> int:
     parser.add_argument("--programs", metavar="PREFIX", type=Path, help="ask the programs of this installation instead")
     parser.add_argument("--optional", action="store_true", help="succeed despite warnings, and build nothing without Sphinx")
     arguments = parser.parse_args()
-    if not all(importlib.util.find_spec(module) for module in ("sphinx", "myst_parser", "furo")):
-        print("The manual's site is not built, because Sphinx, MyST or Furo is missing. `./dev docs` installs them.", file=sys.stderr)
+    if not LUNR.exists() or not all(importlib.util.find_spec(module) for module in ("sphinx", "myst_parser", "furo")):
+        print("The manual's site is not built, because Sphinx, MyST, Furo or lunr is missing. `./dev docs` installs them.", file=sys.stderr)
         return 0 if arguments.optional else 1
     build = arguments.build.resolve()
     site = build / "share/doc/meseta/html"

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sphinx's settings for the manual."""
 
-import os
-
 project = "Meseta"
 extensions = ["myst_parser"]
 myst_enable_extensions = ["deflist"]
@@ -13,9 +11,9 @@ smartquotes = False  # They would turn the two hyphens of a flag into a dash.
 html_theme = "furo"
 html_title = "Meseta manual"
 html_favicon = "../../web/assets/icon.svg"
-html_static_path = ["manual.css"]
+html_static_path = ["manual.css", "search.js"]
 html_css_files = ["manual.css"]
-html_search_scorer = os.path.join(os.path.dirname(__file__), "scorer.js")
+templates_path = ["templates"]
 html_copy_source = False
 html_show_copyright = False
 html_use_index = False

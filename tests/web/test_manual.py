@@ -27,6 +27,9 @@ SEARCHES = {
     "ingress": "services/load-balancer", "login node": "admin/cluster", "disk_nearly_full": "reference/problems",
     "gpu": "jobs/gpus", "interactive shell": "jobs/interactive", "cancel job": "jobs/cancel", "out of memory": "jobs/memory",
     "health check": "services/health-checks", "volume": "services/volumes", "secrets": "services/secrets", "rollback": "services/updates",
+    # The page lacks a word of these.
+    "job stuck pending": "jobs/pending", "limit gpus per user": "jobs/queue", "https custom domain": "services/load-balancer",
+    "postgres persistent volume": "services/volumes", "kuberntes": "packages/kubernetes",
 }
 
 
@@ -136,7 +139,7 @@ def test_the_search_finds_the_fields_words(site, master, pages):
     for words, wanted in SEARCHES.items():
         query = "?q=" + urllib.parse.quote(words)
         page.open(page.base + "docs/search.html" + query)
-        page.wait("location.search == '%s' && document.querySelector('.search-summary')?.innerText.includes('finished')" % query, words, 60)
+        page.wait("location.search == '%s' && document.querySelector('.search-summary')?.innerText.length > 0" % query, words, 60)
         first = page.run("[...document.querySelectorAll('ul.search > li > a')].slice(0, 3).map((a) => a.pathname)")
         if "/docs/%s.html" % wanted not in first:
             missed[words] = first
