@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the manual's pictures from a real cluster, in about four minutes: `.venv/bin/python -m pytest tests/web/pictures.py`.
+"""Makes the manual's pictures from real clusters, in about eight minutes: `.venv/bin/python -m pytest tests/web/pictures.py`.
 
 No test run collects this file, since it writes to docs/images.
 """
 
+import functools
 import json
 import os
 import time
 
 import looks
+from dashboard_command import Dashboard
 from group import Masters
 from harness import ROOT, wait_for
 from marathon_service import Marathon
@@ -36,6 +38,24 @@ def take(page, view, ready, name, height):
     page.picture(os.path.join(ROOT, "docs", "images", name + ".png"))
 
 
+def test_make_the_readmes_picture(cluster, secure, pages):
+    """Its jobs use the CPUs and the memory that they ask for, so the cluster is little larger than this machine."""
+    secure.start(masters=3, agents=3, services=True, people=("ann", "bob"), master_flags={"cluster": "lab"},
+                 agent_flags={"resources": "cpus:1;mem:2048;disk:10240"})
+    app = {**WEB, "cpus": 0.1, "instances": 1, "user": "ann"}
+    wait_for(lambda: secure.request("admin", "POST", "/v2/apps", app, to=secure.service).status in (201, 409), 60, "the app")
+    for user, count, seconds in ("ann", 3, 3000), ("bob", 4, SECONDS / 3), ("ann", 3, 3000), ("bob", 6, 3000):
+        work = "import time\ndata, end = b'x' * (280 << 20), time.time() + %d\nwhile time.time() < end: pass" % seconds
+        run = {"cmd": 'exec nice python3 -c "%s"' % work, "cpus": 0.2, "mem": 350, "disk": 1024, "user": user}
+        answer = secure.request(user, "POST", "/v1/runs", {"name": "fit", "array": "1-%d" % count, "run": run}, to=secure.service)
+        assert answer.status == 201, answer.text
+        time.sleep(SECONDS / 4)
+    dashboard = Dashboard(cluster, functools.partial(secure.popen, "admin"))
+    page = pages(dashboard, dashboard.link.partition(dashboard.address)[2])
+    page.wait("!!document.querySelector('#troubles.good')", timeout=120)
+    take(page, "#/", "document.querySelectorAll('.measured a').length == 2", "dashboard", 700)
+
+
 def test_make_the_pictures(cluster, pages):
     masters = Masters(cluster, [{"cluster": "lab"}] * 3)
     leader = masters.wait_whole()
@@ -50,7 +70,6 @@ def test_make_the_pictures(cluster, pages):
         time.sleep(SECONDS / len(RUNS))
     page = pages(leader)
     page.masters.append(marathon.address)
-    take(page, "#/", "!!document.querySelector('#troubles.good') && document.querySelectorAll('.measured a').length == 2", "dashboard", 700)
     submit(marathon, *RUNS[-1])
     masters.others(leader)[0].kill()
     time.sleep(SECONDS / len(RUNS))
