@@ -260,6 +260,9 @@ static const char *find_loose_limit(const struct run *run)
         const Mesos__V1__ContainerInfo *container = run->tasks[i]->container;
         if (container != NULL && container->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER)
             continue; // the Docker engine enforces them
+        // A limit only raises the request, which such an agent does not enforce either.
+        if (container != NULL && container->oci != NULL)
+            continue;
         struct hard_limits limits = hard_limits_of_task(run->tasks[i]);
         if (limits.cpus != HARD_LIMIT_UNSET && !options->limits_cpus) {
             return "CPU limits can only be set on tasks launched in Mesos containers when the "
