@@ -209,6 +209,30 @@ static void test_an_app_stops_only_for_an_image_that_exists(void **state)
     }
 }
 
+static void test_a_limit_on_gpus_stops_an_app_only_after_the_pull(void **state)
+{
+    (void)state;
+#define ON_A_GPU(tag)                                                                              \
+    "{'id':'/g','gpus':1,'container':{'runtime':'oci','docker':{'image':'x:" tag "'}}}"
+    struct world w;
+    begin(&w, 0);
+    w.options.has_gpus = true;
+    world_crash(&w);
+    world_add_agent_as(&w, "cpus:8;mem:8192;gpus:2;ports:[31000-31009]",
+                       "mesos_oci:yes;mesos_bridge:yes");
+    change(&w, "zoe", "PUT", "/v1/queue/users/*", "{'maxGpus':1}");
+    change(&w, "ann", "POST", "/v2/apps", ON_A_GPU("1"));
+    change(&w, "ann", "PUT", "/v2/apps/g", ON_A_GPU("2"));
+    assert_false(w.tasks[0].is_killed);
+    assert_int_equal(w.task_count, 2);
+    w.tasks[1].digest = FORMAT(&w, "sha256:%064d", 2);
+    world_end_task(&w, &w.tasks[1], MESOS__V1__TASK_STATE__TASK_FINISHED);
+    world_pass(&w, 30);
+    assert_true(w.tasks[0].is_killed);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    close_cluster(&w);
+}
+
 static void test_a_full_cluster_updates_without_a_pull(void **state)
 {
     (void)state;
@@ -249,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_a_stacks_image_gets_no_address_of_the_node),
         cmocka_unit_test(test_an_owner_has_a_hundred_ports),
         cmocka_unit_test(test_an_app_stops_only_for_an_image_that_exists),
+        cmocka_unit_test(test_a_limit_on_gpus_stops_an_app_only_after_the_pull),
         cmocka_unit_test(test_a_full_cluster_updates_without_a_pull),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
+#include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/scheduler/placing.h"
 #include "model/resources.h"
@@ -22,9 +23,10 @@ enum {
 static const struct instance *find_endangered(const struct app *app)
 {
     const struct version *next = &app->current;
+    bool starts_first = next->spec.maximum_over > 0 && next->spec.minimum_health >= 1;
     if (deployed(app)->plan != PLAN_RESTART || !runtime_is_oci(next->definition->container) ||
         next->spec.is_daemon || next->spec.instances == 0 ||
-        (next->spec.maximum_over > 0 && next->spec.minimum_health >= 1))
+        (starts_first && !app_lacks_extra_gpus(app)))
         return NULL;
     if (app_digest(app, next->configured_at) != NULL ||
         deployed(app)->unpulled == next->configured_at)
