@@ -106,9 +106,8 @@ static void read_mounts(struct arena *arena, const Marathon__App *app, struct sp
             continue;
         if (spec->mounts == NULL)
             spec->mounts = arena_calloc(arena, app->container->n_volumes, sizeof(*spec->mounts));
-        spec->mounts[spec->mount_count++] =
-            (struct spec_mount){one->volume, one->has_size ? one->size : VOLUME_SIZE_DEFAULT,
-                                one->n_beside, one->beside};
+        spec->mounts[spec->mount_count++] = (struct spec_mount){
+            one->volume, one->has_size ? one->size : 0, one->n_beside, one->beside};
     }
 }
 

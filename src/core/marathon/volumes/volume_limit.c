@@ -67,7 +67,8 @@ const char *volumes_tell_limit(const struct marathon *m, const char *user, struc
     const char *rule = limit >= 0 ? arena_printf(arena, "%lld MB in all", (long long)limit)
                                   : "half of a node's disk";
     return arena_printf(arena,
-                        "volumes of '%s' may have %s, with their copies. Remove some, or ask an "
+                        "volumes of '%s' may have %s, with their copies. Give a smaller size "
+                        "(x-size in Compose), remove a volume, or ask an "
                         "admin for `mesos queue user %s --max-volume-disk=SIZE`",
                         user, rule, user);
 }
@@ -77,7 +78,10 @@ bool volumes_check_limit(struct rest_call *c, const char *user, const struct nod
 {
     user = asker_choose_owner(c, user);
     int64_t left = asker_is_member(c) ? volumes_find_allowance(c->marathon, user, node) : INT64_MAX;
-    return more <= left ||
-           asker_refuse(c, "reserve %lld MB more, but only %lld MB. The %s", (long long)more,
-                        (long long)left, volumes_tell_limit(c->marathon, user, c->arena));
+    if (more > left)
+        marathon_answer_error(
+            c->answer, 403,
+            "That needs %lld MB more for volumes, but only %lld MB are left. The %s",
+            (long long)more, (long long)left, volumes_tell_limit(c->marathon, user, c->arena));
+    return more <= left;
 }

@@ -13,6 +13,16 @@ static const struct volume *find(const struct marathon *m, const char *name)
     return map_get(&m->volumes->by_name, name);
 }
 
+// A member has half of a node's disk, so ten such volumes fit on any node.
+int64_t volumes_choose_size(const struct marathon *m, int64_t given)
+{
+    enum { SHARES = 20 };
+    int64_t share = m->volumes->smallest_disk / SHARES;
+    if (given > 0)
+        return given;
+    return share > 0 && share < VOLUME_SIZE_DEFAULT ? share : VOLUME_SIZE_DEFAULT;
+}
+
 // ---- definitions ----
 
 static bool check_owner(struct rest_call *c, const char *id, const char *user,
@@ -70,7 +80,7 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
             return false;
         }
         if (v == NULL) {
-            lacking += entry->has_size ? entry->size : VOLUME_SIZE_DEFAULT;
+            lacking += volumes_choose_size(c->marathon, entry->size);
             if (!volumes_check_role(c) || !volumes_check_count(c, user) ||
                 !volumes_check_namespace(c, user, entry->volume) ||
                 !volumes_check_limit(c, user, NULL, lacking))
@@ -133,7 +143,8 @@ double volumes_lacking_disk(const struct marathon *m, const struct spec *spec)
 {
     double sum = 0;
     for (size_t at = 0; at < spec->mount_count; at++)
-        sum += find(m, spec->mounts[at].name) == NULL ? (double)spec->mounts[at].size : 0;
+        if (find(m, spec->mounts[at].name) == NULL)
+            sum += (double)volumes_choose_size(m, spec->mounts[at].size);
     return sum;
 }
 

@@ -280,8 +280,9 @@ size_t volumes_create_lacking(struct marathon *m, const struct version *version,
     for (size_t at = 0; at < spec->mount_count; at++) {
         if (map_has(&m->volumes->by_name, spec->mounts[at].name))
             continue;
-        struct volume *v = volume_new(m, spec->mounts[at].name,
-                                      user != NULL ? user : m->options.user, spec->mounts[at].size);
+        struct volume *v =
+            volume_new(m, spec->mounts[at].name, user != NULL ? user : m->options.user,
+                       volumes_choose_size(m, spec->mounts[at].size));
         v->current = copy_plan(m, v, offer->agent_id->value, node_name_of_offer(offer), NULL);
         volume_keep(m, v);
         log_info("Creating the volume '%s' on %s", v->name, v->current->node);

@@ -68,6 +68,7 @@ struct volumes {
     struct map reservations; // the id in a copy's `reservation` -> how many copies have it
     struct map messages;     // id of an app's own volume -> the last `message` of its record
     uint64_t list_count;     // of the master's lists of agents that were looked at
+    int64_t smallest_disk;   // MB, among the nodes of the last list that have any; or 0
     bool is_touched;
     bool awaits_list;  // a launch does
     bool wants_offers; // for an operation
@@ -112,6 +113,8 @@ const char *volumes_tell_limit(const struct marathon *m, const char *user, struc
 // Returns false after it has refused a member so many more MB. `node` is as above.
 bool volumes_check_limit(struct rest_call *c, const char *user, const struct node *node,
                          int64_t more);
+// Returns the MB of a volume that a task creates. `given` is the size in its mount, or 0 for none.
+int64_t volumes_choose_size(const struct marathon *m, int64_t given);
 bool volumes_check_namespace(struct rest_call *c, const char *user, const char *name);
 
 // ---- volume_seen.c ----
