@@ -349,6 +349,7 @@ struct agent_executor *agent_executor_free(struct agent_executor *executor)
     mem_free(executor->user);
     mem_free(executor->pending_message);
     mem_free(executor->image_digest);
+    mem_free(executor->image_volumes);
     arena_free(executor->arena);
     executor->magic = 0;
     mem_free(executor);

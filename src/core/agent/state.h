@@ -123,7 +123,8 @@ struct agent_executor {
     struct map named_volumes; // as keys, the ids of those that it or such a task mounts
     bool is_pulling;          // its container waits for an image, so `timer` is not set
     char *image_digest;       // for its task's statuses (model/image_report.h); NULL: not known
-    bool has_image_check;     // likewise. Neither is checkpointed
+    char *image_volumes;      // likewise
+    bool has_image_check;     // likewise. None is checkpointed
     bool was_sent_task;
     bool was_told_to_end; // by SHUTDOWN
     bool is_recovering;   // recovered from a checkpoint; neither back nor gone yet

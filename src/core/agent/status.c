@@ -210,6 +210,8 @@ static void add_image_labels(const struct agent_executor *executor, Mesos__V1__T
 {
     if (executor->image_digest != NULL)
         add_label(s, IMAGE_DIGEST_LABEL, executor->image_digest, arena);
+    if (executor->image_volumes != NULL)
+        add_label(s, IMAGE_VOLUMES_LABEL, executor->image_volumes, arena);
     if (executor->has_image_check)
         add_label(s, IMAGE_CHECK_LABEL, "true", arena);
 }
@@ -223,6 +225,8 @@ void agent_container_image(struct agent *agent, const char *container_id,
     const struct agent_task *task = LIST_ENTRY(executor->queued.next, struct agent_task, link);
     mem_free(executor->image_digest);
     executor->image_digest = mem_strdup(report->digest);
+    if (executor->image_volumes == NULL)
+        executor->image_volumes = mem_strdup(report->volumes);
     executor->has_image_check = report->has_health_check && image_check_is_wanted(task->info);
     if (report->progress == NULL || agent->state != AGENT_REGISTERED)
         return;

@@ -15,6 +15,7 @@
 
 #define IMAGE_DIGEST_LABEL "meseta_image_digest"      // NAME@DIGEST names exactly this image
 #define IMAGE_CHECK_LABEL "meseta_image_health_check" // the executor runs the image's HEALTHCHECK
+#define IMAGE_VOLUMES_LABEL "meseta_image_volumes"    // the path of each VOLUME, one in a line
 // With this variable and value, the executor leaves the image's HEALTHCHECK out.
 #define IMAGE_CHECK_VARIABLE "MESOS_IMAGE_HEALTHCHECK"
 #define IMAGE_CHECK_NONE "none"
@@ -23,13 +24,14 @@
 // tag.
 #define IMAGE_FALLBACK_VARIABLE "MESOS_IMAGE_FALLBACK"
 
-enum { IMAGE_DIGEST_SIZE = sizeof("sha256:") + 64 };
+enum { IMAGE_DIGEST_SIZE = sizeof("sha256:") + 64, IMAGE_VOLUMES_SIZE_MAX = 2048 };
 
 // From the containerizer to the agent.
 struct image_report {
     const char *digest;    // NULL: not known yet
     const char *progress;  // "" when the pull has just ended; NULL: there was no pull
     bool has_health_check; // only known at the end
+    const char *volumes;   // likewise, for IMAGE_VOLUMES_LABEL; NULL: none
 };
 
 static inline bool image_is_digest(const char *text)

@@ -132,6 +132,15 @@ static void on_progress(struct image_wait *wait, const char *digest, const char 
     report(container, &(struct image_report){.digest = digest, .progress = text});
 }
 
+static const char *list_volumes(const Meseta__ImageRuntime *runtime, struct arena *arena)
+{
+    AUTO_BUF struct buf lines = BUF_INIT;
+    for (size_t i = 0; i < runtime->n_volumes; i++)
+        if (lines.size + strlen(runtime->volumes[i]->key) < IMAGE_VOLUMES_SIZE_MAX)
+            buf_printf(&lines, "%s\n", runtime->volumes[i]->key);
+    return lines.size > 0 ? arena_strdup(arena, lines.data) : NULL;
+}
+
 // Returns false if that has failed the container. By Mesos' rules, any image is tried.
 static bool take_image(struct container *container, struct container_image *one,
                        struct image *image, bool was_pulled)
@@ -143,10 +152,12 @@ static bool take_image(struct container *container, struct container_image *one,
         container_fail(container, "The image '%s' %s", one->wanted->docker->name, image->misfit);
         return false;
     }
-    bool has_check = oci_health_check(image->runtime, container->spec->arena) != NULL;
+    struct arena *arena = container->spec->arena;
+    bool has_check = oci_health_check(image->runtime, arena) != NULL;
     report(container, &(struct image_report){.digest = image->digest,
                                              .progress = was_pulled ? "" : NULL,
-                                             .has_health_check = has_check});
+                                             .has_health_check = has_check,
+                                             .volumes = list_volumes(image->runtime, arena)});
     return true;
 }
 

@@ -57,6 +57,33 @@ static void warn_of_relative(struct rest_call *c, const Marathon__App *app,
                   app->id, inner, host, inner);
 }
 
+// ---- an image's VOLUME without a mount ----
+
+static bool is_mounted(struct arena *arena, const Marathon__App *app, const char *path)
+{
+    WIRE_FOREACH (app->container, volumes, one)
+        if (is_within(arena, path, one->container_path))
+            return true;
+    return false;
+}
+
+void warn_of_image_volumes(struct rest_call *c, const Marathon__App *app, const char *lines)
+{
+    if (app->run_once != NULL)
+        return; // a step often has the image of a database, for its client
+    for (char *rest = arena_strdup(c->arena, lines); rest != NULL;) {
+        const char *path =
+            volume_path_clean(c->arena, arena_printf(c->arena, "/%s", strsep(&rest, "\n")));
+        if (strcmp(path, "/") != 0 && !is_temporary(c->arena, path) &&
+            !is_mounted(c->arena, app, path))
+            rest_warn(
+                c,
+                "%s: the data in its image's VOLUME %.200s is lost at each restart or update. "
+                "To keep future data, add that path to the service's 'volumes'",
+                app->id, path);
+    }
+}
+
 // ---- a persistent volume that an image's program does not find ----
 
 // Returns whether the text, which may be NULL, has a path into the sandbox or the volume's name as

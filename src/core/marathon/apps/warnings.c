@@ -15,6 +15,7 @@
 #include "marathon/apps/rest_rights.h"
 #include "marathon/apps/volume_warnings.h"
 #include "marathon/definition/maker.h"
+#include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
 #include "marathon/scheduler/sticky.h"
@@ -425,6 +426,7 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
     warn_of_volume_paths(c, app->current.definition);
+    warn_of_image_volumes(c, app->current.definition, app_image_volumes(app));
     WIRE_FOREACH (app->current.definition, dependencies, one)
         warn_of_dependency(c, app->id, one);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored form is a list of {"configured", "digest"}, the oldest first.
+// The stored form is a list of {"configured", "digest", "volumes"}, the oldest first.
 
 #include "marathon/instances/digests.h"
 
@@ -16,16 +16,42 @@ enum { PROGRESS_SIZE_MAX = 400 };
 struct resolved_tag {
     int64_t configured_at;
     char digest[IMAGE_DIGEST_SIZE];
+    char *volumes; // IMAGE_VOLUMES_LABEL, only for a stack's service; may be NULL
 };
 
 // ---- an app's digests ----
 
-const char *app_digest(const struct app *app, int64_t configured_at)
+static struct resolved_tag *find_tag(const struct app *app, int64_t configured_at)
 {
     for (size_t at = app->digest_count; at-- > 0;)
         if (app->digests[at].configured_at == configured_at)
-            return app->digests[at].digest;
+            return &app->digests[at];
     return NULL;
+}
+
+const char *app_digest(const struct app *app, int64_t configured_at)
+{
+    const struct resolved_tag *tag = find_tag(app, configured_at);
+    return tag != NULL ? tag->digest : NULL;
+}
+
+const char *app_image_volumes(const struct app *app)
+{
+    const struct resolved_tag *tag = find_tag(app, app->current.configured_at);
+    if (tag == NULL && app->digest_count > 0)
+        tag = &app->digests[app->digest_count - 1];
+    return tag != NULL ? tag->volumes : NULL;
+}
+
+// Returns whether they are new. `volumes` may be NULL.
+static bool note_volumes(struct app *app, int64_t configured_at, const char *volumes)
+{
+    struct resolved_tag *tag = find_tag(app, configured_at);
+    if (tag == NULL || tag->volumes != NULL || volumes == NULL ||
+        strlen(volumes) > IMAGE_VOLUMES_SIZE_MAX)
+        return false;
+    tag->volumes = mem_strdup(volumes);
+    return true;
 }
 
 void app_load_digest(struct app *app, int64_t configured_at, const char *digest)
@@ -34,7 +60,7 @@ void app_load_digest(struct app *app, int64_t configured_at, const char *digest)
         return;
     app->digests = mem_realloc_array(app->digests, app->digest_count + 1, sizeof(*app->digests));
     struct resolved_tag *added = &app->digests[app->digest_count++];
-    added->configured_at = configured_at;
+    *added = (struct resolved_tag){.configured_at = configured_at};
     memcpy(added->digest, digest, IMAGE_DIGEST_SIZE);
 }
 
@@ -55,6 +81,7 @@ static void drop_unused(struct app *app)
     for (size_t at = 0; at < app->digest_count; at++) {
         if (is_in_use(app, app->digests[at].configured_at))
             continue;
+        mem_free(app->digests[at].volumes);
         memmove(app->digests + at, app->digests + at + 1,
                 (--app->digest_count - at) * sizeof(*app->digests));
         return;
@@ -76,6 +103,8 @@ void digests_free(struct app *app)
 {
     if (app->digest_count > 0 && app->owner->keep_digest == NULL)
         marathon_keep(app->marathon, &stored_digests, app->id); // deletes its key
+    for (size_t at = 0; at < app->digest_count; at++)
+        mem_free(app->digests[at].volumes);
     mem_free(app->digests);
 }
 
@@ -153,11 +182,16 @@ bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status
     if (known == NULL) {
         app_set_digest(app, i->configured_at, told);
         queue_want_offers(i->marathon);
+    }
+    if (known == NULL || strcmp(told, known) == 0) {
+        if (definition_is_of_stack(app->current.definition) &&
+            note_volumes(app, i->configured_at, image_report_label(status, IMAGE_VOLUMES_LABEL)))
+            marathon_keep(app->marathon, &stored_digests, app->id);
         return false;
     }
     bool is_launching = status->state == TASK(STAGING) || status->state == TASK(STARTING) ||
                         status->state == TASK(RUNNING);
-    return is_launching && i->started_at == 0 && !i->is_killing && strcmp(told, known) != 0;
+    return is_launching && i->started_at == 0 && !i->is_killing;
 }
 
 // That takes a push, while the ranks of one job resolve the tag, or an agent that was cut off.
@@ -194,6 +228,7 @@ static char *write_digests(const struct marathon *m, const char *id)
         json_object_open(&w);
         JSON_KEY_I64(&w, "configured", app->digests[at].configured_at);
         JSON_KEY_STRING(&w, "digest", app->digests[at].digest);
+        DOC_KEY_OPTIONAL(&w, "volumes", app->digests[at].volumes);
         json_object_close(&w);
     }
     json_array_close(&w);
@@ -207,8 +242,11 @@ static int read_digests(struct marathon *m, const struct stored_record *record, 
     struct app *app = fleet_find_app(m, record->id);
     if (app == NULL)
         return 0;
-    JSON_TREE_FOREACH (record->json, one)
-        app_load_digest(app, json_tree_integer(one, "configured"), json_tree_text(one, "digest"));
+    JSON_TREE_FOREACH (record->json, one) {
+        int64_t configured_at = json_tree_integer(one, "configured");
+        app_load_digest(app, configured_at, json_tree_text(one, "digest"));
+        note_volumes(app, configured_at, json_tree_get(one, "volumes")->text);
+    }
     return 0;
 }
 

@@ -16,6 +16,8 @@ const char *app_digest(const struct app *app, int64_t configured_at); // NULL: n
 // Records a valid digest for a configuration that has none, and has it stored.
 void app_set_digest(struct app *app, int64_t configured_at, const char *digest);
 void app_load_digest(struct app *app, int64_t configured_at, const char *digest); // stores nothing
+// Returns the IMAGE_VOLUMES_LABEL of the newest image that is known, or NULL.
+const char *app_image_volumes(const struct app *app);
 void digests_free(struct app *app);
 
 // Whether the version's image has a tag, which no agent has resolved yet.

@@ -123,7 +123,7 @@ static void note_progress(struct fill *f)
     AUTO_FREE char *text = mem_printf("Copying its directory from %s: %" PRIu64 " MB",
                                       json_tree_text(source_of(f), "name"), f->bytes >> 20);
     agent_images_report(d, f->container_id,
-                        &(struct image_report){digest, text, e->has_image_check});
+                        &(struct image_report){digest, text, e->has_image_check, e->image_volumes});
 }
 
 static void on_drained(struct transfer *t)
