@@ -263,18 +263,20 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
 }
 
 // A user who has pushed an image expects it, but the same file must not restart anything.
-static void warn_of_kept_image(struct rest_call *c, const struct app *app,
-                               const struct change *change)
+static void warn_of_kept_images(struct rest_call *c, const struct change *changes, size_t count)
 {
-    const Marathon__Container *container = app->current.definition->container;
-    const char *digest = app_digest(app, app->current.configured_at);
-    if (change->type != PLAN_NONE || !change->is_written || digest == NULL ||
-        !runtime_has_tag(container))
-        return;
-    rest_warn(c,
-              "%s: its definition is unchanged, so it keeps the image that '%.200s' was at its "
-              "last deploy (%.19s). To run a newer push: mesos app restart %s",
-              app->id, container->docker->image, digest, app->id);
+    const char *id = NULL;
+    for (size_t i = 0; i < count; i++) {
+        const struct app *app = app_find(c->marathon, changes[i].id);
+        if (app == NULL || changes[i].type != PLAN_NONE)
+            return;
+        if (changes[i].is_written && runtime_has_tag(app->current.definition->container) &&
+            app_digest(app, app->current.configured_at) != NULL)
+            id = id == NULL ? app->id : "APP";
+    }
+    if (id != NULL)
+        rest_warn(c, "An unchanged app keeps its image. To run a newer push: mesos app restart %s",
+                  id);
 }
 
 // For `autoMem`. The figures become part of the definition, so only a deploy changes them.
@@ -337,9 +339,9 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
             continue;
         event_api_post(c->marathon, c->request, app);
         warnings_keep_unknown(app, &changes[i]);
-        warn_of_kept_image(c, app, &changes[i]);
         warn_of_app(c, app);
     }
+    warn_of_kept_images(c, changes, count);
     event_group_change(c->marathon);
     return true;
 }
