@@ -528,6 +528,9 @@
       "The deployment of {0} is stuck, since an old instance does not end.",                       \
       "End that task's processes on its machine, or restart the machine.",                         \
       "mesos app info {0}")                                                                        \
+    K(STEP_FAILED, "step_failed", WARNING, "app", \
+      "The one-time step {0} has failed, so its deployment has stopped there.", \
+      "Fix the cause and deploy again, or roll back.", "mesos app logs {0}") \
     K(DEPLOYMENTS_FULL, "deployments_full", WARNING, "service",                                    \
       "{1} deployments are running, which is the most that may. Nobody can start another.",        \
       "Mend the apps whose deployments do not end. As a last resort, `mesos app delete` "          \

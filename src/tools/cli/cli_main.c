@@ -234,7 +234,7 @@ static const char *find_synonym(const char *line)
         {"mesos app remove", "app delete"},
         {"mesos app start", "app deploy"},
         {"mesos app stop", "app scale APP 0"},
-        {"mesos app up", "app deploy compose.yaml"},
+        {"mesos app up", "app deploy"},
         {"mesos app down", "app delete STACK"},
         {"mesos app ps", "app list"},
         {"mesos app config", "app check compose.yaml"},
@@ -270,7 +270,7 @@ static const char *guess_command(const struct parse *p, const char *line, const 
     const char *synonym = find_synonym(line);
     const char *others = p->group->name == NULL ? find_in_groups(arena, word) : NULL;
     if (p->group->name == NULL && words_have("compose docker-compose stack", word))
-        return "; `mesos app` takes Compose files. For up: `mesos app deploy compose.yaml --wait`. "
+        return "; `mesos app` takes Compose files. For up: `mesos app deploy --wait`. "
                "For ps, logs and down: `mesos app info`, `logs` and `delete`, with the stack's "
                "name";
     if (synonym != NULL)

@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -73,8 +74,9 @@ def make_lab(shared):
             lab.mesos("admin", "user", "add", who)
         node = lab.join("agent", address=netns.SUBNET + "1")
         node.start_door()
-        node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:16000", launcher=None, isolation=None,
-                         container_limits="cpus,mem,pids", docker_registry=save_images(shared.path("images"), plain={}),
+        images = save_images(shared.path("images"), plain={}, database={"Volumes": {"/data": {}, "/var/db/": {}}})
+        node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:2000", launcher=None, isolation=None,
+                         container_limits="mem,pids", docker_registry=images,  # as on a node without the CPU controller
                          launcher_dir=imaged.find_programs(shared))
         lab.wait_for_roster()
         yield lab
@@ -119,7 +121,7 @@ def test_the_life_of_a_stack(lab):
     first = tasks()
     deploy(lab, "ann")
     assert "migrating to 1" in lab.mesos("ann", "app", "logs", "shop/migrate")
-    assert "| serving 1" in lab.mesos("ann", "app", "logs", "shop")
+    assert "| serving 1" in lab.mesos("ann", "app", "logs", "shop", "--tail", "3")
 
     write(lab, "ann", {".env": "RELEASE=bad", "site/sub/page": "new\n"})
     preview = deploy(lab, "ann", "--dry-run")
@@ -127,6 +129,7 @@ def test_the_life_of_a_stack(lab):
     assert "secret set" not in preview
     assert "| migrating to bad" in deploy(lab, "ann", status=1)
     assert "failed" in lab.mesos("ann", "app", "info", "shop")
+    harness.wait_for(lambda: "step /ann/shop/migrate has failed" in lab.run("ann", "mesos", "status").stdout, 60, "the problem")
     assert tasks() == first
 
     write(lab, "ann", {".env": "RELEASE=2"})
@@ -140,6 +143,25 @@ def test_the_life_of_a_stack(lab):
         assert f"{who}.shop_state" in lab.mesos(who, "app", "delete", "shop", "--yes", "--wait")
     assert "ann.shop_state" in lab.mesos("ann", "volume", "list")
     assert "compose.shop" not in lab.mesos("ann", "secret", "list")
+
+
+def test_a_service_without_a_node_fails_the_wait(lab):
+    def deploy_service(keys):
+        write(lab, "bob", {"compose.yaml": "services: {web: {image: plain, init: true, command: sleep 1000, " + keys + "}}"})
+        return deploy(lab, "bob", "--stack=large", "--watch=1", status=1)
+
+    assert "the largest agent has 8000. Nothing was changed" in deploy_service("mem_limit: 9g")
+    for _ in "new", "unchanged":
+        assert "1 instance finds no place: too little memory is free" in deploy_service("mem_limit: 5g, scale: 2")
+    lab.mesos("bob", "app", "delete", "large", "--yes", "--wait")
+
+
+def test_an_images_volume_without_a_mount_is_reported(lab):
+    write(lab, "bob", {"compose.yaml": "services: {db: {image: database, init: true, command: sleep 1000, volumes: [/data]}}"})
+    for words in ["deploy", "--stack=bare", "--wait"], ["info", "bare"]:
+        done = lab.run("bob", "mesos", "app", *words)
+        assert (done.returncode, re.findall(r"VOLUME (\S+) is lost", done.stderr)) == (0, ["/var/db"]), done.stderr
+    lab.mesos("bob", "app", "delete", "bare", "--yes", "--wait")
 
 
 def test_a_bind_mount_keeps_its_volume(lab):
@@ -188,7 +210,9 @@ def test_a_projects_service_that_exits_fails_the_wait(lab):
     lab.wait_for_roster()
     write(lab, "ann", {"compose.yaml": "services: {db: {image: plain, restart: always, command: echo address in use}}"})
     assert "| address in use" in deploy(lab, "ann", *flags, status=1)
-    assert "keeps failing" in deploy(lab, "ann", *flags, status=1)
+    again = deploy(lab, "ann", *flags, status=1)
+    assert "keeps failing" in again
+    assert "x-once" in again
     write(lab, "ann", {"compose.yaml": "services: {web: {image: plain, init: true, command: sleep 1000}}"})
     assert "lacks /team/staging/db" in deploy(lab, "ann", *flags, status=2)
     deploy(lab, "ann", *flags, "--yes")

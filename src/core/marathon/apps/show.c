@@ -366,8 +366,7 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     show_time(w, "lastUsedOfferAt", app->last_used_at);
     put_reasons("rejectSummaryLastOffers", app->last_offers, w);
     put_reasons("rejectSummaryLaunchAttempt", app->offers, w);
-    const char *lack = app_tell_limit(app);
-    lack = lack != NULL ? lack : watch_tell_lacking_runtime(app);
+    const char *lack = watch_tell_wait(app);
     if (lack != NULL)
         JSON_KEY_STRING(w, "message", lack);
     json_object_close(w);

@@ -11,6 +11,7 @@
 #include "marathon/agents/partitions.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
+#include "marathon/apps/once.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
@@ -246,7 +247,7 @@ static enum cause find_cause(const struct app *app, const struct look *look, int
     return mishaps->count > 1 ? of_mishaps : CAUSE_SLOW;
 }
 
-const char *watch_tell_lacking_runtime(const struct app *app)
+static const char *tell_lacking_runtime(const struct app *app)
 {
     if (app_awaits_digest(app, &app->current))
         return "it waits until another instance has found the image in its registry";
@@ -294,8 +295,8 @@ static const char *tell_lack(const struct app *app)
         if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
             return "the node of its volume is full or closed, or does not meet its constraints";
     }
-    if (watch_tell_lacking_runtime(app) != NULL)
-        return watch_tell_lacking_runtime(app);
+    if (tell_lacking_runtime(app) != NULL)
+        return tell_lacking_runtime(app);
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
     // The checks have an order. The offers that got furthest are the nearest to a fit.
@@ -309,6 +310,14 @@ static const char *tell_lack(const struct app *app)
             return texts[why];
     }
     return texts[app->offers[WHY_SCARCE] > 0 ? WHY_SCARCE : WHY_NOT];
+}
+
+const char *watch_tell_wait(const struct app *app)
+{
+    if (definition_is_of_stack(app->current.definition) && finds_no_room(app) &&
+        !app_is_delayed(app))
+        return tell_lack(app);
+    return app_tell_limit(app) != NULL ? app_tell_limit(app) : tell_lacking_runtime(app);
 }
 
 static const char *tell_detail(const struct app *app, enum cause cause)
@@ -536,6 +545,8 @@ static void examine(struct findings *f, struct app *app)
     enum trouble_kind barred = look.ready > 0 ? TROUBLE_APP_BARRED : TROUBLE_APP_DOWN_BARRED;
     if (app->scheduled_count > 0 && !queue_has_only_spare(app) && app_is_barred(app))
         raise_about(f, app, (struct trouble){.kind = barred}, 0);
+    else if (is_deployed(app) && once_state(app) == ONCE_FAILED)
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_STEP_FAILED}, 0);
     else if (is_short)
         examine_shortage(f, app, &look);
     else

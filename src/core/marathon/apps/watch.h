@@ -38,5 +38,5 @@ struct watch {
 
 // Call for an end that counts against the app, before its back-off grows.
 void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status);
-// Returns what all agents of the last offers lacked for the runtime oci, or NULL.
-const char *watch_tell_lacking_runtime(const struct app *app);
+// Returns why the app waits in the queue, or NULL if the counts of its declined offers must tell.
+const char *watch_tell_wait(const struct app *app);

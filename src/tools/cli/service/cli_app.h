@@ -14,7 +14,8 @@ void cli_app_put_details(const struct json_tree *details, bool was_sent, struct 
 int cli_app_read_text(struct cli *cli, size_t size_max, const char **ret_text, struct error *err);
 bool cli_app_has_file(void); // cli_app_read_file or cli_job_read_file has read one
 bool cli_app_has_yaml(void); // and it is YAML
-// Prints a warning of the service. An unknown field of the file gets its line.
+// Prints a warning of the service. An unknown field of the file gets its line. A text is printed
+// only once.
 void cli_app_print_warning(struct cli *cli, const char *text);
 // Returns the line of the file's own id, or 0.
 unsigned cli_app_line_of_id(void);
@@ -162,7 +163,8 @@ void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
 struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
                                       const char *version);
 void cli_app_watch_end(struct app_watch *watch);
-// For an app that the deployment waits for. Fails if it is new, and keeps failing.
+// For an app that the deployment waits for. Fails if it is watched, and keeps failing, or is a
+// stack's service that finds no node.
 int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
                         struct error *err);
 // After the deployment: waits until all have run for a moment, or fails if one keeps failing.
@@ -173,8 +175,15 @@ int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *p
 
 // ---- waiting (cli_app_wait.c) ----
 
+// Returns why an instance finds no node, or NULL if none waits for a node.
+const char *cli_app_tell_wait(struct cli *cli, const struct app_view *view);
 // Puts an entry of the queue's `rejectSummaryLastOffers` into words.
 const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why);
+
+// ---- sizes (cli_app_warnings.c) ----
+
+// Fails if no connected node could hold an instance of one of the apps, even when idle.
+int cli_app_check_sizes(struct cli *cli, const struct json_tree *apps, struct error *err);
 
 // ---- states (cli_apps.c) ----
 

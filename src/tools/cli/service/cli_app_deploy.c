@@ -285,6 +285,11 @@ static int deploy_definitions(struct cli *cli, uint64_t patience, struct error *
 int cli_app_deploy(struct cli *cli, struct error *err)
 {
     static const struct cli_flag compose_flags[] = {CLI_COMPOSE_FLAGS};
+    static char here[] = ".", *default_words[] = {here, NULL};
+    if (cli->word_count == 0) {
+        cli->words = default_words;
+        cli->word_count = 1;
+    }
     const char *path = cli->words[0], *text = NULL;
     struct stat file;
     uint64_t patience;

@@ -185,6 +185,9 @@ static void tell(struct cli *cli, const struct app_view *view, const struct app_
                    "  The deployment keeps trying, also after Ctrl-C. Deploy a corrected file with "
                    "--force, or go back: mesos app rollback %s --force\n",
                    cli_clean(cli->arena, view->id));
+    if (cli_stack_has_app(view->shown) && strcmp(task->state, "TASK_FINISHED") == 0)
+        buf_puts(&out, "  A service restarts whenever it exits. If it should run only once, give "
+                       "it 'x-once: true'\n");
     fputs(out.data, stderr);
 }
 

@@ -160,7 +160,10 @@ static unsigned find_unknown_field(struct arena *arena, const char *warning)
 
 void cli_app_print_warning(struct cli *cli, const char *text)
 {
+    static struct map printed; // for the whole command
     AUTO_BUF struct buf out = BUF_INIT;
+    if (map_put(&printed, text, &printed) != NULL)
+        return;
     // The header of a refusal has all warnings in one text.
     for (const char *at = text; at != NULL;) {
         const char *end = strstr(at, "; ");

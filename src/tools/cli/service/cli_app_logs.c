@@ -429,7 +429,7 @@ int cli_app_logs(struct cli *cli, struct error *err)
 {
     struct reader r = {
         .cli = cli, .follows = cli_has_flag(cli, "follow"), .is_terminal = isatty(STDOUT_FILENO)};
-    const char *given = cli_flag_value(cli, "lines");
+    const char *given = cli_flag_value(cli, cli_has_flag(cli, "lines") ? "lines" : "tail");
     uint64_t lines = r.follows ? FOLLOW_LINES : ALL_LINES;
     struct app_view view;
     if (given != NULL && text_parse_u64(given, &lines, NULL) < 0)

@@ -145,6 +145,22 @@ static const struct json_tree *find_waiting(const struct json_tree *queue,
     return NULL;
 }
 
+const char *cli_app_tell_wait(struct cli *cli, const struct app_view *view)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_tree *queue;
+    struct error ignored; // the next look tells
+    if (cli_app_ask(cli, "GET", "/v2/queue", NULL, &queue, &ignored) != 0)
+        return NULL;
+    const struct json_tree *item = find_waiting(queue, view);
+    // The service gives its message once the offers have had time to arrive.
+    if (item == NULL || json_tree_number(item, "count") == 0 ||
+        !json_tree_has(json_tree_get(item, "processedOffersSummary"), "message"))
+        return NULL;
+    put_reasons(item, &text);
+    return arena_strdup(cli->arena, text.data);
+}
+
 // While new instances are not all there, the surplus is that of an update.
 static bool is_ending(const struct app_view *view, double running)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What `mesos app` warns of: the service's own warnings, and instances that no agent is large
-// enough for. That is no error, because a larger agent may still come.
+// enough for. Outside a stack that is no error, because a larger agent may still come.
 
 #include <stdio.h>
 #include <string.h>
@@ -175,6 +175,21 @@ static void walk(struct cli *cli, struct cluster *cluster, const struct json_tre
 void cli_app_warn_of_size(struct cli *cli, const struct json_tree *json)
 {
     walk(cli, &(struct cluster){0}, json);
+}
+
+int cli_app_check_sizes(struct cli *cli, const struct json_tree *apps, struct error *err)
+{
+    struct cluster cluster = {0};
+    JSON_TREE_FOREACH (apps, app) {
+        const char *lack =
+            number_or(app, "instances", 1) > 0 ? find_lack(cli, &cluster, app) : NULL;
+        if (lack != NULL)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "%s: %s. Nothing was changed. Correct the file, or add --force if "
+                             "such a node will come",
+                             json_tree_text(app, "id"), lack);
+    }
+    return 0;
 }
 
 void cli_app_put_size(struct cli *cli, const struct json_tree *app)

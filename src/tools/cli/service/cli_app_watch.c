@@ -6,6 +6,7 @@
 // A program that cannot be started at all holds its deployment, so failures count during that too.
 //
 // All services of a stack are watched, also in an update, and any exit of a service is a failure.
+// So is an instance that finds no node.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@ struct newcomer {
     const char *id;
     double since;      // when it was last seen to fail, or to be short of instances after that
     double failed_at;  // when its first failure was seen; 0: never
+    double blocked_at; // since when an instance finds no node; 0: all do
     struct map failed; // the ids of the tasks that have failed
     struct map counts; // an instance -> the number of its failures
     bool has_finished; // its program has ended well since the last failure
@@ -40,6 +42,7 @@ struct app_watch {
     struct newcomer *all;
     size_t count;
     double patience;
+    const char *id, *version; // of the change; `id` may be NULL
 };
 
 // Returns how long the instances must run, in seconds.
@@ -149,22 +152,58 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
     return has_kept_failing(n, view, most, patience);
 }
 
+// ---- a service without a node ----
+
+// A task that starts or ends may be what the others wait for.
+static bool may_be_blocked(const struct app_view *view)
+{
+    for (size_t i = 0; i < view->task_count; i++)
+        if (words_have("TASK_STAGING TASK_STARTING TASK_KILLING", view->tasks[i].state))
+            return false;
+    return view->ready < view->instances || view->task_count == 0;
+}
+
+static int check_placement(struct cli *cli, struct newcomer *n, const struct app_view *view,
+                           double patience, struct error *err)
+{
+    const char *why = cli_stack_has_app(view->shown) && may_be_blocked(view)
+                          ? cli_app_tell_wait(cli, view)
+                          : NULL;
+    if (why == NULL || n->blocked_at == 0)
+        n->blocked_at = why != NULL ? cli_now() : 0;
+    if (why == NULL || cli_now() - n->blocked_at < patience)
+        return 0;
+    cli_progress_hide();
+    fprintf(stderr, "%s: %s\n", cli_clean(cli->arena, view->id), why);
+    cli_stack_warn(cli, view);
+    return error_set(err, CLI_ERROR_FAILED,
+                     "%s finds no node, and starts as soon as a node can take it. Make room, or "
+                     "deploy a file that asks for less. `mesos node list` shows what is in use",
+                     view->id);
+}
+
 // ---- the watch ----
+
+static void add_newcomer(struct cli *cli, struct app_watch *watch, const char *id)
+{
+    struct newcomer *n = &watch->all[watch->count++];
+    n->id = id;
+    n->version = watch->version;
+    map_put(&watch->by_path, cli_app_path(cli, "", id, ""), n);
+}
 
 struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
                                       const char *version)
 {
     struct app_watch *watch = arena_calloc(cli->arena, 1, sizeof(*watch));
-    watch->patience = change->patience;
-    if (change->created == NULL)
-        return watch;
-    watch->all = arena_calloc(cli->arena, change->created->count + 1, sizeof(*watch->all));
-    JSON_TREE_FOREACH (change->created, one) {
-        struct newcomer *n = &watch->all[watch->count++];
-        n->id = one->text;
-        n->version = version;
-        map_put(&watch->by_path, cli_app_path(cli, "", n->id, ""), n);
-    }
+    size_t count = change->created != NULL ? change->created->count : 0;
+    watch->patience = change->patience > 0 ? change->patience : CLI_APP_PATIENCE_S;
+    watch->id = change->id;
+    watch->version = version;
+    watch->all = arena_calloc(cli->arena, count + 1, sizeof(*watch->all));
+    if (count > 0)
+        JSON_TREE_FOREACH (change->created, one)
+            add_newcomer(cli, watch, one->text);
     return watch;
 }
 
@@ -180,17 +219,21 @@ void cli_app_watch_end(struct app_watch *watch)
 int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
                         struct error *err)
 {
-    struct newcomer *n = map_get(&watch->by_path, cli_app_path(cli, "", view->id, ""));
     bool is_of_stack = cli_stack_has_app(view->shown);
+    if (is_of_stack && watch->count == 0 && view->instances > 0 &&
+        text_is_equal(watch->id, view->id))
+        add_newcomer(cli, watch, watch->id); // it is scaled, restarted or rolled back alone
+    struct newcomer *n = map_get(&watch->by_path, cli_app_path(cli, "", view->id, ""));
     if (strcmp(cli_app_once_state(view->shown), "failed") == 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "%s has failed, so the deployment has stopped there. Deploy again%s, or "
                          "roll back. For its output: mesos app logs %s",
                          view->id, is_of_stack ? "" : " with --force", view->id);
-    if (n == NULL || (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
+    if (n == NULL || view->finished != NULL ||
+        (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
         return 0;
     if (!has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
-        return 0;
+        return check_placement(cli, n, view, watch->patience, err);
     if (is_of_stack)
         return error_set(
             err, CLI_ERROR_FAILED,
@@ -213,7 +256,7 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
         return r;
     bool is_stopped = r != 0 || view.instances == 0;
-    n->is_settled = is_stopped && n->failed_at == 0;
+    n->is_settled = view.finished != NULL || (is_stopped && n->failed_at == 0);
     if (n->is_settled)
         return 0;
     *ret_is_over = is_stopped || judge(cli, n, &view, patience);
@@ -226,7 +269,11 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
             "it, until you deploy a corrected file or scale it to 0. For its output: "
             "mesos app logs --failed %s",
             view.id, view.id);
-    return 0;
+    if (n->is_settled && cli_stack_has_app(view.shown))
+        cli_stack_warn(cli, &view);
+    r = check_placement(cli, n, &view, patience, err);
+    *ret_is_over = r != 0;
+    return r;
 }
 
 static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
@@ -257,7 +304,7 @@ int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *er
     int r = cli_app_look_on(cli, look_at_newcomers, watch, err);
     bool is_down = false;
     for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++)
-        is_down = is_down || (n->failed_at != 0 && !n->is_settled);
+        is_down = is_down || ((n->failed_at != 0 || n->blocked_at != 0) && !n->is_settled);
     if (r == 0 || is_down)
         return r;
     // The deployment has finished, and nothing is known against it.

@@ -505,6 +505,7 @@ const struct cli_command cli_app_commands[] = {
                {'n', "lines", "NUMBER",
                 "Start with the last NUMBER lines of each file. Default: all, or 10 with --follow.",
                 NULL, 0},
+               {0, "tail", "NUMBER", "The same as --lines.", NULL, 0},
                {0, "stdout", NULL, "Print only standard output.", NULL, 0},
                {'e', "stderr", NULL, "Print only standard error.", NULL, 0},
                {0, "failed", NULL, "Print the output of the instance that failed last.", NULL, 0},
@@ -565,27 +566,28 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Create or update apps from a file.",
      .help =
          "FILE contains JSON or YAML: an app, a pod, a list of apps, or a group with its apps. "
-         "It may also be a Compose file, or its directory, which becomes a stack. Give a "
+         "It may also be a Compose file, or its directory, which becomes a stack. The default is "
+         "the current directory. Give a "
          "dash to read standard input. Omitted fields get their defaults. A group replaces the "
          "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
          "or if the file is YAML, the command asks first. With --wait, it prints the last lines of "
          "instances that fail. It fails if an instance of a new app has failed three times, and "
          "still fails after a minute.",
-     .words = {ONE("FILE", CLI_FILE)},
-     .flags =
-         {AT_SERVICE,
-          CLI_PROJECT_FLAG,
-          FORCE,
-          {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
-          {0, "no-restart", NULL, "Refuse the change if it would restart running instances.", NULL,
-           0},
-          UNTIL_DONE,
-          {0, "watch", "SECONDS",
-           "With --wait: how long a new app may keep failing. Default: 60. With 0, a new app is "
-           "done once it has started.",
-           NULL, 0},
-          CLI_COMPOSE_FLAGS,
-          YES},
+     .words = {OPTIONAL("FILE", CLI_FILE)},
+     .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
+               FORCE,
+               {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
+               {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
+                NULL, 0},
+               UNTIL_DONE,
+               {0, "watch", "SECONDS",
+                "With --wait: how long a new app may keep failing, or a stack's service find no "
+                "node. Default: 60. With 0, a new app is "
+                "done once it has started.",
+                NULL, 0},
+               CLI_COMPOSE_FLAGS,
+               YES},
      .examples = {{"app deploy web.yaml --dry-run", "check the file, and see the difference"},
                   {"app deploy web.yaml --wait", "wait until all instances are running"},
                   {"app deploy compose.yaml --stack=staging --env-file=staging.env",

@@ -21,6 +21,18 @@ static int64_t find_port(const struct json_tree *task, const struct json_tree *m
     return 0;
 }
 
+// The node does not report its reason, so this goes by the defaults of a cluster.
+static const char *explain_refusal(long long port)
+{
+    if (port == 80 || port == 443)
+        return "which is for the ingress; give the service a host name, by x-ingress in Compose";
+    if (port == 8080)
+        return "which is for mesos-marathon; choose another port, such as 8081";
+    if (port < 1024 || port > 9999)
+        return "which is in use, or not in the node's publishable_ports; try 1024 to 9999";
+    return "which was in use or closed; to ask again, deploy without the port, and then with it";
+}
+
 // Writes "80 at m1:8081". Returns false if no instance has the port.
 static bool describe(const struct json_tree *app, const struct json_tree *mapping, size_t index,
                      struct buf *out)
@@ -44,7 +56,7 @@ static bool describe(const struct json_tree *app, const struct json_tree *mappin
     }
     buf_puts(out, count > SHOWN_MAX ? ", ..." : "");
     if (is_elsewhere)
-        buf_printf(out, " (not at %lld, which the node uses or keeps from apps)", wanted);
+        buf_printf(out, " (not at %lld, %s)", wanted, explain_refusal(wanted));
     return count > 0 && inner > 0;
 }
 

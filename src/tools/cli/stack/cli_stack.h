@@ -48,6 +48,7 @@ struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stac
 
 // ---- stack_commands.c, stack_rollback.c ----
 
+void cli_stack_warn(struct cli *cli, const struct app_view *service); // prints its warnings
 int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err);
 // The tasks and failures of all services, for `mesos app logs`. Their names begin with the service.
 int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);

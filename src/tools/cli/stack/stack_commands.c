@@ -7,15 +7,30 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cli/cli_progress.h"
 #include "cli/ingress/cli_ingress.h"
 #include "cli/service/cli_ports.h"
 #include "cli/stack/cli_stack.h"
+
+void cli_stack_warn(struct cli *cli, const struct app_view *service)
+{
+    cli_progress_hide();
+    JSON_TREE_FOREACH (service->warnings, one)
+        if (one->text != NULL)
+            cli_app_print_warning(cli, one->text);
+}
 
 int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err)
 {
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, stack->apps);
         return 0;
+    }
+    JSON_TREE_FOREACH (stack->apps, app) {
+        struct app_view view;
+        struct error ignored; // it was deleted meanwhile
+        if (cli_app_view(cli, json_tree_text(app, "id"), &view, &ignored) == 0)
+            cli_stack_warn(cli, &view);
     }
     cli_field(cli, "Stack", stack->id);
     JSON_TREE_FOREACH (stack->apps, app) {

@@ -27,9 +27,7 @@ struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stac
 {
     struct json_tree *ids = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     JSON_TREE_FOREACH (next_apps, app)
-        if (!json_tree_has(app, "runOnce"))
-            json_tree_add(ids,
-                          json_tree_new(cli->arena, JSON_TREE_TEXT, json_tree_text(app, "id")));
+        json_tree_add(ids, json_tree_new(cli->arena, JSON_TREE_TEXT, json_tree_text(app, "id")));
     return (struct cli_change){
         .method = "PUT",
         .target = arena_printf(cli->arena, "/v2/groups?force=%s",
@@ -148,6 +146,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
         r = check_cluster(cli, &stack, file, err);
     if (r == 0 && !cli_has_flag(cli, "force"))
         r = check_binds(&stack, file, err);
+    if (r == 0 && !cli_has_flag(cli, "force"))
+        r = cli_app_check_sizes(cli, json_tree_get(file->group, "apps"), err);
     if (r != 0)
         return r;
     struct cli_change change =
