@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/start/tutorial.md, and the steps of the guides that were written for Apache Mesos, on bare machines."""
+"""The two tutorials, and the steps of the guides that were written for Apache Mesos, on bare machines."""
 
 import os
 
@@ -9,26 +9,23 @@ import disks
 import pages
 
 PAGE = "docs/start/tutorial.md"
+BY_HAND = "docs/mesos/tutorial.md"
 PROGRAM = "The program of a framework"
-
-
-def list_sections(reader, is_by_hand):
-    """Only those of the way by hand have numbers."""
-    return {step.section for step in reader.steps if step.section[0].isdigit() == is_by_hand}
 
 
 def test_the_secure_cluster(lab):
     lab.boot("debian")
-    reader = pages.Reader(lab, PAGE, user="ann", variants=["secure"])
-    reader.follow(*list_sections(reader, False))
+    pages.Reader(lab, PAGE, user="ann").follow()
 
 
 @pytest.mark.parametrize("variant", ["group", "zookeeper"])
 @pytest.mark.parametrize("release", disks.RELEASES)
 def test_the_tutorial(lab, release, variant):
     machine = lab.boot("debian", release, is_bare=True)
-    reader = pages.Reader(lab, PAGE, variants=[variant])
-    reader.follow(PROGRAM, *{section for section in list_sections(reader, True) if not section.startswith(("9.", "10."))})
+    reader = pages.Reader(lab, PAGE)
+    reader.follow(PROGRAM)
+    reader.turn_to(BY_HAND, [variant])
+    reader.follow(*{step.section for step in reader.steps if not step.section.startswith(("9.", "10."))})
     if variant == "zookeeper":
         machine.reboot()
         machine.wait("mesos app list | grep -E '^/web +running +2 +2 '", timeout=300)
@@ -69,4 +66,5 @@ def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
 
 
 def test_the_translation_has_the_same_commands():
-    assert [block[2:] for block in pages.read_blocks("docs/pt/tutorial.md")] == [block[2:] for block in pages.read_blocks(PAGE)]
+    for translation, page in ("docs/pt/tutorial.md", PAGE), ("docs/pt/tutorial-mesos.md", BY_HAND):
+        assert [block[2:] for block in pages.read_blocks(translation)] == [block[2:] for block in pages.read_blocks(page)]
