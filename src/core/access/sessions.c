@@ -83,12 +83,18 @@ static int check_limits(const struct access *a, const Meseta__Access__NewInvitat
 static int prepare_account(struct access *a, const Meseta__Access__NewInvitation *wish,
                            struct error *err)
 {
-    const Meseta__Roster__Roster__Account *former;
+    const Meseta__Roster__Roster__Account *former = access_get(a, ACCESS_ACCOUNTS, wish->name);
     Meseta__Access__NewAccount account = MESETA__ACCESS__NEW_ACCOUNT__INIT;
     account.name = wish->name;
     account.role = wish->role;
     if (text_starts_with(wish->name, ACCESS_GROUP_PREFIX))
         return error_set(err, -EINVAL, "An invitation is for one person, not for a group");
+    if (former != NULL && rank_from_role(former->role) == RANK_NONE && !wish->reuse)
+        return error_set(
+            err, -EEXIST,
+            "A removed account was called '%s'. A new guest gets the apps, volumes and secrets "
+            "that a guest of that name has left. Choose another name, or add --reuse",
+            wish->name);
     if (access_find_person(a, wish->name, &former, NULL) < 0)
         account.user = arena_printf(a->scratch, GUEST_PREFIX "%s", wish->name);
     else if (wish->role == NULL)

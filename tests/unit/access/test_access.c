@@ -693,7 +693,8 @@ static void test_sessions_end_with_what_they_rely_on(void **state)
     OK(invite("code", "'name':'carla'"));
     OK(redeem("code", "before-removal"));
     OK(access_remove_account(a, "carla", false, now, &err));
-    OK(invite("code", "'name':'carla'"));
+    REFUSED(invite("code", "'name':'carla'"), "--reuse");
+    OK(invite("code", "'name':'carla','reuse':true"));
     assert_false(is_signed_in("before-removal"));
     OK(redeem("code", "cookie"));
     OK(invite("kept-by-ops", "'name':'carla'"));
@@ -717,7 +718,7 @@ static void test_a_guest_or_login_inherits_no_projects_with_its_name(void **stat
     OK(access_change_project(a, parse(&meseta__access__project_change__descriptor, shop), &err));
     access_close_account(a, "ann");
     access_close_account(a, "bob");
-    OK(invite("code", "'name':'ann'"));
+    OK(invite("code", "'name':'ann','reuse':true"));
     OK(put_account("{'name':'bob','is_login':true,'user':'www'}"));
     assert_int_equal(roster_find_project(roster, "project:shop")->n_accounts, 0);
 }

@@ -375,6 +375,7 @@ const struct cli_command cli_user_commands[] = {
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {ROLE,
                {0, "project", "NAME", "Also add her to this project.", NULL, 0},
+               {0, "reuse", NULL, "Inherit what a removed guest of this name has left.", NULL, 0},
                {0, "ttl", "DURATION", "Let the link last this long. Default: 7days.", NULL, 0},
                {0, "session", "DURATION", "Keep her signed in this long. Default: 30days.", NULL,
                 0},

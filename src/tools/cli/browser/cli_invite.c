@@ -91,6 +91,7 @@ int cli_user_invite(struct cli *cli, struct error *err)
     wish.name = cli->words[0];
     wish.role = (char *)cli_flag_value(cli, "role");
     wish.url = (char *)cli_flag_value(cli, "url");
+    wish.has_reuse = wish.reuse = cli_has_flag(cli, "reuse");
     if (cli_has_flag(cli, "project") && text_is_equal(wish.role, "viewer"))
         return error_set(err, CLI_ERROR_USAGE,
                          "A viewer has no rights in a project: leave --project or --role out");
