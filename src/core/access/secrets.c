@@ -19,34 +19,37 @@ const Meseta__Access__Secret *access_find_secret(const struct access *a, const c
     return access_get(a, ACCESS_SECRETS, key);
 }
 
-struct secrets_use {
-    size_t count, size;
-};
-
-// Adds up the secrets of `owner`, or of everybody for NULL, without `except`.
-static struct secrets_use measure(const struct access *a, const char *owner,
-                                  const Meseta__Access__Secret *except)
+// Checks that the owner may have `count` more secrets, and `size` more bytes.
+static int check_room(const struct access *a, const char *owner, int64_t count, int64_t size,
+                      struct error *err)
 {
-    struct secrets_use use = {0};
+    int64_t count_left = CLUSTER_SECRETS_MAX, size_left = (int64_t)CLUSTER_SECRETS_MIB_MAX << 20;
+    int64_t own_count = 0, own_size = 0;
     MAP_FOREACH (&a->tables[ACCESS_SECRETS], entry) {
         const Meseta__Access__Secret *one = entry->value;
-        if (one != except && (owner == NULL || strcmp(one->owner, owner) == 0)) {
-            use.count++;
-            use.size += one->value.len;
+        if (strcmp(one->owner, owner) == 0) {
+            own_count++;
+            own_size += (int64_t)one->value.len;
+        } else {
+            count_left--;
+            size_left -= (int64_t)one->value.len;
         }
     }
-    return use;
-}
-
-static int check_room(struct secrets_use use, size_t size, const char *who, size_t count_max,
-                      size_t mib_max, struct error *err)
-{
-    if (use.count < count_max && use.size + size <= mib_max << 20)
+    int count_max = (int)(count_left / SECRETS_COUNT_SHARES);
+    int size_max = (int)(size_left / SECRETS_SIZE_SHARES);
+    if ((count == 0 || own_count + count <= count_max) &&
+        (size <= 0 || own_size + size <= size_max))
         return 0;
     return error_set(err, -EPERM,
-                     "%s may have %zu secrets, with %zu MiB in all. Make room with `mesos secret "
-                     "remove`",
-                     who, count_max, mib_max);
+                     "'%s' may have %d secrets, with %d KiB in all: that is its share of the "
+                     "cluster's free room. Make room with `mesos secret remove`",
+                     owner, count_max, size_max / 1024);
+}
+
+static bool has_value(const Meseta__Access__Secret *secret, ProtobufCBinaryData value)
+{
+    return secret->value.len == value.len &&
+           (value.len == 0 || memcmp(secret->value.data, value.data, value.len) == 0);
 }
 
 static bool is_owner(const char *owner)
@@ -68,14 +71,10 @@ int access_put_secret(struct access *a, const Meseta__Access__Secret *secret, st
         return error_set(err, -EINVAL, "A secret has at most %d KiB", STORED_SECRET_SIZE_MAX >> 10);
     AUTO_FREE char *key = make_key(secret->owner, secret->name);
     const Meseta__Access__Secret *former = access_get(a, ACCESS_SECRETS, key);
-    if (former != NULL && former->value.len == size &&
-        (size == 0 || memcmp(former->value.data, secret->value.data, size) == 0))
+    if (former != NULL && has_value(former, secret->value))
         return 1;
-    int r = check_room(measure(a, secret->owner, former), size, "A user or project",
-                       OWNER_SECRETS_MAX, OWNER_SECRETS_MIB_MAX, err);
-    if (r == 0)
-        r = check_room(measure(a, NULL, former), size, "The cluster", CLUSTER_SECRETS_MAX,
-                       CLUSTER_SECRETS_MIB_MAX, err);
+    int64_t growth = (int64_t)size - (former != NULL ? (int64_t)former->value.len : 0);
+    int r = check_room(a, secret->owner, former == NULL, growth, err);
     if (r == 0)
         access_put(a, ACCESS_SECRETS, key, &secret->base);
     return r;

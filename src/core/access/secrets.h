@@ -7,9 +7,11 @@
 
 #include "access/access.h"
 
+// An owner may take only a share of the room that the other owners leave. So there is always room
+// left for the next owner.
 enum {
-    OWNER_SECRETS_MAX = 1000,
-    OWNER_SECRETS_MIB_MAX = 16,
+    SECRETS_COUNT_SHARES = 50,
+    SECRETS_SIZE_SHARES = 8,
     CLUSTER_SECRETS_MAX = 50000,
     CLUSTER_SECRETS_MIB_MAX = 128, // A restore writes the whole registry as one batch.
 };

@@ -38,8 +38,8 @@ static void a_full_owner_can_replace_and_remove(void **state)
     (void)state;
     struct access *a = access_new();
     assert_int_equal(put(a, "ann", "s0", STORED_SECRET_SIZE_MAX + 1), -EINVAL);
-    assert_int_equal(fill(a, "ann", STORED_SECRET_SIZE_MAX), 2 * OWNER_SECRETS_MIB_MAX);
-    assert_int_equal(fill(a, "bob", 0), OWNER_SECRETS_MAX);
+    assert_int_equal(fill(a, "ann", STORED_SECRET_SIZE_MAX), 32);
+    assert_int_equal(fill(a, "bob", 0), 999);
     assert_int_equal(put(a, "bob", "s0", 0), 1);
     assert_int_equal(put(a, "bob", "s0", 7), 0);
     assert_int_equal(put(a, "bob", "more", 0), -EPERM);
@@ -47,6 +47,18 @@ static void a_full_owner_can_replace_and_remove(void **state)
     assert_int_equal(access_remove_secret(a, "bob", "s0", NULL), -ENOENT);
     assert_int_equal(put(a, "bob", "more", 0), 0);
     assert_int_equal(access_find_secret(a, "ann", "s0")->value.len, STORED_SECRET_SIZE_MAX);
+    access_free(a);
+}
+
+static void full_owners_leave_room_for_others(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    for (char owner[] = "a"; owner[0] <= 'j'; owner[0]++)
+        assert_true(fill(a, owner, STORED_SECRET_SIZE_MAX) > 0);
+    assert_int_equal(put(a, "ann", "key", STORED_SECRET_SIZE_MAX), 0);
+    assert_int_equal(put(a, "a", "more", 1), -EPERM);
+    assert_int_equal(put(a, "a", "s0", 7), 0); // although its share has shrunk
     access_free(a);
 }
 
@@ -95,6 +107,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_owner_can_replace_and_remove),
+        cmocka_unit_test(full_owners_leave_room_for_others),
         cmocka_unit_test(bad_names_are_refused),
         cmocka_unit_test(an_image_gets_only_its_registrys_login),
     };
