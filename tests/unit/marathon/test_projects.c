@@ -115,6 +115,17 @@ static void test_personal_groups_keep_a_users_namespace(void **state)
     close_cluster(&w);
 }
 
+static void test_a_guests_image_gets_the_runtime_oci(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    set_accounts(&w, "member", "project:@ci");
+    as(&w, "ci", "POST", "/v2/apps", "{'id':'/own'," IMAGE "}", 201, "oci");
+    as(&w, "ci", "POST", "/v1/jobs", "{'id':'x','run':{'cmd':'x'," IMAGE "}}", 201, "oci");
+    as(&w, "ci", "POST", "/v1/runs", "{'run':{'cmd':'x'," IMAGE "}}", 201, "");
+    close_cluster(&w);
+}
+
 static void test_nothing_starts_for_a_removed_guest(void **state)
 {
     struct world w;
@@ -136,6 +147,7 @@ int main(void)
         cmocka_unit_test(test_a_forgotten_project_takes_nothing_from_it),
         cmocka_unit_test(test_only_a_projects_namespace_is_reserved),
         cmocka_unit_test(test_personal_groups_keep_a_users_namespace),
+        cmocka_unit_test(test_a_guests_image_gets_the_runtime_oci),
         cmocka_unit_test(test_nothing_starts_for_a_removed_guest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

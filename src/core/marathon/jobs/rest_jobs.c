@@ -236,7 +236,7 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     if (definition != NULL)
         runtime_choose_for_run(p.arena, definition->run,
                                former != NULL ? former->definition->run : NULL,
-                               m->rules.prefers_oci && !is_saved(given));
+                               asker_prefers_oci(c->rest) && !is_saved(given));
     if (definition == NULL || !job_definition_normalize(m, &p, definition) ||
         !job_check_parents(m, definition, &p)) {
         rest_refuse(c->rest, &p);

@@ -258,7 +258,6 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
                            "cannot have 'maxLaunchDelay' or 'activeDeadlineSeconds': a submitted "
                            "run waits as long as it takes");
     run_choose_partition(m, p, given);
-    runtime_choose_for_run(p->arena, given->run, NULL, m->rules.prefers_oci);
     runtime_fit_run(p, given->run);
     run_check_qos(p, given);
     shape_complete(p->arena, &shape_submission, given);

@@ -145,8 +145,10 @@ void run_submit(struct rest_call *c)
     if (body == NULL)
         return;
     Marathon__Submission *given = shape_read(&p, &shape_submission, body, NULL);
-    if (p.details == NULL)
+    if (p.details == NULL) {
+        runtime_choose_for_run(c->arena, given->run, NULL, asker_prefers_oci(c));
         run_check(m, &p, given);
+    }
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL || !run_may_have_priority(c, given->priority, 0))
         return;

@@ -42,6 +42,11 @@ const char *asker_choose_owner(const struct rest_call *c, const char *named)
     return asker_is_member(c) && !asker_owns(c, named) ? c->request->user : named;
 }
 
+bool asker_prefers_oci(const struct rest_call *c)
+{
+    return c->marathon->rules.prefers_oci || owner_is_project(asker_member(c));
+}
+
 bool asker_check_project(struct rest_call *c, const char *user)
 {
     const struct roster *roster = c->marathon->options.roster;

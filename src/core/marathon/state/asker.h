@@ -16,6 +16,8 @@ bool request_is_by_owner(const struct marathon *m, const struct marathon_request
 // The owner by which a request is judged: `named`, or a member's own account if she does not own
 // that.
 const char *asker_choose_owner(const struct rest_call *c, const char *named);
+// Whether new work gets the runtime oci: by the setting, or since the asker has no Unix account.
+bool asker_prefers_oci(const struct rest_call *c);
 // These two return false after they have answered. If `user` is a project, it must exist, and the
 // asker must act for it.
 bool asker_check_project(struct rest_call *c, const char *user);
