@@ -109,6 +109,7 @@ ROWS = [
     ("node info", "{agent}", {"name": "a1"}), ("node label", "a1 rack=r7", {"labels": {"rack": "r7"}}),
     ("node drain", "a1 --keep-tasks", {"done": "drain"}), ("node resume", "a1", {"done": "resume"}),
     ("ingress renew", "a.test", "Nobody has"), ("ingress free", "a.test", "Nobody has"),
+    ("ingress give", "b.test --user=ann", {"done": "give"}),
     ("agent wake", "{agent}", "rest"), ("group accept-loss", "", "no loss to accept"),
     ("framework info", "marathon", {}), ("framework why", "marathon", None),
     ("agent drain", "{agent} --now", {}), ("agent gone", "{agent} --yes", {}), ("node remove", "a1 --yes", {"done": "removed"}),

@@ -88,7 +88,7 @@ static void test_a_host_name_has_one_owner(void **state)
     as(&w, "ann", "DELETE", "/v2/apps/web", "", 200, "");
     world_turn(&w, 5);
     world_crash(&w);
-    put(&w, "bob", "b", SHOP, 409, "mesos ingress free shop.test");
+    put(&w, "bob", "b", SHOP, 409, "mesos ingress give shop.test");
     as(&w, "bob", "DELETE", "/v2/ingress/shop.test", "", 403, "");
     as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 204, "");
 
@@ -105,6 +105,27 @@ static void test_a_host_name_has_one_owner(void **state)
     close_cluster(&w);
 }
 
+static void test_an_admin_gives_a_used_name_to_another_owner(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    exchange(&w, balancer(&w, 0), ISSUED);
+    as(&w, "bob", "PUT", "/v2/ingress/shop.test/owner/bob", "", 403, "");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/project:typo", "", 422, "no project");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/(dashboard)", "", 422, "a user");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop_test/owner/bob", "", 422, "DNS name");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/bob", "", 204, "");
+    world_store(&w);
+    world_crash(&w);
+    expect_json(&w, exchange(&w, balancer(&w, 0), ""),
+                "{'hosts':[{'owner':'bob','routes':[],'ordered':{'pem':null}}]}");
+    as(&w, "ann", "GET", "/v2/apps/web", "", 200, "has another owner");
+    put(&w, "ann", "again", SHOP, 409, "belongs to 'bob'");
+    as(&w, "ann", "PUT", "/v2/apps/web?force=true", "{'instances':0}", 200, "");
+    put(&w, "bob", "b", SHOP, 201, "");
+    close_cluster(&w);
+}
+
 static void test_the_dashboards_former_name_stays_reserved(void **state)
 {
     struct world w;
@@ -115,6 +136,7 @@ static void test_the_dashboards_former_name_stays_reserved(void **state)
     put(&w, "bob", "b", SHOP, 409, "belongs to '(dashboard)'");
     as(&w, "bob", "DELETE", "/v2/ingress/shop.test?force=true", "", 403, "");
     as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 409, "sessions");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/bob", "", 409, "the dashboard");
     as(&w, "zoe", "DELETE", "/v2/ingress/shop.test?force=true", "", 204, "");
     put(&w, "bob", "b", SHOP, 201, "");
     close_cluster(&w);
@@ -190,6 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_a_host_name_has_one_owner),
+        cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),
         cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),
         cmocka_unit_test(test_one_balancer_orders_with_backoff),
         cmocka_unit_test(test_keys_are_stored_and_go_only_to_balancers),

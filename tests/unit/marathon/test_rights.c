@@ -98,6 +98,7 @@ static const struct row {
     {"GET", "/v2/ingress", .who = PEOPLE},
     {"DELETE", "/v2/ingress/a.test", .who = MEMBERS, NULL, 404},
     {"POST", "/v2/ingress/a.test/renew", .who = MEMBERS, NULL, 404},
+    {"PUT", "/v2/ingress/b.test/owner/ann", .who = ADMIN, NULL, 204},
     {"GET", "/v2/rests", .who = PEOPLE},
     {"DELETE", "/v2/rests/a0", .who = ADMIN, NULL, 404},
     {"DELETE", "/v2/loss", .who = ADMIN, NULL, 404},

@@ -28,6 +28,7 @@ static const struct placeholder {
     {"agentId", "The whole id of an agent.", NULL, "5ed4c0c5-S0"},
     {"volume", "A volume's name, or the id of a copy.", NULL, "pgdata"},
     {"hostName", "A host name of the ingress.", NULL, "shop.example.com"},
+    {"owner", "A user's name, or project:NAME.", NULL, "ann"},
     {"jobId", "A job's id.", NULL, "report"},
     {"runId", "The id of a job's run.", NULL, "20260131103000Ab3dE"},
     {"scheduleId", "The id of a job's schedule.", NULL, "nightly"},

@@ -224,6 +224,9 @@ const struct route marathon_routes[] = {
                  "Frees a host name that no app names. For a former name of the dashboard, end its "
                  "sessions and add `force`.",
                  STATUS(204), .errors = "409", .obeys = "force"},
+                {"giveHostName", "PUT", "/v2/ingress/{hostName}/owner/{owner}",
+                 "Gives a host name to an owner. Other owners' routes to it are no longer served.",
+                 STATUS(204), .errors = "409 422"},
                 {"renewCertificate", "POST", "/v2/ingress/{hostName}/renew",
                  "Orders a new certificate now.", STATUS(202), .errors = "409 429"})},
 

@@ -42,8 +42,8 @@ static void note_unchanged(struct review *r, const struct host *host, const stru
 static bool refuse_owner(struct review *r, const char *id, const char *host, const char *owner)
 {
     marathon_answer_error(r->answer, 409,
-                          "%s: the host name '%s' belongs to '%s'. Choose another name. Once no "
-                          "app names it, its owner or an admin can run: mesos ingress free %s",
+                          "%s: the host name '%s' belongs to '%s'. Choose another name, or ask an "
+                          "admin for: mesos ingress give %s",
                           id, host, owner, host);
     return false;
 }

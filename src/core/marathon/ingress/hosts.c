@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A host name belongs to the first owner whose app names it. Its record, with the certificate,
-// outlasts that app by 30 days. A former name of the dashboard stays until an admin frees it, since
-// browsers would send their cookies to its next owner.
+// A host name belongs to the first owner whose app names it, unless an admin gives it to another
+// owner. Its record, with the certificate, outlasts that app by 30 days. A former name of the
+// dashboard stays until an admin frees it, since browsers would send their cookies to its next
+// owner.
 
 #include <errno.h>
 
@@ -130,6 +131,19 @@ void host_remove(struct marathon *m, struct host *host)
     host_keep(m, host);
     map_remove(&m->ingress->hosts, host->name);
     free_host(host);
+}
+
+void host_give(struct marathon *m, const char *name, const char *owner)
+{
+    struct host *host = map_get(&m->ingress->hosts, name);
+    if (host != NULL && strcmp(host->owner, owner) != 0)
+        host_remove(m, TAKE_PTR(host));
+    if (host == NULL)
+        host = add_host(m, name, owner);
+    host->is_exclusive = true;
+    host->unused_since = 0;
+    host_keep(m, host);
+    ingress_follow_apps(m);
 }
 
 // ---- following the apps ----

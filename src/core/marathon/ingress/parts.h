@@ -61,6 +61,8 @@ struct claim *claims_read(const struct marathon *m, const Marathon__App *app, st
 bool host_admits(const struct host *host, const struct claim *claim);
 bool host_has_lapsed(const struct marathon *m, const struct host *host); // so it is free again
 bool host_is_dashboard(const struct host *host);
+// The host may be new. Under another owner, it loses its ordered certificate.
+void host_give(struct marathon *m, const char *name, const char *owner);
 void host_remove(struct marathon *m, struct host *host);
 void host_keep(struct marathon *m, const struct host *host); // and tells the balancers
 void ingress_wake_balancers(struct marathon *m);

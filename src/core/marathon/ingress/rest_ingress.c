@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v2/ingress: lists the host names, frees a name, and asks for a new certificate.
+// /v2/ingress: lists the host names, frees or gives a name, and asks for a new certificate.
 
 #include "marathon/ingress/parts.h"
 #include "marathon/state/asker.h"
+#include "model/id_range.h"
 
 #define PATH "/v2/ingress"
+#define OWNER_VERB "owner/"
 
 enum { RENEWALS_PER_HOUR_MAX = 5 }; // for members, since the CA's limits are the whole cluster's
 
@@ -29,8 +31,10 @@ static void free_name(struct rest_call *c, struct host *host)
     size_t position = 0;
     const struct map_entry *app = map_next(&host->apps, &position);
     if (app != NULL) {
-        marathon_answer_error(c->answer, 409, "The app '%s' names '%s'. Change or delete it first",
-                              app->key, host->name);
+        marathon_answer_error(
+            c->answer, 409,
+            "The app '%s' names '%s'. Change or delete it first, or see `mesos help ingress give`",
+            app->key, host->name);
         return;
     }
     if (host_is_dashboard(host) && c->marathon->options.roster != NULL &&
@@ -44,6 +48,27 @@ static void free_name(struct rest_call *c, struct host *host)
     host_remove(c->marathon, host);
     ingress_follow_apps(c->marathon);
     c->answer->status = 204;
+}
+
+// The former owner's apps keep running, without that route.
+static void give_name(struct rest_call *c, const char *name, const char *owner)
+{
+    const struct host *host = map_get(&c->marathon->ingress->hosts, name);
+    if (c->request->rights != MARATHON_ADMIN) {
+        asker_refuse(c, "give a host name to an owner");
+    } else if (!ingress_is_host_name(name)) {
+        marathon_answer_error(c->answer, 422, "'%.253s' is no DNS name, such as shop.example.com",
+                              name);
+    } else if (owner[0] == '\0' || strpbrk(owner, "/()") != NULL ||
+               strlen(owner) > ID_OWNER_SIZE_MAX) {
+        marathon_answer_error(c->answer, 422, "The owner of a host name is a user or a project");
+    } else if (host != NULL && host_is_dashboard(host)) {
+        marathon_answer_error(
+            c->answer, 409, "'%s' belongs to the dashboard. Run `mesos ingress free` first", name);
+    } else if (asker_check_project(c, owner)) {
+        host_give(c->marathon, name, owner);
+        c->answer->status = 204;
+    }
 }
 
 static bool is_ordered(const struct marathon *m, const struct host *host)
@@ -99,14 +124,20 @@ void rest_ingress(struct rest_call *c)
     const char *tail = c->request->path + strlen(PATH);
     char *verb = arena_strdup(c->arena, tail + (tail[0] == '/'));
     const char *name = text_lower(strsep(&verb, "/"));
-    const char *method = verb != NULL ? "POST" : name[0] != '\0' ? "DELETE" : "GET";
+    bool names_owner = verb != NULL && text_starts_with(verb, OWNER_VERB);
+    const char *method = names_owner       ? "PUT"
+                         : verb != NULL    ? "POST"
+                         : name[0] != '\0' ? "DELETE"
+                                           : "GET";
     balancers_prune(c->marathon);
-    if (verb != NULL && strcmp(verb, "renew") != 0)
+    if (verb != NULL && !names_owner && strcmp(verb, "renew") != 0)
         rest_refuse_path(c);
     else if (strcmp(method, "GET") == 0 && rest_is_get(c))
         list_hosts(c);
     else if (!rest_is(c, method))
         rest_refuse_method(c, method);
+    else if (names_owner)
+        give_name(c, name, verb + strlen(OWNER_VERB));
     else
         change_host(c, name, verb != NULL ? renew : free_name);
 }

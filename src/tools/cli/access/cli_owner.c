@@ -29,6 +29,14 @@ int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err
     return 0;
 }
 
+int cli_named_owner(struct cli *cli, const char **ret_owner, struct error *err)
+{
+    *ret_owner = cli_flag_value(cli, "user");
+    if (*ret_owner != NULL && cli_has_flag(cli, "project"))
+        return error_set(err, CLI_ERROR_USAGE, "Give either --user or --project");
+    return *ret_owner != NULL ? 0 : cli_project_owner(cli, ret_owner, err);
+}
+
 int cli_owner(struct cli *cli, const char **ret_owner, struct error *err)
 {
     int r = cli_project_owner(cli, ret_owner, err);

@@ -13,8 +13,10 @@
 // The owner string for --project or $MESOS_PROJECT, or NULL if they name no project. It sends no
 // request.
 int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err);
-// The same, but without a project it asks the master for the caller's own `user`. That is NULL in
-// an open cluster, for root on a master, and for a login of a file.
+// The same for a command that also has --user.
+int cli_named_owner(struct cli *cli, const char **ret_owner, struct error *err);
+// As cli_project_owner, but without a project it asks the master for the caller's own `user`. That
+// is NULL in an open cluster, for root on a master, and for a login of a file.
 int cli_owner(struct cli *cli, const char **ret_owner, struct error *err);
 // Makes the project, if there is one, the value of `key` in a definition. An owner that the
 // definition names wins over $MESOS_PROJECT, and must agree with --project.

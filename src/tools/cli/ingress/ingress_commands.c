@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos ingress`: lists host names, renews a certificate, and frees a name.
+// `mesos ingress`: lists host names, renews a certificate, and frees or gives a name.
 
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "base/codes.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_progress.h"
 #include "cli/ingress/cli_ingress.h"
@@ -151,6 +152,21 @@ static int free_name(struct cli *cli, struct error *err)
     return r;
 }
 
+static int give_name(struct cli *cli, struct error *err)
+{
+    const char *name = cli->words[0], *owner;
+    int r = cli_named_owner(cli, &owner, err);
+    if (r != 0)
+        return r;
+    if (owner == NULL)
+        return error_set(err, CLI_ERROR_USAGE, "Name the new owner with --project or --user");
+    const char *below = cli_app_path(cli, "/owner", owner, "");
+    r = cli_app_ask(cli, "PUT", cli_app_path(cli, PATH, name, below), "{}", NULL, err);
+    if (r == 0)
+        cli_done(cli, "host", name, "give", "The host name %s belongs to %s", name, owner);
+    return r;
+}
+
 const struct cli_command cli_ingress_commands[] = {
     {.name = "ingress list",
      .summary = "List the host names, and say why any is not served.",
@@ -179,5 +195,16 @@ const struct cli_command cli_ingress_commands[] = {
      .examples = {{"ingress free shop.example.com", "so that another project can use it"}},
      .has_output = true,
      .run = free_name},
+    {.name = "ingress give",
+     .summary = "Give a host name to a project or user.",
+     .help = "Only an admin can. The former owner's apps keep running, but get no more requests "
+             "for that name. The name is free again if the new owner does not use it for 30 days.",
+     .words = {ONE("HOST", CLI_TEXT)},
+     .flags = {AT_SERVICE,
+               {0, "project", "NAME", "Give it to this project. Default: $MESOS_PROJECT.", NULL, 0},
+               {0, "user", "USER", "Give it to this user.", NULL, 0}},
+     .examples = {{"ingress give shop.example.com --project=shop", "whoever has it now"}},
+     .has_output = true,
+     .run = give_name},
     {0},
 };

@@ -16,21 +16,12 @@
 #include "cli/secret/cli_secret.h"
 #include "model/stored_secret.h"
 
-// The owner is NULL if no flag or variable names it.
-static int find_named_owner(struct cli *cli, const char **ret_owner, struct error *err)
-{
-    *ret_owner = cli_flag_value(cli, "user");
-    if (*ret_owner != NULL && cli_has_flag(cli, "project"))
-        return error_set(err, CLI_ERROR_USAGE, "Give either --user or --project");
-    return *ret_owner != NULL ? 0 : cli_project_owner(cli, ret_owner, err);
-}
-
 // Finds the owner, and whether it has the command's secret. A caller without rights fails here,
 // before she types a value.
 static int look_up(struct cli *cli, const char **ret_owner, bool *ret_exists, struct error *err)
 {
     struct json_tree *list;
-    int r = find_named_owner(cli, ret_owner, err);
+    int r = cli_named_owner(cli, ret_owner, err);
     if (r == 0 && *ret_owner == NULL)
         r = cli_owner(cli, ret_owner, err);
     if (r != 0)
@@ -147,7 +138,7 @@ static int list(struct cli *cli, struct error *err)
                                                 {"SET BY", CLI_COLUMN_TEXT}};
     const char *owner;
     struct json_tree *secrets;
-    int r = find_named_owner(cli, &owner, err);
+    int r = cli_named_owner(cli, &owner, err);
     if (r == 0)
         r = cli_secret_list(cli, owner, &secrets, err);
     if (r != 0 || cli_access_put_plainly(cli, secrets, "name"))
