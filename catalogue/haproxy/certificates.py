@@ -28,6 +28,7 @@ class Certificate(NamedTuple):
     names: frozenset[str]
     starts: int
     expires: int
+    chain_error: str = ""  # why this node does not trust it
 
     def covers(self, host: str) -> bool:
         return host in self.names or "*." + host.partition(".")[2] in self.names
@@ -45,6 +46,18 @@ def parse(pem: bytes) -> Certificate:
     if len(dates) != 2:
         raise ValueError("its certificate is damaged")
     return Certificate(pem, frozenset(re.findall(r"dns:([^,\s]+)", text.lower())), dates[0], dates[1])
+
+
+def verify(certificate: Certificate) -> Certificate:
+    """Fills `chain_error` in. That is no reason to refuse the certificate, since clients may know a CA that this node does not."""
+    command = ["openssl", "verify", "-purpose", "sslserver", "-attime", str(max(int(time.time()), certificate.starts))]
+    with private_files({"chain": certificate.pem}) as directory:
+        done = subprocess.run([*command, "-untrusted", "chain", "chain"], cwd=directory, stdin=subprocess.DEVNULL, capture_output=True,
+                              check=False)
+    if done.returncode == 0:
+        return certificate
+    cause = re.search(r"^error \d+ at \d+ depth lookup: (.*)", done.stderr.decode(errors="replace"), re.M)
+    return certificate._replace(chain_error=cause[1] if cause else "its chain is damaged")
 
 
 def try_in_haproxy(files: dict[str, bytes]) -> None:
@@ -76,7 +89,7 @@ def read_secret(value: bytes, host: str) -> Certificate:
     if certificate.expires < time.time():
         raise ValueError("its certificate has expired")
     try_in_haproxy({"site/secret": certificate.pem})
-    return certificate
+    return verify(certificate)
 
 
 class Secret:
@@ -142,7 +155,7 @@ class Site:
         if not files:
             raise ValueError("it is an empty directory")
         try_in_haproxy(files)
-        self.certificates = [parse(pem) for name, pem in files.items() if ENV["INGRESS"] and not name.endswith(SIDE_FILES)]
+        self.certificates = [verify(parse(pem)) for name, pem in files.items() if ENV["INGRESS"] and not name.endswith(SIDE_FILES)]
         self.files, self.problem = files, ""
 
     def find(self, host: str) -> Certificate | None:

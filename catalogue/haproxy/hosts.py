@@ -16,6 +16,7 @@ from task import ENV, Json
 
 RENEWAL_SHARE = 1 / 3  # of its life is left when a certificate is renewed
 WARNING_SHARE = 1 / 10  # likewise, when people are told to replace it
+CLOCK_SKEW_S = 300
 NO_SOURCE = "It has no certificate. An admin lets the ingress order them with: mesos package update haproxy --set email=ADDRESS"
 
 
@@ -75,6 +76,11 @@ class Host:
             return report
         is_loaded = running.site_files == self.site.files if is_of_site else running.certificates.get(self.name) == certificate.pem
         is_valid = certificate.expires > time.time()
+        if not is_ordered and certificate.starts > time.time() + CLOCK_SKEW_S:
+            return {**report, "problem": time.strftime("Its certificate is not valid before %F %R UTC", time.gmtime(certificate.starts))}
+        if certificate.chain_error:
+            report["warning"] = (f"Clients may refuse its certificate: {certificate.chain_error}. "
+                                 "Append its intermediate certificates, or give clients its CA")
         if is_loaded and is_valid:
             report["expiresAt"] = certificate.expires * 1000
         if not problem and not is_ordered and certificate.is_in_last(WARNING_SHARE):

@@ -142,6 +142,7 @@ def fail_and_fix_an_order(site):
                             {"host": "own.test", "certificate": "tls"})
     assert done.returncode == 1 and "connection refused" in done.stderr and "mesos secret set tls" in done.stderr, done.stderr
     assert re.findall(r"https://\S+", done.stdout) == ["https://blog.site.test", f"https://{SHOP}/blog"]
+    assert done.stdout.count("Clients may refuse its certificate: self-signed") == 1
     assert [site.ask(SHOP, path, method="GET") for path in ("/blog", "/")] == ["Blog", "Hello"]
     site.await_words("does not serve the host name late.example.com", "status", who="admin")
     site.pebble.point("late.example.com", site.edges[0].ip)

@@ -31,6 +31,16 @@ for issuer, day in ("ca", 19), ("ca", 21), ("ca", 31), ("other", 0):
 """
 
 
+def test_a_chain_without_its_intermediate_gets_a_warning(tmp_path):
+    root = make_certificate(tmp_path / "root.pem", "root")
+    middle = make_certificate(tmp_path / "middle.pem", "middle", ca=root)
+    leaf = make_certificate(tmp_path / "leaf.pem", "a.test", ca=middle).read_text()
+    script = "import sys, certificates; print(certificates.read_secret(sys.stdin.buffer.read(), 'a.test').chain_error)"
+    errors = [subprocess.check_output([sys.executable, "-Bc", script], cwd=PACKAGE, env={**os.environ, "SSL_CERT_FILE": str(root)},
+                                      input=pem, text=True).strip() for pem in (leaf, leaf + middle.read_text())]
+    assert errors == ["unable to get local issuer certificate", ""]
+
+
 def test_a_certificate_is_due_after_two_thirds_of_its_life(tmp_path):
     pem = make_certificate(tmp_path / "a.pem", "a.test").read_text()
     output = subprocess.check_output([sys.executable, "-Bc", AGING], cwd=PACKAGE, env={**os.environ, **OPTIONS}, input=pem, text=True)

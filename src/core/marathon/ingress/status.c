@@ -17,6 +17,7 @@ enum state { UNUSED, READY, PENDING, FAILED, NO_INGRESS };
 struct status {
     enum state state;
     const char *message; // with READY: why the certificate is not replaced; or NULL
+    const char *warning; // is shown if there is no message, but is no trouble; or NULL
     const char *url;
     int64_t expires_at;
     bool is_renewing; // a person has asked for that, or a balancer lacks the newest certificate
@@ -25,6 +26,7 @@ struct status {
 static void merge(struct status *all, struct status one)
 {
     bool is_renewing = all->is_renewing || one.is_renewing;
+    one.warning = one.warning != NULL ? one.warning : all->warning;
     if (one.state > all->state || (one.state == all->state && all->message == NULL))
         *all = one;
     all->is_renewing = is_renewing;
@@ -36,6 +38,7 @@ static struct status judge_certificate(const struct host *host, const struct jso
     char time[TIME_TEXT_SIZE];
     struct status status = {.state = READY,
                             .message = doc_filled(json_tree_text(told, "problem")),
+                            .warning = doc_filled(json_tree_text(told, "warning")),
                             .expires_at = json_tree_integer(told, "expiresAt")};
     if (json_tree_is_true(told, "acme") && host->failure != NULL)
         status.message =
@@ -127,7 +130,7 @@ static void put_status(const char *name, const char *owner, struct status status
     JSON_KEY_STRING(w, "host", name);
     JSON_KEY_STRING(w, "state", names[status.state]);
     DOC_KEY_OPTIONAL(w, "url", status.url);
-    DOC_KEY_OPTIONAL(w, "message", status.message);
+    DOC_KEY_OPTIONAL(w, "message", status.message != NULL ? status.message : status.warning);
     show_time(w, "expiresAt", status.expires_at);
     DOC_KEY_OPTIONAL(w, "owner", owner);
     if (status.is_renewing)
