@@ -161,9 +161,11 @@ static int check_is_empty(struct cli *cli, struct error *err)
         return r;
     if (secrets->first == NULL)
         return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "The project still has the secret %s. Run `mesos secret remove` first",
-                     json_tree_text(secrets->first, "name"));
+    const char *name = json_tree_text(secrets->first, "name");
+    return error_set(
+        err, CLI_ERROR_FAILED,
+        "The project still has the secret %s. Run `mesos secret remove %s --project=%s` first",
+        name, name, cli->words[0]);
 }
 
 static int run_delete(struct cli *cli, struct error *err)

@@ -68,8 +68,10 @@ static int read_login(struct cli *cli, struct buf *value, struct error *err)
     int r = cli_secret_read(cli_flag_value(cli, "file"), "Password or token", &password, err);
     if (r != 0)
         return r;
-    char *pair = arena_printf(cli->arena, "%s:%.*s", cli_flag_value(cli, "username"),
-                              (int)password.size, password.size > 0 ? password.data : "");
+    char *text = arena_strndup(cli->arena, password.size > 0 ? password.data : "", password.size);
+    if (strspn(text, "\r\n") == password.size || strlen(text) != password.size)
+        return error_set(err, CLI_ERROR_USAGE, "The password is empty, or is not UTF-8 text");
+    char *pair = arena_printf(cli->arena, "%s:%s", cli_flag_value(cli, "username"), text);
     size_t size = strlen(pair);
     while (pair[size - 1] == '\n' || pair[size - 1] == '\r')
         size--;
