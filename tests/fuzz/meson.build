@@ -51,6 +51,8 @@ fuzz_targets = {
   'package': [package_dep],
   'package_files': [package_dep],
   'patterns': [allocator_dep],
+  'port_aliases': [container_dep],
+  'project_texts': [auth_dep],
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
   'run_file': [container_dep],

@@ -124,16 +124,29 @@ void port_aliases_put(const struct port_aliases *all, struct buf *out)
                    all->list[i].is_given);
 }
 
+bool port_alias_read(const char **text, struct port_alias *ret_alias)
+{
+    for (char *at; (at = strstr(*text, LINE_START)) != NULL;) {
+        long host_port = strtol(at + strlen(LINE_START), &at, 10);
+        long port = strtol(at, &at, 10);
+        bool is_given = strtol(at, &at, 10) == 1;
+        *text = at;
+        if (host_port > 0 && host_port <= UINT16_MAX && port > 0 && port <= UINT16_MAX) {
+            *ret_alias = (struct port_alias){
+                .host_port = (uint16_t)host_port, .port = (uint16_t)port, .is_given = is_given};
+            return true;
+        }
+    }
+    return false;
+}
+
 struct port_aliases *port_aliases_new(struct containerizer *c, const char *saved)
 {
     struct port_aliases *all = mem_zalloc(sizeof(*all));
     all->containerizer = c;
     c->networks->aliases = all;
-    for (char *at; saved != NULL && (at = strstr(saved, LINE_START)) != NULL; saved = at) {
-        struct port_alias one = {0};
-        one.host_port = (uint16_t)strtoul(at + strlen(LINE_START), &at, 10);
-        one.port = (uint16_t)strtoul(at, &at, 10);
-        bool was_given = strtoul(at, &at, 10) == 1;
+    for (struct port_alias one; saved != NULL && port_alias_read(&saved, &one);) {
+        bool was_given = one.is_given;
         one.is_given = was_given && can_hold(one.port); // at a boot, a program may have been first
         if (was_given && !one.is_given)
             release(all, one);

@@ -15,6 +15,9 @@ struct port_alias {
     bool is_given;
 };
 
+// Reads the next valid line of a decision, and moves `*text` past it. Returns false at the end.
+bool port_alias_read(const char **text, struct port_alias *ret_alias);
+
 // `saved` is a text with the lines of port_aliases_put, or NULL.
 struct port_aliases *port_aliases_new(struct containerizer *c, const char *saved);
 void port_aliases_free(struct port_aliases *all); // NULL is fine

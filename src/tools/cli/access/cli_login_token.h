@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// $MESOS_TOKEN: all that a project's service account needs to reach its cluster, as one word. It is
-// a JSON object in base64, with "name", "secret", "project", "masters" and "authorities".
+// Makes and uses $MESOS_TOKEN (auth/login_token.h).
 
 #pragma once
 
