@@ -23,7 +23,7 @@ from lib.ingress import Ingress, make_certificate
 from lib.oci_tasks import save_images
 from secure import exchange
 from test_secure_pages import GONE, wait_live
-from test_services import fill, press
+from test_services import definition, fill, press
 
 HOST, SIBLING = "cluster.meseta.test", "shop.meseta.test"
 MARKUP = "<script>document.title = 1</script><b id=injected>hello</b>"
@@ -141,7 +141,13 @@ def sign_in(page, link):
 def check_her_project(page):
     page.click("#projects a")
     page.click("a[href^='#/new?group']")
+    page.wait("document.querySelector('#field-project')?.value == 'project:shop'")
     fill(page, "#field-id", "/shop/new")
+    page.wait("document.querySelector('[data-json]').value.includes('/shop/new')")
+    for user, app_id in ("", "/new"), ("project:shop", "/shop/new"):
+        fill(page, "#field-project", user)
+        page.wait(f"document.querySelector('#field-id').value == '{app_id}'")
+        assert definition(page).get("user", "") == user
     press(page, "See what will change")
     page.wait_text("project:shop", "document.querySelector('#review')", 30)
     page.run("window.confirm = () => true; location.hash = '#/apps/shop/web'")
@@ -185,6 +191,7 @@ def check_an_admins_session(secure, certificate, sandbox):
     for method, path in (("POST", "/meseta/accounts"), ("POST", "/meseta/pass"), ("GET", "/members/backup"), ("GET", "/troubles/own"),
                          ("GET", "/dashboard/../flags"), ("GET", "/../flags")):
         assert client.ask(method, path).status in (400, 404), path
+    assert client.ask("GET", "/page/status").json()["projects"] == ["shop"]
     assert client.ask("POST", "/session", **{"Content-Length": str(2 << 20)}).status == 413
     file = client.ask("GET", sandbox + "page.html")
     assert MARKUP in file.text and "sandbox" in file.headers["Content-Security-Policy"]
@@ -249,10 +256,14 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     with second.losing_its_streams():
         secure.mesos("admin", "user", "remove", "carla")
     page.wait_text("Sign in to see this page", MAIN, 60)
+    assert "--reuse" in secure.run("admin", "mesos", "user", "invite", "carla", "--url=" + origin).stderr
+    invite(secure, "carla", "--reuse", "--url=" + origin)
 
     Client(invite(secure, "ada", "--url=" + origin), certificate)
     assert "Change or delete it first" in secure.run("admin", "mesos", "ingress", "free", HOST).stderr
     assert "signed in until" in secure.mesos("admin", "user", "list")
     assert secure.request("admin", "DELETE", "/v2/apps/haproxy/balancer", to=secure.service).status == 200
     secure.mesos("admin", "ingress", "free", HOST)
+    assert "belongs to project:shop" in secure.mesos("admin", "ingress", "give", HOST, "--project=shop")
+    assert {one["owner"] for one in secure.service.get("/v2/ingress")["hosts"]} == {"project:shop"}
     assert "signed in until" not in secure.mesos("admin", "user", "list")

@@ -8,6 +8,8 @@
 #include "base/text.h"
 #include "marathond/flags.h"
 #include "marathond/internal.h"
+#include "model/project.h"
+#include "net/membership.h"
 #include "net/tls.h"
 #include "wire/json_tree.h"
 
@@ -48,6 +50,20 @@ static void put_masters(struct json_writer *w, const struct marathon_server *ser
     json_key_string(w, "hostname", server->hostname);
 }
 
+// The names of the projects for which the reader acts.
+static void put_projects(struct standing standing, struct arena *arena, struct json_writer *w)
+{
+    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
+    json_key(w, "projects");
+    json_array_open(w);
+    for (size_t i = 0; i < roster->n_projects; i++) {
+        const Meseta__Roster__Roster__Project *one = roster->projects[i];
+        if (!one->is_deleted && standing_acts_for(standing, project_to_owner(arena, one->name)))
+            json_string(w, one->name);
+    }
+    json_array_close(w);
+}
+
 static void respond_status(struct marathon_server *server, struct http_request *r)
 {
     struct address master;
@@ -71,6 +87,8 @@ static void respond_status(struct marathon_server *server, struct http_request *
             json_string(&w, *owner);
         json_array_close(&w);
     }
+    if (membership_roster() != NULL)
+        put_projects(ranks_find(server, asker.login), http_arena(r), &w);
     json_key_bool(&w, "hasMaster",
                   server->scheduler != NULL && scheduler_master(server->scheduler, &master));
     json_key_bool(&w, "showsCluster", may_show_cluster(server, r));

@@ -92,7 +92,7 @@ export function FindOutput({ task, agent, framework }) {
 // The words are those of `mesos app list`. The keys stand in addresses.
 const STATES = {
   delayed: ['bad', t('Failing')], deploying: ['busy', t('Changing')], suspended: ['quiet', t('Stopped')],
-  unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')],
+  unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')], succeeded: ['good', t('Succeeded')],
 };
 export const stateText = (state) => STATES[state][1];
 
@@ -101,6 +101,8 @@ export function stateOf(app, item) {
   if (item?.delay.timeLeftSeconds > 0 || app.once === 'failed') return 'delayed';
   if (app.isChanging) return 'deploying';
   if (app.unhealthy > 0) return 'unhealthy';
+  if (app.once === 'succeeded') return 'succeeded';
+  if (app.once === 'pending') return app.running > 0 ? 'running' : 'starting';
   if (app.instances === 0) return 'suspended';
   return app.running >= app.instances ? 'running' : 'starting';
 }
@@ -227,10 +229,10 @@ export function AppActions({ app }) {
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
   return html`<div class="agent-actions">
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
-    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
+    ${!isDaemon && !app.runOnce && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
       body=${(instances) => ({ instances })} />`}
     <${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Restart')} title=${t('Restart {0}?', id)} submit=${t('Restart')} method="POST"
-      subject=${subject} path=${`${pathOf(id)}/restart`}><p>${t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
+      subject=${subject} path=${`${pathOf(id)}/restart`}><p>${app.runOnce ? t('Its one-time task runs again.') : t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
     ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Suspend')} title=${t('Suspend {0}?', id)}
       submit=${t('Suspend')} subject=${subject} body=${() => ({ instances: 0 })}><p>${t('All its instances end. Its definition stays, and it can be scaled up again.')}</p><//>`}
     <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE" subject=${deletionOf(subject)}

@@ -233,11 +233,11 @@ async function readStatus() {
       const answer = await request('/page/status');
       noteRelay(answer);
       const known = await answer.json();
-      const { principal, mayChange, member, owners = member && [member], hasMaster: isConnected } = known;
+      const { principal, mayChange, member, owners = member && [member], projects = [], hasMaster: isConnected } = known;
       if (link.get().kind === 'out') return;
       status.set(known);
       if (isConnected && known.showsCluster) readCluster();
-      reader.set({ principal, member, owners, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
+      reader.set({ principal, member, owners, projects: projects.sort(), forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
       hasMaster.set(isConnected);
       if (isConnected && !info.get()?.frameworkId) readInfo();
       const trouble = await findTrouble(isConnected);

@@ -13,15 +13,31 @@ import { pathOf } from './data.js';
 import { Leap, TooLarge, appHref, checkSameId, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
-import { findProjectOwner } from './projects.js';
+import { ProjectField, projectOf } from './projects.js';
 import { Steps } from './steps.js';
 
-/** A project's work needs an image. */
-function example(group) {
-  const user = findProjectOwner(group);
-  const program = user ? { user, container: { type: 'MESOS', runtime: 'oci', docker: { image: 'nginx:1.27' } } } : { cmd: 'exec python3 -m http.server $PORT0' };
-  return { id: `${group === '/' ? '' : group}/web`, ...program, cpus: 0.1, mem: user ? 128 : 32, instances: 1 };
+const EXAMPLE_COMMAND = 'exec python3 -m http.server $PORT0';
+
+/** The work of a project or a guest needs an image, which then replaces the example's command. */
+function withOwner(app, user) {
+  const next = put(app, ['user'], user);
+  if (!(user ?? reader.get()?.member)?.startsWith('project:') || app.container || app.cmd !== EXAMPLE_COMMAND) return next;
+  return { ...put(next, ['cmd'], undefined), container: { type: 'MESOS', runtime: 'oci', docker: { image: 'nginx:1.27' } }, mem: Math.max(app.mem ?? 0, 128) };
 }
+
+/** The id moves from the former project's group to that of the new project. */
+function moveToProject(app, user) {
+  const parts = String(app.id ?? '').split('/').filter(Boolean);
+  if (parts.length > 1 && [projectOf(app.user), projectOf(user)].includes(parts[0])) parts.shift();
+  return withOwner({ ...app, id: `/${[projectOf(user), ...parts].filter(Boolean).join('/')}` }, user);
+}
+
+function example(group) {
+  const top = group.split('/')[1];
+  const app = { id: `${group === '/' ? '' : group}/web`, cmd: EXAMPLE_COMMAND, cpus: 0.1, mem: 32, instances: 1 };
+  return withOwner(app, reader.get()?.projects?.includes(top) ? `project:${top}` : undefined);
+}
+
 const pretty = (value) => JSON.stringify(value, null, 2);
 
 /** What the service found wrong, where no field shows it. Drawn behind the fields, which note what they show. */
@@ -100,7 +116,8 @@ function Editor({ id, opened, first, isChanging, restored }) {
     send(true);
   };
   return html`<form class="edit" onSubmit=${submit} novalidate>
-    <div class="both"><fieldset class="card" disabled=${trouble !== ''}><legend class="sr">${t('As a form')}</legend><${Form} form=${form} isNew=${isNew} /></fieldset>
+    <div class="both"><fieldset class="card" disabled=${trouble !== ''}><legend class="sr">${t('As a form')}</legend><${Form} form=${form} isNew=${isNew}>
+      ${isNew && html`<${ProjectField} user=${value.user} set=${(user) => replace(moveToProject(value, user))} />`}<//></fieldset>
     <label class="card field json"><span>${t('The same as JSON')}</span>
       <textarea data-json value=${text} onInput=${type} spellcheck=${false} aria-invalid=${trouble ? 'true' : undefined} aria-describedby="json-trouble"></textarea>
       <span class="problem" id="json-trouble" role="status">${trouble}</span></label></div>

@@ -195,7 +195,8 @@ function Image({ form }) {
         <${Field} form=${form} path=${['container', 'workingDir']} label=${t('Working directory')} />`}</div>`}`;
 }
 
-export const Form = ({ form, isNew }) => html`<div class="form">
+export const Form = ({ form, isNew, children }) => html`<div class="form">
+  ${children}
   ${isNew && html`<${Field} form=${form} path=${['id']} label=${t('Name')} hint=${t('small letters, digits, hyphens; / makes groups')} required />`}
   <${Field} form=${form} path=${['cmd']} label=${t('Command')} hint=${t('for the shell')} isLong />
   <${Image} form=${form} />

@@ -46,7 +46,7 @@ function folderRows(apps, group) {
 
 const SUMS = ['instances', 'running', 'staged', 'healthy', 'unhealthy'];
 
-const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended'];
+const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended', 'succeeded'];
 
 /** The state that asks most for a look. */
 function FolderState({ states }) {

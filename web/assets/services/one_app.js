@@ -74,13 +74,15 @@ function App({ app, warnings }) {
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
-  const state = stateOf({ once: app.runOnceState?.state, isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const once = app.runOnceState;
+  const state = stateOf({ once: once?.state, isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
   const pulling = app.tasks.find((task) => task.pull);
   const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
-  const isWell = state === 'running' || state === 'suspended'; // Then its failures are history.
+  const isWell = ['running', 'suspended', 'succeeded'].includes(state); // Then its failures are history.
   const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
-      <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
+      <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
+    : html`<span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span>`}</p>
       <${AppAddresses} app=${app} />
       <${AppActions} app=${app} />
     <//>
@@ -114,7 +116,7 @@ function NoApp({ id }) {
 export default function OneApp({ params }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
-  const isPending = data?.app.tasks.some((task) => task.pull) || data?.app.ingressState?.some((route) => route.state !== 'ready');
+  const isPending = data?.app.tasks.some((task) => task.pull) || data?.app.ingressState?.some((route) => !['ready', 'unused'].includes(route.state));
   useEffect(() => { // no event tells of a pull's progress, or of a certificate
     const timer = isPending ? setInterval(reload, PULL_EVERY_MS) : 0;
     return () => clearInterval(timer);

@@ -11,6 +11,7 @@ import { AskButton, hasAll, listOf } from '../parts/ask.js';
 import { Failure } from '../parts/bits.js';
 import { call } from './data.js';
 import { useMayChange } from './bits.js';
+import { ProjectField } from './projects.js';
 import { findVolume, isCopyOf, isNamed, namesOfMounters } from './volume_bits.js';
 
 /**
@@ -77,6 +78,7 @@ export function CreateButton() {
     <label class="field"><span>${t('Name')} <span class="muted">${t('letters, digits, _ . and -')}</span></span>
       <input name="name" required autocomplete="off" spellcheck=${false} value=${name} onInput=${typed(setter('name'))} /></label>
     <${SizeField} value=${size} set=${setter('size')} /><${NodeField} value=${node} set=${setter('node')} />
+    <${ProjectField} user=${user} set=${(owner = '') => setter('user')(owner)} />
     ${!isMember && html`<label class="field"><span>${t('Owner')} <span class="muted">${t('optional: the user whose apps mount it')}</span></span>
       <input name="user" autocomplete="off" spellcheck=${false} value=${user} onInput=${typed(setter('user'))} /></label>`}<//>`;
 }
