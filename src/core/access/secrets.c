@@ -52,6 +52,18 @@ static bool has_value(const Meseta__Access__Secret *secret, ProtobufCBinaryData 
            (value.len == 0 || memcmp(secret->value.data, value.data, value.len) == 0);
 }
 
+const Meseta__Access__Secret *access_match_secret(const struct access *a, const char *owner,
+                                                  const char *stem, ProtobufCBinaryData value)
+{
+    MAP_FOREACH (&a->tables[ACCESS_SECRETS], entry) {
+        const Meseta__Access__Secret *one = entry->value;
+        if (strcmp(one->owner, owner) == 0 && text_starts_with(one->name, stem) &&
+            strchr(one->name + strlen(stem), '.') == NULL && has_value(one, value))
+            return one;
+    }
+    return NULL;
+}
+
 static bool is_owner(const char *owner)
 {
     for (const char *at = owner; *at != '\0'; at++)

@@ -19,6 +19,10 @@ enum {
 // Returns NULL if the owner has no such secret.
 const Meseta__Access__Secret *access_find_secret(const struct access *a, const char *owner,
                                                  const char *name);
+// Returns the owner's secret with that value, whose name is `stem` and a part without a dot; or
+// NULL.
+const Meseta__Access__Secret *access_match_secret(const struct access *a, const char *owner,
+                                                  const char *stem, ProtobufCBinaryData value);
 // Stores a copy. Returns 1, and changes nothing, if the secret has that value already.
 int access_put_secret(struct access *a, const Meseta__Access__Secret *secret, struct error *err);
 int access_remove_secret(struct access *a, const char *owner, const char *name, struct error *err);

@@ -93,6 +93,7 @@ def test_a_value_is_typed_piped_or_read_from_a_file(secure):
     assert "empty" in refusal(secure, "ann", "secret", "set", "typed", stdin="\n")
     assert "512 KiB" in refusal(secure, "ann", "secret", "set", "typed", "--file=/dev/zero")
     assert "Cannot read" in refusal(secure, "ann", "secret", "set", "typed", "--file=.")
+    assert "is empty" in refusal(secure, "ann", "secret", "set", "registry:a.test", "--username=ann", "--file=/dev/null")
     for words in ["typed=hunter2"], ["typed", "hunter2"], ["../hunter2"], ["registry:https://hunter2.io", "--username=ann"]:
         refusal(secure, "ann", "secret", "set", *words)
     assert read_value(secure, "typed") == b"z" * 5000 + b"!"

@@ -6,6 +6,8 @@
 #include "api/understood.h"
 #include "masterd/access/shell.h"
 #include "model/project.h"
+#include "model/stack_label.h"
+#include "model/stored_secret.h"
 
 const ProtobufCBinaryData *master_access_find_secret(void *ctx, const char *owner, const char *name)
 {
@@ -82,11 +84,35 @@ static void change_secret(struct master_access *s, struct http_request *r, const
     access_respond(s, r, &out);
 }
 
+// Responds with the name that the upload in the body has, or else with a random name, and stores
+// nothing. A hash as the name would let each reader of a log or a preview guess the content.
+static void name_upload(struct master_access *s, struct http_request *r, const char *owner,
+                        const char *stem)
+{
+    if (!stored_secret_is_name(stem) || !text_starts_with(stem, STACK_UPLOAD_PREFIX) ||
+        strcmp(http_method(r), "POST") != 0 || http_query(r, "name") != NULL) {
+        http_respond_text(
+            r, 400,
+            "Parameter 'stem' is for a POST without 'name', and begins with '" STACK_UPLOAD_PREFIX
+            "'");
+        return;
+    }
+    char digits[JOIN_SECRET_SIZE];
+    ProtobufCBinaryData value;
+    value.data = (uint8_t *)http_body(r, &value.len);
+    const Meseta__Access__Secret *known = access_match_secret(s->core, owner, stem, value);
+    pki_make_secret(digits);
+    AUTO_BUF struct buf out = BUF_INIT;
+    buf_printf(&out, "{\"name\":\"%s\"}",
+               known != NULL ? known->name : arena_printf(http_arena(r), "%s%.12s", stem, digits));
+    access_respond(s, r, &out);
+}
+
 static void serve_secrets(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;
     if (!access_require_leader(s, r) ||
-        !api_require_understood(r, api_is_get(r) ? "owner" : "owner name"))
+        !api_require_understood(r, api_is_get(r) ? "owner" : "owner name stem"))
         return;
     struct standing standing = roster_find_standing(membership_roster(), api_principal(r)->name);
     const char *named = http_query(r, "owner"), *owner = named != NULL ? named : standing.user;
@@ -97,6 +123,8 @@ static void serve_secrets(void *ctx, struct http_request *r)
                           "projects. See `mesos whoami`");
     } else if (api_is_get(r)) {
         list_secrets(s, r, standing, named);
+    } else if (http_query(r, "stem") != NULL) {
+        name_upload(s, r, owner != NULL ? owner : "root", http_query(r, "stem"));
     } else {
         change_secret(s, r, owner != NULL ? owner : "root");
     }

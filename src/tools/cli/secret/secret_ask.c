@@ -16,15 +16,32 @@ static const char *make_target(struct cli *cli, const char *owner, const char *n
     return name != NULL ? cli_access_query(cli, target, "name", name) : target;
 }
 
-int cli_secret_set(struct cli *cli, const char *owner, const char *name, const void *data,
-                   size_t size, bool *ret_is_changed, struct error *err)
+static int post_value(struct cli *cli, const char *target, const void *data, size_t size,
+                      struct json_tree **ret_answer, struct error *err)
 {
-    struct cli_request request = {.target = make_target(cli, owner, name),
+    struct cli_request request = {.target = target,
                                   .content_type = "application/octet-stream",
                                   .body = size > 0 ? data : "",
                                   .body_size = size};
+    return cli_access_send(cli, &request, ret_answer, err);
+}
+
+int cli_secret_name_upload(struct cli *cli, const char *owner, const char *stem, const void *data,
+                           size_t size, const char **ret_name, struct error *err)
+{
     struct json_tree *answer;
-    int r = cli_access_send(cli, &request, &answer, err);
+    const char *target = cli_access_query(cli, make_target(cli, owner, NULL), "stem", stem);
+    int r = post_value(cli, target, data, size, &answer, err);
+    if (r == 0)
+        *ret_name = json_tree_text(answer, "name");
+    return r;
+}
+
+int cli_secret_set(struct cli *cli, const char *owner, const char *name, const void *data,
+                   size_t size, bool *ret_is_changed, struct error *err)
+{
+    struct json_tree *answer;
+    int r = post_value(cli, make_target(cli, owner, name), data, size, &answer, err);
     if (r == 0 && ret_is_changed != NULL)
         *ret_is_changed = json_tree_is_true(answer, "is_changed");
     return r;
