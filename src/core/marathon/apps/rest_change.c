@@ -183,6 +183,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         json_tree_get(container, "portMappings")->count > 0 ||
         json_tree_get(json_tree_get(container, "docker"), "portMappings")->count > 0;
     struct definition_rules rules = m->rules;
+    rules.prefers_oci = asker_prefers_oci(c);
     rules.kept_role = app != NULL ? app->current.spec.role : NULL;
     rules.has_volumes = app != NULL && reservation_is_of_role(app);
     if (order.former != NULL && !json_tree_has(update->given, "role"))
