@@ -133,6 +133,19 @@ static void test_variables(void **state)
                                     "the value lacks its closing '\n");
 }
 
+static void test_another_env_file_leaves_that_of_a_service(void **state)
+{
+    (void)state;
+    input.env_files = LIST("staging.env");
+    put(".env", "DB=production");
+    put("staging.env", "DB=staging\nENV_FILE=staging.env");
+    load(WEB "  env_file: .env\n");
+    expect_finding("W compose.yaml:4 'web' still gets .env");
+    load(WEB "  env_file: ${ENV_FILE:-.env}\n");
+    assert_string_equal(findings(), "");
+    expect(app("web"), "env.DB", "'staging'");
+}
+
 static void test_overrides(void **state)
 {
     (void)state;
@@ -168,6 +181,54 @@ static void test_extends_and_profiles(void **state)
     load(text);
     expect(app("tool"), "env", "{'A':'1'}");
     expect(app("tool"), "container.user", "'b'");
+}
+
+static void test_include(void **state)
+{
+    (void)state;
+    const char *text = "include: [db/a.yml, {path: [db/b.yml, db/c.yml], env_file: other}]\n" WEB
+                       "  user: ${A:-none}\n db: {user: me}\n";
+    put(".env", "B=top");
+    put("other", "A=other");
+    put("db/.env", "A=own\nB=own");
+    put("db/env", "C=1");
+    put("db/a.yml", "services: {db: {image: $A-$B, user: db, environment: [A], env_file: env}}");
+    put("db/b.yml", "services: {tool: {image: tool}}");
+    put("db/c.yml", "services: {tool: {user: $A}}");
+    load(text);
+    expect(app("db"), "container.docker.image", "'own-top'");
+    expect(app("db"), "container.user", "'me'");
+    expect(app("db"), "env", "{'A':'own','C':'1'}");
+    expect(app("tool"), "container.user", "'other'");
+    expect(app("web"), "container.user", "'none'");
+    assert_true(compose_recognizes("all.yml", "include: [a.yml]"));
+    load("include: [compose.yaml, compose.yaml]");
+    assert_string_equal(findings(), "M compose.yaml:1 the file includes itself\n");
+    load("include: [{env_file: other}]");
+    expect_finding("'include' needs 'path'");
+}
+
+static void test_values_are_dockers(void **state)
+{
+    (void)state;
+    put("env", "DB=test\nURL=pg/$DB\n");
+    load(WEB "  env_file: env\n  environment: {DB: real}\n  !!merge <<: {stop_grace_period: 8.2s}");
+    expect(app("web"), "env", "{'DB':'real','URL':'pg/real'}");
+    expect(stack->model, "services.web.stop_grace_period", "'8.2s'");
+}
+
+static void test_ambiguous_files_are_mistakes(void **state)
+{
+    (void)state;
+    load("name: $STAGE\n" WEB);
+    expect_finding("the stack needs a name");
+    load(WEB "  container_name: a\n"
+             " db: {image: db, container_name: a, secrets: [key], volumes: [data:/d]}\n"
+             "secrets: {key: {file: compose.yaml, environment: KEY}}\n"
+             "volumes: {data: {name: a, external: {name: b}}}\n");
+    expect_finding("M compose.yaml:5 'web' has the same 'container_name'");
+    expect_finding("M compose.yaml:6 'key' may have only one of");
+    expect_finding("M compose.yaml:7 'data' has two names");
 }
 
 // ---- the apps ----
@@ -247,7 +308,38 @@ static void test_volumes(void **state)
         "{'containerPath':'/up','volume':'shop_up-f1c812'},"
         "{'containerPath':'/cache','volume':'shop_cache-2522b1'},"
         "{'containerPath':'/u','hostPath':'/usr'},{'containerPath':'/tmp','tmpfs':true,'size':2}]");
-    expect_finding("takes the place of ./data");
+    expect_finding("./data has no files here, so the volume OWNER.shop_data-94c30c");
+}
+
+static void test_no_volume_hides_a_missing_path(void **state)
+{
+    (void)state;
+    assert_int_equal(symlink("unmounted", arena_printf(arena, "%s-link", put("a", ""))), 0);
+    load(WEB "  volumes:\n   - ./site:/etc/nginx/nginx.conf\n   - ./a-link:/a\n"
+             "   - {type: bind, source: ./b, target: /b, bind: {create_host_path: false}}\n");
+    expect_finding("R compose.yaml:5 ./site does not exist");
+    expect_finding("R compose.yaml:6 ./a-link does not exist");
+    expect_finding("R compose.yaml:7 ./b does not exist");
+}
+
+static void test_a_copy_lacks_the_volumes_below_it(void **state)
+{
+    (void)state;
+    put("data/README", "");
+    load(WEB "  volumes: [./data:/data:ro, ./data/db:/data/db]\n"
+             " backup: {image: tar, volumes: [./data:/data:ro]}\n");
+    expect_finding("W compose.yaml:5 this mount will not show what is written to ./data/db");
+    assert_null(strstr(findings(), ":4 this mount"));
+}
+
+static void test_two_directories_never_share_a_volume(void **state)
+{
+    (void)state;
+    put("../lib/db.yml", "services: {db: {image: db, volumes: [./data:/data]}}");
+    load(WEB "  volumes: [./data:/data]\n db: {extends: {file: ../lib/db.yml, service: db}}\n");
+    expect_finding("../lib/data has no files here");
+    assert_false(json_tree_is_equal(compose_find(app("web"), "container.volumes"),
+                                    compose_find(app("db"), "container.volumes")));
 }
 
 static void test_the_home_directory_is_not_uploaded(void **state)
@@ -368,12 +460,19 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_recognizing),
         TEST(test_variables),
+        TEST(test_another_env_file_leaves_that_of_a_service),
         TEST(test_overrides),
         TEST(test_extends_and_profiles),
+        TEST(test_include),
+        TEST(test_values_are_dockers),
+        TEST(test_ambiguous_files_are_mistakes),
         TEST(test_resources),
         TEST(test_lifecycle),
         TEST(test_network),
         TEST(test_volumes),
+        TEST(test_no_volume_hides_a_missing_path),
+        TEST(test_a_copy_lacks_the_volumes_below_it),
+        TEST(test_two_directories_never_share_a_volume),
         TEST(test_the_home_directory_is_not_uploaded),
         TEST(test_secrets),
         TEST(test_uploaded_directory),

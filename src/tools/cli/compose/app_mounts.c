@@ -62,7 +62,7 @@ struct bind {
     const char *path;
     const char *relative; // the same on each machine that deploys; NULL: the path is absolute
     enum bind_kind kind;
-    bool is_missing, is_written;
+    bool is_missing, is_link, is_written;
 };
 
 static bool is_system_path(const char *path)
@@ -84,6 +84,16 @@ static bool is_empty(const struct compose_file *file)
     return file->type == COMPOSE_MISSING || file->type == COMPOSE_DIRECTORY;
 }
 
+static bool must_exist(const struct json_tree *mount)
+{
+    return strcmp(json_tree_text(json_tree_get(mount, "bind"), "create_host_path"), "false") == 0;
+}
+
+static const char *name_of(const struct bind *bind)
+{
+    return bind->relative != NULL ? bind->relative : bind->path;
+}
+
 static struct bind *note_bind(struct compose *c, const struct json_tree *mount)
 {
     const char *path = compose_clean_path(c->arena, "/", json_tree_text(mount, "source"));
@@ -103,10 +113,10 @@ static struct bind *note_bind(struct compose *c, const struct json_tree *mount)
         else
             bind->kind = is_empty(&file) ? BIND_EMPTY : BIND_FILLED;
         bind->is_missing = file.type == COMPOSE_MISSING;
+        bind->is_link = file.is_link;
         map_put(&c->binds, path, bind);
     }
-    if (bind->relative == NULL &&
-        strcmp(json_tree_text(json_tree_get(mount, "bind"), "create_host_path"), "false") == 0)
+    if (bind->relative == NULL && must_exist(mount))
         bind->kind = BIND_NODE;
     bind->is_written |= !json_tree_is_true(mount, "read_only");
     return bind;
@@ -151,21 +161,27 @@ static bool looks_like_file(const char *path)
                        dot + 1));
 }
 
+static bool is_new_directory(const struct bind *bind, const struct json_tree *mount)
+{
+    return !bind->is_link && !must_exist(mount) && !looks_like_file(bind->path) &&
+           !looks_like_file(json_tree_text(mount, "target"));
+}
+
 static void use_volume_for_bind(struct compose *c, const struct bind *bind, const struct bind *root,
                                 struct json_tree *volume)
 {
-    const char *name = invent_name(c, root->relative != NULL ? root->relative : root->path);
+    const char *name = invent_name(c, name_of(root));
     compose_set_text(c, volume, "volume", name);
     if (root != bind)
         compose_set_text(c, volume, "subPath", compose_path_within(bind->path, root->path));
-    WARN(c, volume, "the volume %s takes the place of %s", name,
-         root->relative != NULL ? root->relative : root->path);
+    WARN(c, volume, "%s has no files here, so the volume OWNER.%s takes its place%s", name_of(root),
+         name, root->relative == NULL ? ". " NODES_PATH : "");
 }
 
 static void use_bind(struct compose *c, const struct json_tree *mount, struct json_tree *volume)
 {
     const struct bind *bind = note_bind(c, mount), *root = find_volume_root(c, bind);
-    const char *path = bind->relative != NULL ? bind->relative : bind->path;
+    const char *path = name_of(bind);
     bool is_nodes = bind->relative == NULL && root == NULL;
     if (!json_tree_has(mount, "source")) {
         MISTAKE(c, mount, "a bind mount needs a 'source'");
@@ -198,7 +214,7 @@ static void use_bind(struct compose *c, const struct json_tree *mount, struct js
                "`mesos volume import`. " NODES_PATH,
                path);
     } else if (bind->kind == BIND_EMPTY && bind->is_missing &&
-               (root == NULL || looks_like_file(path))) {
+               (root == NULL || !is_new_directory(bind, mount))) {
         REFUSE(c, mount,
                "%s does not exist. Put it beside the Compose file, or mount a named volume", path);
     } else if (root != NULL) {
@@ -215,6 +231,29 @@ static void use_bind(struct compose *c, const struct json_tree *mount, struct js
                  "the service gets a read-only copy of %s. Add :ro, or use a named volume if it "
                  "writes there",
                  path);
+    }
+}
+
+static bool mounts_path(const struct json_tree *service, const char *path)
+{
+    JSON_TREE_FOREACH (json_tree_get(service, "volumes"), mount)
+        if (strcmp(json_tree_text(mount, "source"), path) == 0)
+            return true;
+    return false;
+}
+
+// On one machine, a backup service with ./data would see what a database writes to ./data/db.
+static void warn_of_volumes_below(const struct translation *t, const struct json_tree *mount)
+{
+    MAP_FOREACH (&t->c->binds, one) {
+        const struct bind *inner = one->value;
+        if (inner->kind == BIND_EMPTY && inner->is_written &&
+            compose_path_within(inner->path, json_tree_text(mount, "source")) != NULL &&
+            !mounts_path(t->service, inner->path))
+            WARN(t->c, mount,
+                 "this mount will not show what is written to %s, which is a volume. Mount that "
+                 "path too",
+                 name_of(inner));
     }
 }
 
@@ -291,6 +330,8 @@ static void add_mount(const struct translation *t, const struct json_tree *mount
         use_bind(t->c, mount, volume);
     else if (strcmp(type, "tmpfs") == 0)
         use_tmpfs(t->c, json_tree_get(mount, "tmpfs"), volume);
+    if (json_tree_has(volume, "directory") || json_tree_has(volume, "hostPath"))
+        warn_of_volumes_below(t, mount);
     keep_volume(t, volume);
     if (json_tree_is_true(mount, "read_only") && !json_tree_has(volume, "secret"))
         compose_set_text(t->c, volume, "mode", "RO");

@@ -17,14 +17,14 @@ bool compose_recognizes(const char *path, const char *text)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *root;
     bool has_name = text_ends_with(path, "compose.yaml") || text_ends_with(path, "compose.yml");
-    if (!has_name && strstr(text, "services") == NULL)
+    if (!has_name && strstr(text, "services") == NULL && !has_top_line(text, "\ninclude:"))
         return false;
     if (document_read_compose(arena, text, &root, NULL) < 0)
         return has_top_line(text, "\nservices:");
     JSON_TREE_FOREACH (root, one)
         if (one->key == NULL || words_have("id app apps groups pods", one->key))
             return false;
-    return has_name || json_tree_has(root, "services");
+    return has_name || json_tree_has(root, "services") || json_tree_has(root, "include");
 }
 
 // ---- one file ----
@@ -153,23 +153,38 @@ static void add_default_files(struct compose *c, struct json_tree *files)
         add_file(c, files, second, NULL);
 }
 
-// The environment wins over the env files.
+// Sets the unset variables from the env files, or else from the directory's .env. Returns a list of
+// their names.
+static struct json_tree *add_variables(struct compose *c, const struct json_tree *paths,
+                                       const char *directory)
+{
+    struct json_tree *found = compose_place(c, directory, 0);
+    struct json_tree *names = compose_new(c, found, JSON_TREE_ARRAY, NULL);
+    if (paths->count == 0)
+        compose_read_env_file(c, compose_clean_path(c->arena, directory, ".env"), false, NULL,
+                              found);
+    JSON_TREE_FOREACH (paths, path)
+        if (!compose_read_env_file(c, path->text, false, NULL, found))
+            MISTAKE(c, compose_place(c, path->text, 0), "there is no such env file");
+    JSON_TREE_FOREACH (found, one)
+        if (!map_has(&c->variables, one->key)) {
+            map_put(&c->variables, one->key, arena_strdup(c->arena, one->text));
+            compose_add_text(c, names, one->key);
+        }
+    return names;
+}
+
 static void read_variables(struct compose *c)
 {
-    struct json_tree *found = compose_place(c, c->directory, 0);
+    struct json_tree *paths = compose_place(c, c->directory, 0);
     for (size_t i = variables_count(c->input->environment); i-- > 0;) {
         char *value = arena_strdup(c->arena, c->input->environment[i]);
         const char *name = strsep(&value, "=");
         map_put(&c->variables, name, value);
     }
-    if (c->input->env_files == NULL)
-        compose_read_env_file(c, compose_local_path(c, ".env"), false, found);
     for (const char *const *path = c->input->env_files; path != NULL && *path != NULL; path++)
-        if (!compose_read_env_file(c, given_path(c, *path), false, found))
-            MISTAKE(c, compose_place(c, *path, 0), "there is no such env file");
-    JSON_TREE_FOREACH (found, one)
-        if (!map_has(&c->variables, one->key))
-            map_put(&c->variables, one->key, arena_strdup(c->arena, one->text));
+        compose_add_text(c, paths, given_path(c, *path));
+    add_variables(c, paths, c->directory);
 }
 
 static struct json_tree *parse_files(struct compose *c)
@@ -193,6 +208,64 @@ static struct json_tree *parse_files(struct compose *c)
     return files;
 }
 
+// ---- merging ----
+// Both functions return NULL if a file cannot be read at all.
+
+static struct json_tree *merge_files(struct compose *c, const struct json_tree *files,
+                                     const char *base, unsigned depth);
+
+// An included file has its own directory, and its own defaults for variables.
+static struct json_tree *read_included(struct compose *c, const struct json_tree *entry,
+                                       unsigned depth)
+{
+    const struct json_tree *paths = json_tree_get(entry, "path");
+    if (paths->first == NULL || depth > NESTING_MAX) {
+        MISTAKE(c, entry, "%s",
+                paths->first == NULL ? "'include' needs 'path'" : "the file includes itself");
+        return NULL;
+    }
+    struct json_tree *files = compose_new(c, entry, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (paths, path)
+        add_file(c, files, path->text, NULL);
+    if (files->count < paths->count)
+        return NULL;
+    const char *base = json_tree_get(entry, "project_directory")->text;
+    if (base == NULL)
+        base = compose_clean_path(c->arena, paths->first->text, "..");
+    const struct json_tree *names = add_variables(c, json_tree_get(entry, "env_file"), base);
+    struct json_tree *model = merge_files(c, files, base, depth + 1);
+    if (model != NULL)
+        JSON_TREE_FOREACH (json_tree_get(model, "services"), service)
+            compose_inherit_values(c, service);
+    JSON_TREE_FOREACH (names, name)
+        map_remove(&c->variables, name->text);
+    return model;
+}
+
+static struct json_tree *merge_files(struct compose *c, const struct json_tree *files,
+                                     const char *base, unsigned depth)
+{
+    struct json_tree *model = compose_new(c, files, JSON_TREE_OBJECT, NULL);
+    JSON_TREE_FOREACH (files, parsed) {
+        struct json_tree *root = normalize_file(c, parsed, base);
+        if (root == NULL)
+            return NULL;
+        const struct json_tree *entries = json_tree_get(root, "include");
+        json_tree_remove(root, "include");
+        JSON_TREE_FOREACH (entries, entry) {
+            struct json_tree *included = read_included(c, entry, depth);
+            if (included == NULL)
+                return NULL;
+            compose_merge(&compose_file_key, included, root);
+            root = included;
+        }
+        JSON_TREE_FOREACH (json_tree_get(root, "services"), service)
+            extend(c, root, service, 0);
+        compose_merge(&compose_file_key, model, root);
+    }
+    return model;
+}
+
 // ---- the stack ----
 
 static const char *find_name(struct compose *c, const struct json_tree *files)
@@ -203,12 +276,11 @@ static const char *find_name(struct compose *c, const struct json_tree *files)
         return name;
     name = basename(c->directory);
     JSON_TREE_FOREACH (files, root) {
-        if (!json_tree_has(root, "name"))
+        if (json_tree_text(root, "name")[0] == '\0')
             continue;
         struct json_tree *given = compose_copy(c, json_tree_get(root, "name"));
         compose_interpolate(c, given);
-        if (given->text != NULL && given->text[0] != '\0')
-            name = given->text;
+        name = given->text;
     }
     return name;
 }
@@ -236,15 +308,9 @@ static bool build_model(struct compose *c)
     if (c->worst == COMPOSE_MISTAKE)
         return false;
     map_put(&c->variables, "COMPOSE_PROJECT_NAME", name);
-    c->model = compose_new(c, files, JSON_TREE_OBJECT, NULL);
-    JSON_TREE_FOREACH (files, parsed) {
-        struct json_tree *root = normalize_file(c, parsed, c->directory);
-        if (root == NULL)
-            return false;
-        JSON_TREE_FOREACH (json_tree_get(root, "services"), service)
-            extend(c, root, service, 0);
-        compose_merge(&compose_file_key, c->model, root);
-    }
+    c->model = merge_files(c, files, c->directory, 0);
+    if (c->model == NULL)
+        return false;
     compose_set_text(c, c->model, "name", name);
     json_tree_remove(c->model, "version");
     compose_complete(c, &compose_file_key, c->model);

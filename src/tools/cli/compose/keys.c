@@ -244,7 +244,7 @@ static const struct compose_key service_keys[] = {
     {"depends_on", MAP_OF(dependency_keys), .expand = compose_expand_dependencies},
     {"deploy", OBJECT(deploy_keys)},
     {"entrypoint", COMMAND},
-    {"env_file", LIST_OF(env_file_keys), .expand = compose_expand_env_files, .identity = "path"},
+    {"env_file", LIST_OF(env_file_keys), .expand = compose_expand_paths, .identity = "path"},
     {"environment", PAIRS},
     {"expose", STRINGS},
     {"extends", OBJECT(extends_keys), .expand = compose_expand_extends},
@@ -381,9 +381,16 @@ static const struct compose_key content_keys[] = {
     {0},
 };
 
+static const struct compose_key include_keys[] = {
+    {"env_file", STRING_OR_LIST, .form = FORM_PATH},
+    {"path", STRING_OR_LIST, .form = FORM_PATH},
+    {"project_directory", .form = FORM_PATH},
+    {0},
+};
+
 static const struct compose_key file_keys[] = {
     {"configs", MAP_OF(content_keys)},
-    {"include", .form = FORM_ANY, .refusal = "Give the other files by --override"},
+    {"include", LIST_OF(include_keys), .expand = compose_expand_paths},
     {"models", .form = FORM_ANY, .refusal = "Run the model's server as a service"},
     {"name", STRING},
     {"networks", MAP_OF(network_keys)},

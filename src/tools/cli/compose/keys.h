@@ -67,7 +67,7 @@ void compose_audit(struct compose *c, const struct compose_key *key,
 // ---- short_forms.c ----
 
 compose_expand_fn compose_expand_build, compose_expand_command, compose_expand_count,
-    compose_expand_dependencies, compose_expand_devices, compose_expand_env_files,
+    compose_expand_dependencies, compose_expand_devices, compose_expand_paths,
     compose_expand_extends, compose_expand_gpus, compose_expand_grants, compose_expand_hosts,
     compose_expand_list, compose_expand_pairs, compose_expand_ports, compose_expand_routes,
     compose_expand_test, compose_expand_volumes;

@@ -30,31 +30,33 @@ static bool is_enabled(struct compose *c, const struct json_tree *service)
 
 // ---- one service ----
 
-// A variable without a value takes that of the environment or of .env.
-static void inherit_values(struct compose *c, const struct json_tree *variables)
+// Whether --env-file has taken the place of this file, for the variables in the Compose files.
+static bool is_replaced(struct compose *c, const char *path)
 {
-    JSON_TREE_FOREACH (variables, one) {
-        if (one->text == NULL)
-            one->text = arena_strdup(
-                c->arena, compose_is_exhausted(c, one) ? NULL : map_get(&c->variables, one->key));
-        if (one->text != NULL)
-            one->type = JSON_TREE_TEXT;
-    }
+    for (const char *const *one = c->input->env_files; one != NULL && *one != NULL; one++)
+        if (strcmp(compose_clean_path(c->arena, c->input->directory, *one), path) == 0)
+            return false;
+    return c->input->env_files != NULL &&
+           text_is_equal(compose_path_within(path, c->directory), ".env");
 }
 
 static void resolve_environment(struct compose *c, struct json_tree *service)
 {
-    inherit_values(c, json_tree_get(service, "environment"));
-    inherit_values(c, json_tree_get(json_tree_get(service, "build"), "args"));
+    compose_inherit_values(c, service);
     if (!json_tree_has(service, "env_file"))
         return;
     struct json_tree *own = compose_member(c, service, "environment", JSON_TREE_OBJECT);
-    struct json_tree *all = compose_copy(c, own);
+    struct json_tree *all = compose_new(c, own, JSON_TREE_OBJECT, NULL);
     JSON_TREE_FOREACH (json_tree_get(service, "env_file"), file) {
         const char *path = json_tree_text(file, "path");
-        if (!compose_read_env_file(c, path, json_tree_has(file, "format"), all) &&
+        if (!compose_read_env_file(c, path, json_tree_has(file, "format"), own, all) &&
             json_tree_is_true(file, "required"))
             REFUSE(c, file, "the env file %s does not exist. Create it, or remove this line", path);
+        if (is_replaced(c, path))
+            WARN(c, file,
+                 "'%s' still gets .env, as in Docker: --env-file only sets ${NAME}. Write "
+                 "${ENV_FILE:-.env} here, and set ENV_FILE",
+                 service->key);
     }
     for (struct json_tree *one; (one = compose_shift(own)) != NULL;)
         compose_set(all, one->key, one);
@@ -136,6 +138,33 @@ static void check_dependencies(struct compose *c, struct json_tree *services,
     map_put(open, service->key, NULL);
 }
 
+// The name would lead to both services in turn.
+static void check_container_names(struct compose *c, const struct json_tree *services)
+{
+    struct map taken = MAP_INIT;
+    JSON_TREE_FOREACH (services, service) {
+        const struct json_tree *name = compose_find(service, "container_name");
+        const struct json_tree *twin = name != NULL ? map_put(&taken, name->text, service) : NULL;
+        if (twin != NULL)
+            MISTAKE(c, name, "'%s' has the same 'container_name'. Change either", twin->key);
+    }
+    map_free(&taken);
+}
+
+static void check_resource(struct compose *c, const struct json_tree *resource)
+{
+    const struct json_tree *name = compose_find(resource, "name"),
+                           *old = compose_find(resource, "external.name");
+    if (name != NULL && old != NULL && strcmp(name->text, old->text) != 0)
+        MISTAKE(c, old, "'%s' has two names. Write 'external: true'", resource->key);
+    size_t source_count = 0;
+    JSON_TREE_FOREACH (resource, one)
+        source_count += words_have("file environment content", one->key);
+    if (source_count > 1)
+        MISTAKE(c, resource, "'%s' may have only one of 'file', 'environment' and 'content'",
+                resource->key);
+}
+
 static void name_resource(struct compose *c, struct json_tree *resource)
 {
     const struct json_tree *external = json_tree_get(resource, "external");
@@ -171,8 +200,10 @@ static void resolve_resources(struct compose *c, const struct json_tree *service
                 MISTAKE(c, use, "'%s' is not declared. Add it to '%s:' at the top level", name,
                         kind);
         }
-    JSON_TREE_FOREACH (used, resource)
+    JSON_TREE_FOREACH (used, resource) {
+        check_resource(c, resource);
         name_resource(c, resource);
+    }
     json_tree_remove(c->model, kind);
     if (used->count > 0)
         compose_set(c->model, kind, used);
@@ -196,6 +227,7 @@ void compose_resolve(struct compose *c)
     JSON_TREE_FOREACH (services, service)
         check_dependencies(c, services, service, &open);
     map_free(&open);
+    check_container_names(c, services);
     resolve_resources(c, services, "networks");
     resolve_resources(c, services, "volumes");
     resolve_resources(c, services, "secrets");

@@ -20,7 +20,7 @@
 enum {
     MIB = 1024 * 1024,
     ENTRIES_MAX = 2000, // of a list or map
-    NESTING_MAX = 20,   // of variables and `extends`
+    NESTING_MAX = 20,   // of variables, `extends` and `include`
 };
 
 struct compose {
@@ -31,7 +31,7 @@ struct compose {
     const char *directory; // of the first Compose file
     const char *base;      // for the relative paths of the file that is being read
     struct map variables;  // name -> value
-    struct map spellings;  // the absolute path of a bind mount -> the relative path in its file
+    struct map spellings;  // the absolute path of a bind mount -> the path from `directory` or "~"
     struct map binds;      // path -> struct bind of app_mounts.c
     enum compose_level worst;
     size_t finding_count;
@@ -84,10 +84,12 @@ const char *compose_respell(struct arena *arena, const char *word);
 
 // Replaces the variables in all values of a tree.
 void compose_interpolate(struct compose *c, struct json_tree *value);
-// Adds the variables of an env file to the object `into`, whose members the file may refer to.
-// Returns false if the file does not exist.
+// Adds the variables of an env file to the object `into`. The file may refer to its members, and
+// to those of `own`, which win. Returns false if the file does not exist.
 bool compose_read_env_file(struct compose *c, const char *path, bool is_raw,
-                           struct json_tree *into);
+                           const struct json_tree *own, struct json_tree *into);
+// Gives a service's variables without a value that of the environment or of .env.
+void compose_inherit_values(struct compose *c, const struct json_tree *service);
 
 // ---- model.c ----
 

@@ -76,14 +76,14 @@ struct json_tree *compose_expand_test(struct compose *c, struct json_tree *value
     return list;
 }
 
-static void add_env_file(struct compose *c, const struct json_tree *item, struct json_tree *list)
+static void add_path(struct compose *c, const struct json_tree *item, struct json_tree *list)
 {
     json_tree_add(list, object_with(c, item, "path", item->text));
 }
 
-struct json_tree *compose_expand_env_files(struct compose *c, struct json_tree *value)
+struct json_tree *compose_expand_paths(struct compose *c, struct json_tree *value)
 {
-    return expand_items(c, compose_expand_list(c, value), add_env_file);
+    return expand_items(c, compose_expand_list(c, value), add_path);
 }
 
 static void add_grant(struct compose *c, const struct json_tree *item, struct json_tree *list)
@@ -352,6 +352,18 @@ static void add_mount(struct compose *c, const struct json_tree *item, struct js
     json_tree_add(list, mount);
 }
 
+// A volume is named after the result, so two directories must never get the same.
+static char *spell_path(struct compose *c, const char *path, const char *given)
+{
+    if (given[0] == '~')
+        return arena_strndup(c->arena, given, strlen(given) - text_ends_with(given, "/"));
+    const char *up = "", *rest;
+    while ((rest = compose_path_within(path, compose_clean_path(c->arena, c->directory, up))) ==
+           NULL)
+        up = arena_printf(c->arena, "../%s", up);
+    return arena_printf(c->arena, "%s%s", up[0] != '\0' ? up : "./", rest);
+}
+
 struct json_tree *compose_expand_volumes(struct compose *c, struct json_tree *value)
 {
     struct json_tree *list = expand_items(c, value, add_mount);
@@ -360,8 +372,7 @@ struct json_tree *compose_expand_volumes(struct compose *c, struct json_tree *va
                    *target = json_tree_text(mount, "target");
         if (strcmp(json_tree_text(mount, "type"), "bind") == 0 && strchr("/", *source) == NULL) {
             const char *path = compose_local_path(c, source);
-            map_put(&c->spellings, path,
-                    arena_strndup(c->arena, source, strlen(source) - text_ends_with(source, "/")));
+            map_put(&c->spellings, path, spell_path(c, path, source));
             compose_set_text(c, mount, "source", path);
         }
         if (*target == '/')

@@ -3,6 +3,7 @@
 // Paths, durations, sizes and numbers, as Docker Compose reads and writes them.
 
 #include <errno.h>
+#include <math.h>
 #include <stdlib.h>
 
 #include "cli/compose/reader.h"
@@ -80,7 +81,7 @@ bool compose_parse_duration(const char *text, int64_t *ret_ns)
     } while (*text != '\0');
     if (sum > 1e18)
         return false;
-    *ret_ns = (int64_t)sum;
+    *ret_ns = llround(sum);
     return true;
 }
 

@@ -8,12 +8,15 @@
 struct scope {
     struct compose *c;
     const struct json_tree *at;
+    const struct json_tree *own;     // the service's `environment`; may be NULL
     const struct json_tree *earlier; // the variables of the env files so far; may be NULL
 };
 
 static const char *look_up(const struct scope *s, const char *name)
 {
     const char *value = map_get(&s->c->variables, name);
+    if (value == NULL && s->own != NULL)
+        value = json_tree_get(s->own, name)->text;
     return value != NULL || s->earlier == NULL ? value : json_tree_get(s->earlier, name)->text;
 }
 
@@ -117,6 +120,23 @@ void compose_interpolate(struct compose *c, struct json_tree *value)
         compose_interpolate(c, one);
 }
 
+static void inherit_values(struct compose *c, const struct json_tree *variables)
+{
+    JSON_TREE_FOREACH (variables, one) {
+        if (one->text == NULL)
+            one->text = arena_strdup(
+                c->arena, compose_is_exhausted(c, one) ? NULL : map_get(&c->variables, one->key));
+        if (one->text != NULL)
+            one->type = JSON_TREE_TEXT;
+    }
+}
+
+void compose_inherit_values(struct compose *c, const struct json_tree *service)
+{
+    inherit_values(c, json_tree_get(service, "environment"));
+    inherit_values(c, json_tree_get(json_tree_get(service, "build"), "args"));
+}
+
 // ---- env files ----
 
 static const char *skip_blanks(const char *text)
@@ -196,9 +216,10 @@ static const char *read_assignment(const struct scope *s, const char *text, bool
     return text;
 }
 
-bool compose_read_env_file(struct compose *c, const char *path, bool is_raw, struct json_tree *into)
+bool compose_read_env_file(struct compose *c, const char *path, bool is_raw,
+                           const struct json_tree *own, struct json_tree *into)
 {
-    const struct scope s = {.c = c, .at = compose_place(c, path, 0), .earlier = into};
+    const struct scope s = {.c = c, .at = compose_place(c, path, 0), .own = own, .earlier = into};
     struct compose_file file;
     struct error err;
     const char *text = "";

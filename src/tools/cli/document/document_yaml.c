@@ -186,8 +186,9 @@ static int read_alias(struct reader *r, unsigned depth, struct document_node **r
 // A value's field decides on its type, so only !!str has an effect. Other tags would be ignored.
 static int check_tag(const struct reader *r, const yaml_char_t *tag)
 {
-    static const char *const known[] = {YAML_STR_TAG,  YAML_INT_TAG, YAML_FLOAT_TAG, YAML_BOOL_TAG,
-                                        YAML_NULL_TAG, YAML_SEQ_TAG, YAML_MAP_TAG};
+    static const char *const known[] = {
+        YAML_STR_TAG,  YAML_INT_TAG, YAML_FLOAT_TAG, YAML_BOOL_TAG,
+        YAML_NULL_TAG, YAML_SEQ_TAG, YAML_MAP_TAG,   "tag:yaml.org,2002:merge"};
     for (size_t i = 0; i < ARRAY_COUNT(known); i++)
         if (tag == NULL || strcmp((const char *)tag, known[i]) == 0)
             return 0;
