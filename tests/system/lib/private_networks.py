@@ -13,12 +13,13 @@ from imaged import start_agent
 from lib.oci_tasks import OWNER, save_images
 from marathon_service import Marathon
 
-NEEDS = "needs root, containernetworking-plugins, iptables, nftables and conntrack"
+NEEDS = "needs root, containernetworking-plugins, iptables, nftables, conntrack and dnsmasq"
 SERVE = "echo $MESOS_TASK_ID >/tmp/index.html; busybox httpd -h /tmp -p 81; exec busybox httpd -f -h /tmp -p 80"
 
 
 def is_possible():
-    return os.geteuid() == 0 and os.path.exists("/usr/lib/cni/bridge") and all(map(shutil.which, ("iptables", "nft", "conntrack")))
+    programs = "iptables", "nft", "conntrack", "dnsmasq"
+    return os.geteuid() == 0 and os.path.exists("/usr/lib/cni/bridge") and all(map(shutil.which, programs))
 
 
 class Instance:

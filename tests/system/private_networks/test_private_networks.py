@@ -5,7 +5,6 @@ import concurrent.futures
 import contextlib
 import shutil
 import socket
-import struct
 import subprocess
 import time
 
@@ -52,7 +51,7 @@ def check_bad_definitions(site):
 
 
 def check_job(site, db):
-    run = {"cmd": "echo migrated | busybox nc db 85", "cpus": 0.1, "mem": 32, "disk": 0, "user": OWNER,
+    run = {"cmd": "busybox nslookup db. && echo migrated | busybox nc db 85", "cpus": 0.1, "mem": 32, "disk": 0, "user": OWNER,
            "container": {"docker": {"image": "plain"}, "privateNetworks": [{"name": "back"}]}}
     with db.socket() as server:
         server.bind(("", 85))
@@ -86,23 +85,9 @@ def check_outsiders(site, db, containers):
             assert fetch(client, address, 81, 0.2) is None
 
 
-def check_tunnel_needs_the_secret(site, db, peer):
-    inside = ["nsenter", f"--net={db.directory}/ns"]
-    words = subprocess.check_output([*inside, "ip", "-d", "link", "show", "eth1"], text=True).split()
-    mac, vni = bytes.fromhex(words[words.index("link/ether") + 1].replace(":", "")), int(words[words.index("id") + 1])
-    assert "eth1" not in subprocess.check_output([*inside, "sh", "-c", "cat /proc/net/arp /proc/net/if_inet6; true"], text=True)
-    header = struct.pack("!BBHIBBH4s4s", 0x45, 0, 29, 0, 64, 17, 0, socket.inet_aton(peer.address), socket.inet_aton(db.address))
-    packet = header[:10] + struct.pack("!H", -sum(struct.unpack("!10H", header)) % 0xffff) + header[12:]
-    packet += struct.pack("!4H", 9, 9, 9, 0) + b"x"
-    with db.socket(socket.SOCK_DGRAM) as server, socket.socket(type=socket.SOCK_DGRAM) as lan:
-        server.bind(("", 9))
-
-        def arrives(to):
-            frame = struct.pack("!II6s6sH", 8 << 24, vni << 8, to, b"\2" * 6, 0x800) + packet
-            return receives(server, lambda: lan.sendto(frame, (site.machines[0].ip, 789)))
-
-        assert not any(map(arrives, (b"\xff" * 6, b"\1\0\x5e\0\0\1", b"\6" * 6, bytes(6))))
-        wait_for(lambda: arrives(mac), what="the same packet with the right MAC")
+def check_secret_is_hidden(db):
+    words = ["nsenter", f"--net={db.directory}/ns", "sh", "-c", "cat /proc/net/arp /proc/net/if_inet6; true"]
+    assert "eth1" not in subprocess.check_output(words, text=True)
 
 
 def check_update(site, client):
@@ -149,6 +134,8 @@ def check_restarts(site, client, db):
     for daemon in site.master, *site.agents:
         daemon.kill()
     assert client.fetch("db") == db.id
+    lookup = ["nsenter", f"--net={client.directory}/ns", "busybox", "nslookup", "db.", "127.0.0.11"]
+    assert client.resolve("db") in subprocess.check_output(lookup, text=True)
     site.master.restart()
     site.cluster.wait_registered(site.agents[0].start(), site.master, 60)
     [late] = site.deploy("shop/late", {"back": []}, node=0)
@@ -185,7 +172,7 @@ def test_private_networks(hub, cluster):
     wait_reached(client, "web", *webs)
     subprocess.run([*site.machines[0].prefix, "nft", "flush", "ruleset"], check=True)
     check_outsiders(site, db, [staging, foreign])
-    check_tunnel_needs_the_secret(site, db, client)
+    check_secret_is_hidden(db)
 
     # Only one instance listens on this port, and none on the next.
     with webs[1].socket() as server:

@@ -140,11 +140,14 @@ static int try_to_make_tunnel(void)
 {
     static const char lines[] = "link add trial up type vxlan id 1 dstport 1\n"
                                 "route add default encap ip id 0 dev trial\n";
-    const struct program_order order = {
-        .arguments = (const char *[]){"/bin/sh", "-c", "exec ip -batch -", NULL},
-        .input = lines,
-        .input_size = sizeof(lines) - 1,
-        .timeout_ns = 30 * NS_PER_S};
+    static const char script[] =
+        "ip -batch - && exec nft 'table ip trial { chain trial { "
+        "type nat hook output priority 0; numgen inc mod 2 0 dnat to 127.0.0.1; reject; }; }'";
+    const struct program_order order = {.arguments =
+                                            (const char *[]){"/bin/sh", "-c", script, NULL},
+                                        .input = lines,
+                                        .input_size = sizeof(lines) - 1,
+                                        .timeout_ns = 30 * NS_PER_S};
     AUTO_PROGRAM_RESULT struct program_result result = {0};
     if (unshare(CLONE_NEWNET) < 0 || program_run(&order, &result, NULL) < 0)
         return -ENOTSUP;
@@ -153,8 +156,10 @@ static int try_to_make_tunnel(void)
 
 static int try_overlay(struct containerizer *c, struct subnet bridge, struct error *what)
 {
-    static const char *const needs[][2] = {
-        {"bridge", "iproute2"}, {"nft", "nftables"}, {"conntrack", "conntrack"}};
+    static const char *const needs[][2] = {{"bridge", "iproute2"},
+                                           {"nft", "nftables"},
+                                           {"conntrack", "conntrack"},
+                                           {"dnsmasq", "dnsmasq-base (RPM: dnsmasq)"}};
     const char *text = c->options.private_subnet, *setting = "private_subnet=ADDRESS/15";
     AUTO_BUF struct buf packages = BUF_INIT;
     struct subnet subnet = {0};
@@ -173,7 +178,8 @@ static int try_overlay(struct containerizer *c, struct subnet bridge, struct err
     if (code < 0)
         return code;
     if ((code = features_try_on_thread(try_to_make_tunnel)) < 0)
-        return error_set(what, code, "The kernel needs the module 'vxlan', and CONFIG_LWTUNNEL");
+        return error_set(what, code,
+                         "The kernel needs VXLAN, CONFIG_LWTUNNEL, and nftables with NAT for IPv4");
     c->features.overlay_subnet = subnet.address;
     c->features.overlay_prefix = (uint32_t)__builtin_popcount(subnet.mask);
     return 0;

@@ -25,6 +25,7 @@
 #include "container/network/firewall.h"
 #include "container/network/port_hold.h"
 #include "container/network/repair.h"
+#include "container/overlay/name_server.h"
 #include "container/overlay/tunnel.h"
 #include "model/bridge.h"
 #include "model/overlay.h"
@@ -482,6 +483,7 @@ static int leave_all(const Meseta__NetworkOrder *order, struct error *err)
     struct dirent **networks = NULL;
     int count = list_folders(order->folder, &networks);
     int r = 0;
+    name_server_remove(order);
     for (int i = 0; i < count; i++) {
         int code = leave_one(order, networks[i]->d_name, err);
         r = code != 0 ? code : r;

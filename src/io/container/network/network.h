@@ -10,6 +10,7 @@
 //     NETWORK/INTERFACE/firewall         its rules of firewall.h
 //     hosts, hostname, resolv.conf       for its /etc
 //     overlay                            its view of private networks (../overlay)
+//     dnsmasq.conf, dnsmasq.pid          of its name server in those networks
 //     status                             its ContainerStatus as JSON
 // The configuration is saved before a plugin is called. So a later process can always take the
 // container out of its networks, even if the agent or this program was killed. A lock on the folder

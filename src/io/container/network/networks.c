@@ -19,6 +19,7 @@
 #include "container/features/resolver.h"
 #include "container/network/port_aliases.h"
 #include "container/overlay/members.h"
+#include "container/scope.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
 
@@ -285,6 +286,19 @@ static void on_program_end(void *ctx, struct program_result *result)
         env_timer_set(container->owner->env, &container->step_timer, 0);
 }
 
+Meseta__NetworkOrder networks_begin_order(const struct containerizer *c, struct arena *arena)
+{
+    Meseta__NetworkOrder order = MESETA__NETWORK_ORDER__INIT;
+    const char *files[SCOPE_FILES_MAX];
+    order.plugins_dir = arena_strdup(arena, c->options.network_cni_plugins_dir);
+    order.patience_ms = c->options.network_cni_timeout_ns / NS_PER_MS;
+    order.names_dir = arena_printf(arena, "%s/names", c->options.runtime_dir);
+    WIRE_RESERVE(arena, &order, scope_files, SCOPE_FILES_MAX);
+    for (size_t i = scope_list_files(c->scope, true, files); i > 0; i--)
+        WIRE_PUSH(&order, scope_files, arena_strdup(arena, files[i - 1]));
+    return order;
+}
+
 static void put_order(const struct container_network *network, struct buf *out)
 {
     const struct container *container = network->container;
@@ -293,7 +307,7 @@ static void put_order(const struct container_network *network, struct buf *out)
     const Mesos__V1__ContainerInfo *info = container->spec->info;
     char *const *environment = container->spec->environment;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    Meseta__NetworkOrder order = MESETA__NETWORK_ORDER__INIT;
+    Meseta__NetworkOrder order = networks_begin_order(container->owner, arena);
     order.container_id = arena_strdup(arena, container->id);
     order.folder = network->folder;
     char *lasting = arena_printf(arena, "%s/%s", networks->lasting_folder, container->id);
@@ -301,10 +315,8 @@ static void put_order(const struct container_network *network, struct buf *out)
     order.config_dir = arena_strdup(arena, o->network_cni_config_dir);
     order.own_config_dir = arena_strdup(arena, container->owner->features.networks_dir);
     order.name_server = arena_strdup(arena, resolver_address_for(container));
-    order.plugins_dir = arena_strdup(arena, o->network_cni_plugins_dir);
     order.hostname = arena_strdup(arena, network->hostname);
     order.dns = (Meseta__ContainerDns *)(uintptr_t)networks->dns;
-    order.patience_ms = o->network_cni_timeout_ns / NS_PER_MS;
     order.has_is_closed = order.is_closed = container->is_oci;
     order.overlay = overlay_begin_attach(container, arena);
     order.networks =

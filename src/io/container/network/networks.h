@@ -68,3 +68,5 @@ int container_leave_networks(struct container *container, struct error *err);
 void networks_take_lines(const char *errors, struct error *err);
 // Fails with -ENOENT if the directory of --network_cni_config_dir is missing.
 int networks_find_configs(struct containerizer *c, struct error *err);
+// Returns an order for mesos-network, with the fields that are the same for all containers.
+Meseta__NetworkOrder networks_begin_order(const struct containerizer *c, struct arena *arena);

@@ -18,6 +18,7 @@
 #include "container/network/cni_run.h"
 #include "container/network/firewall.h"
 #include "container/order.h"
+#include "container/overlay/name_server.h"
 #include "env/program.h"
 #include "model/bridge.h"
 
@@ -105,13 +106,10 @@ static int map_ports(const struct repair *repair, const char *id, const char *di
     return r;
 }
 
-static int repair_container(struct repair *repair, const char *id, struct error *err)
+static int restore_rules(struct repair *repair, const char *id, const char *directory,
+                         struct error *err)
 {
     struct arena *arena = repair->arena;
-    const char *directory = arena_printf(arena, "%s/%s", repair->order->folder, id);
-    AUTO_CLOSE int lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0 || faccessat(lock, "ns", F_OK, 0) < 0)
-        return 0; // it is joining or leaving
     const char *rules = read_saved(arena, directory, INNER "/firewall");
     const char *answer = read_saved(arena, directory, INNER "/network.info");
     const char *address = rules != NULL ? find_address(answer, arena) : NULL;
@@ -131,6 +129,19 @@ static int repair_container(struct repair *repair, const char *id, struct error 
     if (r == 0)
         log_info("Restored the firewall rules of container %s", id);
     return r;
+}
+
+static int repair_container(struct repair *repair, const char *id, struct error *err)
+{
+    Meseta__NetworkOrder order = *repair->order;
+    order.container_id = arena_strdup(repair->arena, id);
+    order.folder = arena_printf(repair->arena, "%s/%s", repair->order->folder, id);
+    AUTO_CLOSE int lock = open(order.folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0 || faccessat(lock, "ns", F_OK, 0) < 0)
+        return 0; // it is joining or leaving
+    int started = name_server_start(&order, err);
+    int restored = restore_rules(repair, id, order.folder, err);
+    return restored != 0 ? restored : started;
 }
 
 int network_repair(const Meseta__NetworkOrder *order, struct error *err)

@@ -2,7 +2,8 @@
 //
 // A reload of the node's firewall, such as `nft flush ruleset`, deletes the rules that give the
 // containers of mesos-bridge their mapped ports and their way out. While such containers run, the
-// agent starts `mesos-network repair` every few seconds, which adds those rules again.
+// agent starts `mesos-network repair` every few seconds, which adds those rules again. It also
+// restarts a name server that has ended (../overlay/name_server.h).
 
 #pragma once
 

@@ -38,7 +38,7 @@ static void on_end(void *ctx, struct program_result *result)
     t->program = NULL;
     networks_take_lines(result->errors, &err);
     if (err.code != 0 && !t->has_failed)
-        log_warning("Failed to restore the firewall rules of " BRIDGE_NETWORK ": %s", err.text);
+        log_warning("Failed to repair a container of " BRIDGE_NETWORK ": %s", err.text);
     t->has_failed = err.code != 0;
 }
 
@@ -52,11 +52,9 @@ static void on_due(struct timer *timer, struct instant now)
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf input = BUF_INIT;
-    Meseta__NetworkOrder order = MESETA__NETWORK_ORDER__INIT;
+    Meseta__NetworkOrder order = networks_begin_order(c, arena);
     order.container_id = arena_strdup(arena, "");
     order.folder = arena_strdup(arena, c->networks->folder);
-    order.plugins_dir = arena_strdup(arena, c->options.network_cni_plugins_dir);
-    order.patience_ms = c->options.network_cni_timeout_ns / NS_PER_MS;
     wire_json_encode(&order.base, &input);
     const char *file = arena_printf(arena, "%s/mesos-network", c->options.launcher_dir);
     const struct program_order program = {

@@ -185,10 +185,10 @@ static void start_update(struct overlay *o, struct member *member)
     const struct containerizer_options *options = &o->owner->options;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf input = BUF_INIT;
-    Meseta__NetworkOrder order = MESETA__NETWORK_ORDER__INIT;
+    Meseta__NetworkOrder order = networks_begin_order(o->owner, arena);
     order.container_id = arena_strdup(arena, member->container->id);
     order.folder = member->container->network->folder;
-    order.patience_ms = options->network_cni_timeout_ns / NS_PER_MS;
+    order.hostname = arena_strdup(arena, member->container->network->hostname);
     order.overlay = take_view(member, arena);
     wire_json_encode(&order.base, &input);
     const char *file = arena_printf(arena, "%s/mesos-network", options->launcher_dir);

@@ -7,6 +7,14 @@
 #include "base/text.h"
 #include "wire/shape.h"
 
+const char *overlay_mac_text(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    for (int shift = 40; shift >= 0; shift -= 8)
+        buf_printf(&text, ":%02x", (unsigned)(endpoint->mac >> shift & 255));
+    return arena_strdup(arena, text.data + 1);
+}
+
 // New connections go to the instances of the lowest rank. A silent node may only lack its agent, so
 // its ready instances are as promising as unready instances elsewhere.
 static int rank_of(const struct overlay_peer *peer)
@@ -64,6 +72,7 @@ static void add_peer(struct overlay_plan *plan, const struct map *topics,
         return;
     struct overlay_peer *peer = arena_alloc(plan->arena, sizeof(*peer));
     *peer = (struct overlay_peer){.endpoint = endpoint, .node = node, .address = address};
+    peer->mac = overlay_mac_text(plan->arena, endpoint);
     map_put(&plan->peers, address, peer);
     WIRE_FOREACH (endpoint, groups, group) {
         peer->is_proxy |= strcmp(group, OVERLAY_PROXY) == 0;
@@ -122,10 +131,13 @@ struct overlay_plan overlay_plan_make(struct arena *arena, const Meseta__Overlay
     struct overlay_plan plan = {.arena = arena, .view = view};
     struct map topics = MAP_INIT;
     overlay_add_topics(view->self, &topics);
-    WIRE_FOREACH (view->self, groups, group)
+    WIRE_FOREACH (view->self, groups, group) {
+        if (!text_starts_with(group, OVERLAY_PRIVATE))
+            continue;
+        plan.has_networks = true;
         for (char **name = overlay_list_items(arena, group); *name != NULL; name++)
-            if (text_starts_with(group, OVERLAY_PRIVATE))
-                map_put(&plan.own_names, text_lower(*name), NULL);
+            map_put(&plan.own_names, text_lower(*name), NULL);
+    }
     WIRE_FOREACH (view, names, name)
         (void)find_or_add_service(&plan, name);
     // A silent node comes last, since a new leader may have given its addresses out again.

@@ -18,7 +18,7 @@ enum {
 struct overlay_peer {
     const Meseta__Overlay__Endpoint *endpoint;
     const Meseta__Overlay__Node *node;
-    const char *address;
+    const char *address, *mac;
     bool shares_network; // It may connect to all ports.
     bool is_proxy;       // It may connect to the ports for the ingress.
     bool is_named;       // It is an instance of a service.
@@ -39,6 +39,7 @@ struct overlay_plan {
     struct map own_names; // no values
     struct map peers;     // address -> struct overlay_peer
     struct map services;  // name -> struct overlay_service; the view's `names` come first
+    bool has_networks;    // Otherwise it is only the ingress, or a backend.
     bool lacks_names;     // There are more than OVERLAY_NAMES_MAX.
 };
 
@@ -46,6 +47,8 @@ struct overlay_plan {
 struct overlay_plan overlay_plan_make(struct arena *arena, const Meseta__Overlay__View *view);
 void overlay_plan_free(struct overlay_plan *plan);
 #define AUTO_OVERLAY_PLAN __attribute__((cleanup(overlay_plan_free)))
+
+const char *overlay_mac_text(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint);
 
 // Appends a script for nft that replaces the container's table in one transaction (rules.c).
 void overlay_put_rules(const struct overlay_plan *plan, struct buf *out);

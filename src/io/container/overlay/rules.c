@@ -11,11 +11,11 @@
 //                      the SYN is repeated; a second refusal reaches the program.
 
 #include "base/text.h"
+#include "container/overlay/name_server.h"
 #include "container/overlay/plan.h"
 #include "wire/shape.h"
 
 #define PORT_SET "{ type inet_service; flags dynamic, timeout; timeout 10s; }\n"
-#define FROM_OVERLAY "iif \"" OVERLAY_DEVICE "\""
 
 // ---- outgoing connections ----
 
@@ -25,10 +25,10 @@ static void put_instance(const char *address, struct buf *out)
     buf_printf(out, "chain try_%s {\n", address);
     buf_printf(out, "tcp dport != @failed_%s update @tried_%s { tcp sport } dnat to %s\n}\n",
                address, address, address);
-    buf_printf(out, "chain response_%s {\n", address);
+    buf_printf(out, "chain response_%s {\ntcp flags & (syn | rst) == 0 accept\n", address);
     buf_printf(out, "tcp flags rst tcp dport @tried_%s tcp dport @fresh ", address);
     buf_printf(out, "add @failed_%s { tcp sport timeout 2s } drop\n", address);
-    buf_printf(out, "delete @tried_%s { tcp dport }\n}\n", address);
+    buf_printf(out, "delete @tried_%s { tcp dport }\naccept\n}\n", address);
 }
 
 // Appends a map that takes the targets in turn.
@@ -70,6 +70,9 @@ static void put_balancer(const struct overlay_service *service, struct buf *out)
 static void put_output(const struct overlay_plan *plan, struct buf *out)
 {
     buf_puts(out, "chain output { type nat hook output priority -100;\n");
+    if (plan->has_networks)
+        buf_puts(out, "ip daddr " NAME_SERVER_ADDRESS " meta l4proto { tcp, udp } th dport 53 "
+                      "dnat to " NAME_SERVER_ADDRESS ":" NAME_SERVER_PORT "\n");
     MAP_FOREACH (&plan->services, entry) {
         const struct overlay_service *service = entry->value;
         buf_printf(out, "ip daddr %s ", service->address);
@@ -91,59 +94,57 @@ static void put_output(const struct overlay_plan *plan, struct buf *out)
 
 // ---- incoming packets ----
 
-static void put_responses(const struct overlay_plan *plan, struct buf *out)
+// The ingress connects to a backend's listed ports. A backend can only respond.
+static void put_ingress(const struct overlay_plan *plan, struct buf *out)
 {
-    AUTO_BUF struct buf jumps = BUF_INIT;
-    MAP_FOREACH (&plan->peers, entry) {
-        const struct overlay_peer *peer = entry->value;
-        if (!peer->has_rivals)
-            continue;
-        put_instance(peer->address, out);
-        buf_printf(&jumps, "%s : jump response_%s, ", peer->address, peer->address);
-    }
-    if (jumps.size > 0)
-        buf_printf(out,
-                   "set fresh " PORT_SET
-                   "chain responses { type filter hook prerouting priority -300;\n" FROM_OVERLAY
-                   " tcp flags & (syn | rst) != 0 ip saddr vmap { %s}\n}\n",
-                   jumps.data);
+    buf_puts(out, "chain from_backend {\ntcp flags & (ack | rst) != 0 accept\n}\n"
+                  "chain from_proxy {\n");
+    WIRE_FOREACH (plan->view->self, groups, group)
+        if (text_starts_with(group, OVERLAY_BACKEND))
+            buf_printf(out, "tcp dport { %s } accept\n", group + strlen(OVERLAY_BACKEND));
+    buf_puts(out, "}\n");
 }
 
-// A broadcast would arrive without knowledge of the MAC. An unknown sender gets no response, since
-// it may be a new peer that is about to be known.
+// A peer knows this container's secret, and could wrap any packet in UDP. So the source address
+// must come with its own MAC, before the connection tracker sees the packet. A broadcast would
+// arrive without knowledge of this container's MAC. An unknown sender gets no response, since it
+// may be a new peer that is about to be known.
 static void put_input(const struct overlay_plan *plan, struct buf *out)
 {
-    AUTO_BUF struct buf members = BUF_INIT;
-    AUTO_BUF struct buf proxies = BUF_INIT;
+    AUTO_BUF struct buf verdicts = BUF_INIT;
     MAP_FOREACH (&plan->peers, entry) {
         const struct overlay_peer *peer = entry->value;
-        if (peer->shares_network || peer->is_proxy)
-            buf_printf(peer->shares_network ? &members : &proxies, "%s, ", peer->address);
+        buf_printf(&verdicts, "%s . %s : ", peer->mac, peer->address);
+        if (peer->has_rivals)
+            buf_printf(&verdicts, "goto response_%s, ", peer->address);
+        else if (peer->shares_network)
+            buf_puts(&verdicts, "accept, ");
+        else
+            buf_puts(&verdicts, peer->is_proxy ? "goto from_proxy, " : "goto from_backend, ");
     }
-    buf_puts(out, "chain input { type filter hook input priority 0; policy drop;\n"
-                  "iif != \"" OVERLAY_DEVICE "\" accept\n"
-                  "meta pkttype != host drop\n"
-                  "ct state established, related accept\n");
-    if (members.size > 0)
-        buf_printf(out, "ip saddr { %s} accept\n", members.data);
-    WIRE_FOREACH (plan->view->self, groups, group)
-        if (proxies.size > 0 && text_starts_with(group, OVERLAY_BACKEND))
-            buf_printf(out, "ip saddr { %s} tcp dport { %s } accept\n", proxies.data,
-                       group + strlen(OVERLAY_BACKEND));
+    buf_puts(out, "chain input { type filter hook prerouting priority -300; policy drop;\n"
+                  "iif != \"" OVERLAY_DEVICE "\" accept\n");
+    if (verdicts.size > 0)
+        buf_printf(out, "meta pkttype host ether saddr . ip saddr vmap { %s}\n", verdicts.data);
     buf_puts(out, "}\n");
 }
 
 void overlay_put_rules(const struct overlay_plan *plan, struct buf *out)
 {
     buf_puts(out, "table ip mesos\ndelete table ip mesos\ntable ip mesos {\n"
-                  "chain refuse {\nreject with tcp reset\nreject\n}\n");
-    put_responses(plan, out);
+                  "chain refuse {\nreject with tcp reset\nreject\n}\nset fresh " PORT_SET);
+    MAP_FOREACH (&plan->peers, entry) {
+        const struct overlay_peer *peer = entry->value;
+        if (peer->has_rivals)
+            put_instance(peer->address, out);
+    }
     MAP_FOREACH (&plan->services, entry) {
         const struct overlay_service *service = entry->value;
         if (service->target_count > 1)
             put_balancer(service, out);
     }
     put_output(plan, out);
+    put_ingress(plan, out);
     put_input(plan, out);
     // Mapped ports also reach a program that listens only on the address of its host name.
     buf_printf(out,

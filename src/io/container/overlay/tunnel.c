@@ -16,6 +16,7 @@
 #include "container/network/network.h"
 #include "container/order.h"
 #include "container/overlay/members.h"
+#include "container/overlay/name_server.h"
 #include "container/overlay/plan.h"
 #include "env/program.h"
 #include "wire/shape.h"
@@ -34,9 +35,8 @@ struct tunnel {
     const struct overlay_plan *former; // It is empty, and has no view, for a new container.
 };
 
-// Does nothing if `input` is NULL, as the data of an empty buffer is.
-static int run(const struct tunnel *t, const char *const *words, const char *input,
-               struct error *err)
+int overlay_run(const Meseta__NetworkOrder *order, const char *const *words, const char *input,
+                struct error *err)
 {
     if (input == NULL)
         return 0;
@@ -49,7 +49,7 @@ static int run(const struct tunnel *t, const char *const *words, const char *inp
         .arguments = words,
         .input = input,
         .input_size = strlen(input),
-        .timeout_ns = t->order->patience_ms * NS_PER_MS + 1, // never 0, which would mean none
+        .timeout_ns = order->patience_ms * NS_PER_MS + 1, // never 0, which would mean none
         .output_size_max = OUTPUT_SIZE_MAX,
     };
     AUTO_PROGRAM_RESULT struct program_result result = {0};
@@ -57,17 +57,10 @@ static int run(const struct tunnel *t, const char *const *words, const char *inp
         return error_wrap(err, -EIO, "%s", words[0]);
     if (result.end == PROGRAM_TIMED_OUT)
         return error_set(err, -ETIMEDOUT, "%s did not end within --network_cni_timeout", words[0]);
-    if (result.end != PROGRAM_SUCCEEDED)
-        return error_set(err, -EIO, "%s has failed: %s", words[0], text_trim(result.errors));
-    return 0;
-}
-
-static const char *mac_text(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    for (int shift = 40; shift >= 0; shift -= 8)
-        buf_printf(&text, ":%02x", (unsigned)(endpoint->mac >> shift & 255));
-    return arena_strdup(arena, text.data + 1);
+    if (result.end == PROGRAM_SUCCEEDED)
+        return 0;
+    const char *why = text_trim(result.errors); // Further lines may quote the secrets.
+    return error_set(err, -EIO, "%s has failed: %.*s", words[0], (int)strcspn(why, "\n"), why);
 }
 
 // ---- the device ----
@@ -80,12 +73,12 @@ static int create_device(const struct tunnel *t, const char *ns, struct error *e
     AUTO_CLOSE int fd = open(ns, O_RDONLY | O_CLOEXEC); // ip cannot read every path
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open '%s'", ns);
-    const char *line =
-        arena_printf(t->arena,
-                     "link add " OVERLAY_DEVICE " netns /proc/%d/fd/%d address %s mtu %d "
-                     "type vxlan id %u dstport %d nolearning\n",
-                     (int)getpid(), fd, mac_text(t->arena, self), MTU, self->vni, OVERLAY_PORT);
-    return run(t, WORDS("ip", "-batch", "-"), line, err);
+    const char *line = arena_printf(
+        t->arena,
+        "link add " OVERLAY_DEVICE " netns /proc/%d/fd/%d address %s mtu %d "
+        "type vxlan id %u dstport %d nolearning\n",
+        (int)getpid(), fd, overlay_mac_text(t->arena, self), MTU, self->vni, OVERLAY_PORT);
+    return overlay_run(t->order, WORDS("ip", "-batch", "-"), line, err);
 }
 
 static int set_kernel_options(struct error *err)
@@ -123,14 +116,13 @@ static int add_peers(const struct tunnel *t, struct error *err)
         put_start(t, &ip);
     MAP_FOREACH (&t->plan->peers, entry) {
         const struct overlay_peer *peer = entry->value;
-        const char *mac = mac_text(t->arena, peer->endpoint);
         buf_printf(&ip, "neighbour replace %s lladdr %s" ON_DEVICE " nud noarp extern_learn\n",
-                   peer->address, mac);
-        buf_printf(&bridge, "fdb replace %s" ON_DEVICE " dst %s vni %u self permanent\n", mac,
+                   peer->address, peer->mac);
+        buf_printf(&bridge, "fdb replace %s" ON_DEVICE " dst %s vni %u self permanent\n", peer->mac,
                    overlay_address_text(t->arena, peer->node->address), peer->endpoint->vni);
     }
-    int r = run(t, WORDS("ip", "-batch", "-"), ip.data, err);
-    return r < 0 ? r : run(t, WORDS("bridge", "-batch", "-"), bridge.data, err);
+    int r = overlay_run(t->order, WORDS("ip", "-batch", "-"), ip.data, err);
+    return r < 0 ? r : overlay_run(t->order, WORDS("bridge", "-batch", "-"), bridge.data, err);
 }
 
 // A flow without its tracking entry is translated anew. So UDP moves to another instance, and TCP
@@ -144,23 +136,24 @@ static void remove_peers(const struct tunnel *t)
         if (is == NULL)
             buf_printf(&ip, "neighbour delete %s" ON_DEVICE "\n", was->address);
         if (is == NULL || is->endpoint->mac != was->endpoint->mac)
-            buf_printf(&bridge, "fdb delete %s" ON_DEVICE " self\n",
-                       mac_text(t->arena, was->endpoint));
+            buf_printf(&bridge, "fdb delete %s" ON_DEVICE " self\n", was->mac);
         if (is == NULL && was->is_named)
-            (void)run(t, WORDS("conntrack", "-D", "--reply-src", was->address), "", NULL);
+            (void)overlay_run(t->order, WORDS("conntrack", "-D", "--reply-src", was->address), "",
+                              NULL);
         else if (is != NULL && was->is_target && !is->is_target)
-            (void)run(t, WORDS("conntrack", "-D", "-p", "udp", "--reply-src", was->address), "",
-                      NULL);
+            (void)overlay_run(t->order,
+                              WORDS("conntrack", "-D", "-p", "udp", "--reply-src", was->address),
+                              "", NULL);
     }
-    (void)run(t, WORDS("ip", "-force", "-batch", "-"), ip.data, NULL);
-    (void)run(t, WORDS("bridge", "-force", "-batch", "-"), bridge.data, NULL);
+    (void)overlay_run(t->order, WORDS("ip", "-force", "-batch", "-"), ip.data, NULL);
+    (void)overlay_run(t->order, WORDS("bridge", "-force", "-batch", "-"), bridge.data, NULL);
 }
 
 static int load_rules(const struct tunnel *t, struct error *err)
 {
     AUTO_BUF struct buf rules = BUF_INIT;
     overlay_put_rules(t->plan, &rules);
-    return run(t, WORDS("nft", "-f", "-"), rules.data, err);
+    return overlay_run(t->order, WORDS("nft", "-f", "-"), rules.data, err);
 }
 
 // A new device comes up behind its rules.
@@ -185,28 +178,48 @@ static int update_inside(const struct tunnel *t, struct error *err)
 
 // ---- files ----
 
-// Lines are only appended, so a reader never misses a name. The container owns the file, and
-// O_NONBLOCK keeps its lease from holding this program.
-static int append_hosts(const struct tunnel *t, struct error *err)
+// Appends a line of /etc/hosts for each name that `known` lacks.
+static void put_names(const struct tunnel *t, const struct overlay_plan *known, struct buf *out)
 {
-    AUTO_BUF struct buf lines = BUF_INIT;
     const char *own = overlay_address_text(t->arena, t->plan->view->self->address);
     MAP_FOREACH (&t->plan->own_names, entry)
-        if (t->former->view == NULL && !text_is_equal(entry->key, t->order->hostname))
-            buf_printf(&lines, "%s %s\n", own, entry->key);
+        if (known->view == NULL && !text_is_equal(entry->key, t->order->hostname))
+            buf_printf(out, "%s %s\n", own, entry->key);
     MAP_FOREACH (&t->plan->services, entry) {
         const struct overlay_service *service = entry->value;
-        if (!map_has(&t->former->services, entry->key))
-            buf_printf(&lines, "%s %s\n", service->address, entry->key);
+        if (!map_has(&known->services, entry->key))
+            buf_printf(out, "%s %s\n", service->address, entry->key);
     }
-    if (lines.size == 0)
-        return 0;
+}
+
+// With these lines, most programs need no name server, and no search domain can hide a name. The
+// container owns the file, and may keep others from writing it. Its name server then does the job.
+static void append_hosts(const struct tunnel *t)
+{
+    AUTO_BUF struct buf lines = BUF_INIT;
+    put_names(t, t->former, &lines);
     const char *path = arena_printf(t->arena, "%s/hosts", t->order->folder);
     AUTO_CLOSE int fd = open(path, O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? write(fd, lines.data, lines.size) : -1;
-    if (size != (ssize_t)lines.size)
-        return error_errno(err, size < 0 ? -errno : -ENOSPC, "Failed to write '%s'", path);
-    return 0;
+    if (lines.size > 0 && (fd < 0 || write(fd, lines.data, lines.size) != (ssize_t)lines.size))
+        log_info(
+            "Container %s gets its new names only by DNS, since its /etc/hosts is not writable",
+            t->order->container_id);
+}
+
+static int publish_names(const struct tunnel *t, struct error *err)
+{
+    AUTO_BUF struct buf lines = BUF_INIT;
+    bool is_new = t->former->view == NULL;
+    if (!is_new && t->plan->services.count == t->former->services.count)
+        return 0;
+    buf_printf(&lines, "127.0.0.1 localhost\n%s %s\n",
+               overlay_address_text(t->arena, t->plan->view->self->address), t->order->hostname);
+    put_names(t, &(struct overlay_plan){0}, &lines);
+    int r = is_new ? name_server_configure(t->order, err) : 0;
+    if (r < 0 || (r = name_server_set_names(t->order, lines.data, err)) < 0)
+        return r;
+    append_hosts(t);
+    return is_new ? name_server_start(t->order, err) : 0;
 }
 
 static int save_view(const struct tunnel *t, const char *path, struct error *err)
@@ -261,7 +274,7 @@ int overlay_apply(const Meseta__NetworkOrder *order, struct error *err)
         return r;
     r = former.view == NULL ? start_inside(&t, err) : update_inside(&t, err);
     network_go_home(home);
-    if (r == 0)
-        r = append_hosts(&t, err);
+    if (r == 0 && plan.has_networks)
+        r = publish_names(&t, err);
     return r < 0 ? r : save_view(&t, path, err);
 }
