@@ -23,6 +23,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/timer.h"
+#include "cli/access/cli_login_token.h"
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
 #include "cli/cli_lines.h"
@@ -456,7 +457,7 @@ static void finish_output(struct io *io, CURLcode code)
         struct cli_answer answer = {.status = status,
                                     .body = io->refusal.size > 0 ? io->refusal.data : "",
                                     .size = io->refusal.size};
-        cli_http_check(&answer, "The agent", CLI_AGENT_LOGIN, &io->err);
+        cli_agent_check(io->cli, &answer, &io->err);
     } else if (code != CURLE_OK && !cli_membership_explain_cut(&io->err)) {
         cli_curl_error(code, io->output_error, io->options->agent, &io->err);
         cli_wrap(&io->err, CLI_ERROR_UNREACHABLE, "Cannot reach the agent");

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "cli/access/cli_login_token.h"
 #include "cli/cli.h"
 #include "cli/cli_master.h"
 #include "cli/cli_membership.h"
@@ -220,7 +221,7 @@ int cli_agent_ask(struct cli *cli, struct cli_request *request, struct cli_answe
     request->secret = cli->config.agent_secret;
     int r = cli_http_ask(cli, request, ret_answer, err);
     return r < 0 ? cli_wrap(err, r, "Cannot reach the agent")
-                 : cli_http_check(ret_answer, "The agent", CLI_AGENT_LOGIN, err);
+                 : cli_agent_check(cli, ret_answer, err);
 }
 
 int cli_agent_call(struct cli *cli, const struct address *address,

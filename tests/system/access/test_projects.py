@@ -84,6 +84,7 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("eve", "app deploy - --wait", stdin=json.dumps({**APP, "cmd": "echo second; exec sleep 1000"}), **ci)
     wait_for(lambda: "second" in mesos("eve", "app logs /shop/web", **ci), what="the new version's output")
     assert "may not" in refusal(secure, "eve", "project add shop ada", **ci)
+    assert "need a person's account" in refusal(secure, "eve", "app exec /shop/web true", **ci)
     assert "incomplete" in refusal(secure, "eve", "app list", environment={"MESOS_TOKEN": token[:-20]})
 
     mesos("admin", "queue user project:shop --max-cpus=0.1 --max-volume-disk=15M")

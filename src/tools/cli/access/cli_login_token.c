@@ -12,6 +12,7 @@
 #include "auth/roster.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "model/project.h"
 #include "net/membership.h"
 
@@ -76,4 +77,14 @@ int cli_login_token_apply(struct cli *cli, struct error *err)
     setenv("MESOS_PROJECT", token.project, false);
     unsetenv(CLI_TOKEN_VARIABLE);
     return 0;
+}
+
+int cli_agent_check(const struct cli *cli, const struct cli_answer *answer, struct error *err)
+{
+    if (answer->status == 401 && text_is_equal(cli->master_source, "$" CLI_TOKEN_VARIABLE))
+        return error_set(err, CLI_ERROR_DENIED,
+                         "Nodes do not accept $" CLI_TOKEN_VARIABLE
+                         ", so `exec` and file transfers need a person's account. A pipeline can "
+                         "run a command as a one-time step of its stack, or by `mesos job submit`");
+    return cli_http_check(answer, "The agent", CLI_AGENT_LOGIN, err);
 }
