@@ -374,7 +374,7 @@ static void test_secrets(void **state)
     assert_null(first->next->data);
     put("own.txt", "hunter3\r\n");
     load(text);
-    assert_string_not_equal(stack->secrets->name, first->name);
+    assert_string_equal(stack->secrets->name, first->name); // It tells nothing of the content.
 }
 
 static void test_uploaded_directory(void **state)

@@ -8,6 +8,9 @@
 //
 // A stack finds its data by the names of its volumes, so the rules for them must never change.
 
+#include <openssl/evp.h>
+
+#include "base/check.h"
 #include "cli/compose/apps.h"
 
 #define NODES_PATH                                                                                 \
@@ -20,8 +23,11 @@ enum { NAME_PART_SIZE_MAX = 20 };
 // "shop_pgdata-1f3a9c" for a volume that has no name in the file.
 static const char *invent_name(struct compose *c, const char *path)
 {
-    const char *hash = compose_hash(c->arena, path, strlen(path), "volume", 1);
-    return arena_printf(c->arena, "%s_%.*s-%.6s", c->stack->name, NAME_PART_SIZE_MAX,
+    unsigned char h[3]; // Stored volumes have it in their names, so it must never change.
+    CHECK(PKCS5_PBKDF2_HMAC(path, (int)strlen(path), (const unsigned char *)"volume", 6, 1,
+                            EVP_sha256(), sizeof(h), h) == 1);
+    const char *hash = arena_printf(c->arena, "%02x%02x%02x", h[0], h[1], h[2]);
+    return arena_printf(c->arena, "%s_%.*s-%s", c->stack->name, NAME_PART_SIZE_MAX,
                         compose_make_id(c->arena, basename(path)), hash);
 }
 
@@ -357,7 +363,7 @@ static void add_grant(const struct translation *t, const struct json_tree *grant
     } else if (json_tree_has(declared, "file")) {
         compose_upload_path(c, volume, json_tree_text(declared, "file"), is_secret);
     } else if (text != NULL) {
-        compose_upload_text(c, volume, text, is_secret);
+        compose_upload_text(c, volume, text);
     } else if (variable != NULL) {
         REFUSE(c, declared,
                "the variable %s is not set. Set it, or use `mesos secret set` and 'external: true'",

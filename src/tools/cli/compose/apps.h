@@ -41,11 +41,8 @@ void compose_add_mounts(const struct translation *t);
 // ---- uploads.c ----
 // `volume` is an entry of container.volumes, which gets a secret as its source.
 
-// Takes a file or a directory. A secret's name has a hash that is slow to guess from.
+// Takes a file or a directory.
 void compose_upload_path(struct compose *c, struct json_tree *volume, const char *path,
                          bool is_secret);
-void compose_upload_text(struct compose *c, struct json_tree *volume, const char *text,
-                         bool is_secret);
+void compose_upload_text(struct compose *c, struct json_tree *volume, const char *text);
 void compose_need_secret(struct compose *c, const char *name); // which the owner sets
-const char *compose_hash(struct arena *arena, const char *data, size_t size, const char *salt,
-                         int rounds); // 12 hex digits

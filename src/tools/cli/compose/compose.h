@@ -55,10 +55,10 @@ struct compose_finding {
     struct compose_finding *next;
 };
 
-// A secret that the apps refer to. The name of an upload ends with a hash of its content. So a
-// changed file updates its apps, and a rollback finds the old content.
+// A secret that the apps refer to. An upload has a provisional name: its stem and a number.
 struct compose_secret {
     const char *name;
+    const char *stem; // of an upload: "compose.STACK.FILE."
     const char *data; // to be uploaded; NULL: the owner sets it by `mesos secret set`
     size_t size;
     struct compose_secret *next;

@@ -1,24 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files and directories that travel to the nodes as stored secrets, named by their content.
+// Files and directories that travel to the nodes as stored secrets.
 
 #include <errno.h>
-#include <openssl/evp.h>
 
-#include "base/check.h"
 #include "cli/compose/apps.h"
 #include "model/file_bundle.h"
 
-enum { UPLOAD_SIZE_MAX = 512 * 1024, UPLOADS_MAX = 200, SECRET_ROUNDS = 100000 };
-
-const char *compose_hash(struct arena *arena, const char *data, size_t size, const char *salt,
-                         int rounds)
-{
-    unsigned char h[6];
-    CHECK(PKCS5_PBKDF2_HMAC(data, (int)size, (const unsigned char *)salt, (int)strlen(salt), rounds,
-                            EVP_sha256(), sizeof(h), h) == 1);
-    return arena_printf(arena, "%02x%02x%02x%02x%02x%02x", h[0], h[1], h[2], h[3], h[4], h[5]);
-}
+enum { UPLOAD_SIZE_MAX = 512 * 1024, UPLOADS_MAX = 200 };
 
 static void add_secret(struct compose *c, struct compose_secret secret)
 {
@@ -34,15 +23,14 @@ void compose_need_secret(struct compose *c, const char *name)
     add_secret(c, (struct compose_secret){.name = name});
 }
 
-static void upload(struct compose *c, struct json_tree *volume, const char *data, size_t size,
-                   bool is_secret)
+static void upload(struct compose *c, struct json_tree *volume, const char *data, size_t size)
 {
     const char *label =
         compose_make_id(c->arena, basename(json_tree_text(volume, "containerPath")));
-    const char *prefix = arena_printf(c->arena, "compose.%s.%.40s.", c->stack->name, label);
+    const char *stem = arena_printf(c->arena, "compose.%s.%.40s.", c->stack->name, label);
     size_t count = 0;
     for (const struct compose_secret *one = c->stack->secrets; one != NULL; one = one->next) {
-        if (one->data != NULL && one->size == size && text_starts_with(one->name, prefix) &&
+        if (one->data != NULL && one->size == size && strcmp(one->stem, stem) == 0 &&
             memcmp(one->data, data, size) == 0) {
             compose_set_text(c, volume, "secret", one->name);
             return;
@@ -56,21 +44,17 @@ static void upload(struct compose *c, struct json_tree *volume, const char *data
                UPLOADS_MAX, UPLOAD_SIZE_MAX / 1024);
         return;
     }
-    // The size is in the salt, because HMAC ignores NULs at the end of a short key.
-    const char *salt = arena_printf(c->arena, "%s%zu", prefix, size);
-    const char *name =
-        arena_printf(c->arena, "%s%s", prefix,
-                     compose_hash(c->arena, data, size, salt, is_secret ? SECRET_ROUNDS : 1));
+    const char *name = arena_printf(c->arena, "%s%zu", stem, count);
     add_secret(c, (struct compose_secret){.name = name,
+                                          .stem = stem,
                                           .data = size > 0 ? arena_dup(c->arena, data, size) : "",
                                           .size = size});
     compose_set_text(c, volume, "secret", name);
 }
 
-void compose_upload_text(struct compose *c, struct json_tree *volume, const char *text,
-                         bool is_secret)
+void compose_upload_text(struct compose *c, struct json_tree *volume, const char *text)
 {
-    upload(c, volume, text, strlen(text), is_secret);
+    upload(c, volume, text, strlen(text));
 }
 
 // ---- files and directories ----
@@ -139,10 +123,10 @@ void compose_upload_path(struct compose *c, struct json_tree *volume, const char
         REFUSE(c, volume, "%s%s", p.err.text,
                is_secret ? ", or use `mesos secret set` and 'external: true'" : "");
     } else if (file.type == COMPOSE_DIRECTORY) {
-        upload(c, volume, p.bundle.size > 0 ? p.bundle.data : "", p.bundle.size, is_secret);
+        upload(c, volume, p.bundle.size > 0 ? p.bundle.data : "", p.bundle.size);
         compose_set_true(c, volume, "directory");
     } else {
-        upload(c, volume, entry.data, entry.size, is_secret);
+        upload(c, volume, entry.data, entry.size);
         if (file.is_executable)
             compose_set_text(c, volume, "fileMode", "0555");
     }

@@ -31,6 +31,9 @@ void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, co
 
 // ---- stack_uploads.c ----
 
+// Replaces the provisional names of the uploads, also in the apps. It stores nothing.
+int cli_stack_name_uploads(struct cli *cli, const char *owner, const struct compose_stack *file,
+                           struct error *err);
 int cli_stack_upload(struct cli *cli, const struct cli_stack *stack,
                      const struct compose_stack *file, struct error *err);
 // Removes old uploads that neither `file` nor the stack's apps use; all uploads if `file` is NULL.

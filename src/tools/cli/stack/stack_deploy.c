@@ -138,6 +138,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
     int r = cli_compose_read(cli, text, &file, err);
     if (r == 0)
         r = cli_owner(cli, &owner, err);
+    if (r == 0)
+        r = cli_stack_name_uploads(cli, owner, file, err);
     if (r != 0)
         return r;
     cli_stack_qualify(cli->arena, file, owner, &stack);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The files beside a Compose file are its owner's secrets "compose.STACK.…", whose names tell their
-// content. Some uploads stay after their last use, for rollbacks.
+// The files beside a Compose file are its owner's secrets "compose.STACK.…". Other content gets
+// another name, so a changed file updates its apps. Some uploads stay after their last use, for
+// rollbacks.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,31 @@
 #include "model/stack_label.h"
 
 enum { SPARE_COUNT_MAX = 10 };
+
+static void rename_in_apps(struct arena *arena, const struct json_tree *apps, const char *from,
+                           const char *to)
+{
+    JSON_TREE_FOREACH (apps, app)
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one)
+            if (strcmp(json_tree_text(one, "secret"), from) == 0)
+                json_tree_set(one, "secret", json_tree_new(arena, JSON_TREE_TEXT, to));
+}
+
+int cli_stack_name_uploads(struct cli *cli, const char *owner, const struct compose_stack *file,
+                           struct error *err)
+{
+    for (struct compose_secret *one = file->secrets; one != NULL; one = one->next) {
+        if (one->data == NULL)
+            continue;
+        const char *provisional = one->name;
+        int r =
+            cli_secret_name_upload(cli, owner, one->stem, one->data, one->size, &one->name, err);
+        if (r != 0)
+            return cli_wrap(err, r, "Cannot store the stack's files");
+        rename_in_apps(cli->arena, json_tree_get(file->group, "apps"), provisional, one->name);
+    }
+    return 0;
+}
 
 int cli_stack_upload(struct cli *cli, const struct cli_stack *stack,
                      const struct compose_stack *file, struct error *err)
