@@ -7,6 +7,7 @@
 #include "marathon/definition/volume.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/volume_parts.h"
+#include "model/value.h"
 
 static const struct volume *find(const struct marathon *m, const char *name)
 {
@@ -17,10 +18,20 @@ static const struct volume *find(const struct marathon *m, const char *name)
 int64_t volumes_choose_size(const struct marathon *m, int64_t given)
 {
     enum { SHARES = 20 };
-    int64_t share = m->volumes->smallest_disk / SHARES;
+    struct volumes *all = m->volumes;
     if (given > 0)
         return given;
-    return share > 0 && share < VOLUME_SIZE_DEFAULT ? share : VOLUME_SIZE_DEFAULT;
+    if (all->default_size > 0 && all->sized_version == nodes_version(m))
+        return all->default_size;
+    all->sized_version = nodes_version(m);
+    all->default_size = VOLUME_SIZE_DEFAULT;
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct node *node = entry->value;
+        int64_t share = (int64_t)scalar_to_double(node->total.of[ROOM_DISK]) / SHARES;
+        if (share > 0 && share < all->default_size)
+            all->default_size = share;
+    }
+    return all->default_size;
 }
 
 // ---- definitions ----

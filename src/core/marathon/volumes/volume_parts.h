@@ -68,7 +68,8 @@ struct volumes {
     struct map reservations; // the id in a copy's `reservation` -> how many copies have it
     struct map messages;     // id of an app's own volume -> the last `message` of its record
     uint64_t list_count;     // of the master's lists of agents that were looked at
-    int64_t smallest_disk;   // MB, among the nodes of the last list that have any; or 0
+    int64_t default_size;    // MB, a cache for volumes_choose_size; 0: not known
+    uint64_t sized_version;  // the nodes_version of that
     bool is_touched;
     bool awaits_list;  // a launch does
     bool wants_offers; // for an operation

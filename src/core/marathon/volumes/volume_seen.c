@@ -9,7 +9,6 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume_parts.h"
-#include "model/value.h"
 
 #define PROBE_PREFIX "volume:" // no app's id has a colon
 
@@ -174,7 +173,6 @@ void volumes_take_list(struct marathon *m)
     struct volumes *all = m->volumes;
     struct map listed = MAP_INIT;
     all->has_leftover = false;
-    all->smallest_disk = 0;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
         for (size_t i = 0; i < node->volume_count; i++) {
@@ -183,9 +181,6 @@ void volumes_take_list(struct marathon *m)
                 map_put(&listed, seen->id, m);
         }
         all->has_leftover |= has_leftover(m, node);
-        int64_t disk = (int64_t)scalar_to_double(node->total.of[ROOM_DISK]);
-        if (disk > 0 && (all->smallest_disk == 0 || disk < all->smallest_disk))
-            all->smallest_disk = disk;
     }
     MAP_FOREACH (&all->copies, entry) {
         struct volume_copy *copy = entry->value;
