@@ -78,7 +78,8 @@ void contain_await_request(void)
         (ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0 || dup2(STDIN_FILENO, STDOUT_FILENO) < 0 ||
          dup2(STDIN_FILENO, STDERR_FILENO) < 0))
         contain_fail("Failed to take the terminal", NULL);
-    int fd = write(ORDER_REPLY_FD, "", 1) == 1 ? oci_request_receive(ORDER_REPLY_FD) : -1;
+    int fd =
+        write(ORDER_REPLY_FD, "", 1) == 1 ? oci_request_receive(ORDER_REPLY_FD, &(int){-1}) : -1;
     if (fd < 0)
         _exit(NOT_EXECUTED); // the executor has ended
     contain_fail("Failed to execute", execute_request(fd));
@@ -98,13 +99,15 @@ static void await_child(int socket_fd)
 
 // ---- the spawner ----
 
-static _Noreturn void be_check(int fd)
+static _Noreturn void be_check(int fd, int output)
 {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     close(ORDER_REPLY_FD);
     (void)setsid();
+    if (dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0)
+        _exit(NOT_EXECUTED);
     const char *file = execute_request(fd);
     dprintf(STDERR_FILENO, "Failed to execute '%s': %s\n", file, strerror(errno));
     _exit(NOT_EXECUTED);
@@ -124,11 +127,12 @@ static _Noreturn void be_spawner(pid_t first)
     contain_oci_become_user();
     if (write(ORDER_REPLY_FD, "", 1) < 0)
         _exit(0);
-    for (int fd; (fd = oci_request_receive(ORDER_REPLY_FD)) >= 0; close(fd)) {
+    for (int fd, output; (fd = oci_request_receive(ORDER_REPLY_FD, &output)) >= 0; close(fd)) {
         int32_t pid = (int32_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, 0L, 0L, 0L, 0L);
         if (pid == 0)
-            be_check(fd);
+            be_check(fd, output);
         pid = pid < 0 ? -errno : pid;
+        close(output);
         (void)send(ORDER_REPLY_FD, &pid, sizeof(pid), MSG_NOSIGNAL);
     }
     _exit(0);

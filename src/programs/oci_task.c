@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
@@ -24,6 +25,7 @@
 
 // Both processes respond at once, unless they were stopped or the image's disk hangs.
 enum { RESPONSE_TIMEOUT_MS = 1000 };
+enum { CHECK_OUTPUT_SIZE_MAX = 4096 };
 
 static struct oci_task *the_task; // the checks' context belongs to one_task.c
 
@@ -62,7 +64,7 @@ void oci_task_add_health_check(const struct oci_task *oci, Mesos__V1__TaskInfo *
 // ---- requests ----
 
 static int send_request(int socket_fd, const Mesos__V1__CommandInfo *command,
-                        char *const *variables, struct error *err)
+                        char *const *variables, int output_fd, struct error *err)
 {
     AUTO_BUF struct buf order = BUF_INIT;
     AUTO_CLOSE int fd = -1;
@@ -70,7 +72,7 @@ static int send_request(int socket_fd, const Mesos__V1__CommandInfo *command,
     for (char *const *at = variables; *at != NULL; at++)
         order_put_text(&order, ORDER_ENVIRONMENT, *at);
     int r = program_open_memory(order.data, order.size, &fd, err);
-    if (r == 0 && oci_request_send(socket_fd, fd) < 0)
+    if (r == 0 && oci_request_send(socket_fd, fd, output_fd) < 0)
         return error_errno(err, -errno, "Failed to start '%s' in the container", command->value);
     return r;
 }
@@ -112,7 +114,7 @@ int oci_task_start(struct oci_task *oci, const Mesos__V1__TaskInfo *task, struct
     char **role = command_task_environment((char *[]){NULL}, &bare, arena);
     int r = oci_complete_command(oci->runtime, task->command, arena, &command, err);
     if (r == 0)
-        r = send_request(oci->first, command, role, err);
+        r = send_request(oci->first, command, role, -1, err);
     if (r < 0)
         return r;
     if (!has_command_check(task))
@@ -142,16 +144,31 @@ static int start_probe(void *ctx, struct checker *checker, const Mesos__V1__Comm
     while (recv(fd, &pid, sizeof(pid), MSG_DONTWAIT) > 0) // responses that came too late
         if (pid > 0)
             task_process_kill_session(pid);
-    int r =
-        send_request(fd, command, command_environment((char *[]){NULL}, command, NULL, arena), err);
+    AUTO_CLOSE int output = -1;
+    char **variables = command_environment((char *[]){NULL}, command, NULL, arena);
+    int r = program_open_memory("", 0, &output, err);
+    if (r == 0)
+        r = send_request(fd, command, variables, output, err);
     if (r < 0)
         return r;
     if (!await_response(fd) || recv(fd, &pid, sizeof(pid), MSG_DONTWAIT) != sizeof(pid))
         pid = -ETIMEDOUT;
     if (pid < 0)
         return error_errno(err, pid, "Failed to start '%s' in the container", command->value);
-    *find_probe(NULL) = (struct oci_probe){.checker = checker, .pid = pid};
+    *find_probe(NULL) =
+        (struct oci_probe){.checker = checker, .pid = pid, .output = TAKE_FD(output)};
     return 0;
+}
+
+// Frees the entry, and returns its checker. Only a failed check's output goes to the task's log.
+static struct checker *end_probe(struct oci_probe *probe, bool has_failed)
+{
+    char text[CHECK_OUTPUT_SIZE_MAX];
+    ssize_t size = has_failed ? pread(probe->output, text, sizeof(text), 0) : 0;
+    if (size > 0)
+        fprintf(stderr, "%.*s\n", (int)size - (text[size - 1] == '\n'), text);
+    fd_close_at(&probe->output);
+    return TAKE_PTR(probe->checker);
 }
 
 static void stop_probe(void *ctx, struct checker *checker)
@@ -160,7 +177,7 @@ static void stop_probe(void *ctx, struct checker *checker)
     struct oci_probe *probe = find_probe(checker);
     task_process_kill_session(probe->pid);
     kill(probe->pid, SIGKILL); // it may not have made its session yet
-    probe->checker = NULL;
+    end_probe(probe, false);
 }
 
 const struct check_command_ops oci_task_command_ops = {.start = start_probe, .stop = stop_probe};
@@ -172,7 +189,7 @@ size_t oci_task_reap_checks(struct oci_task *oci, pid_t ret_pids[TASK_CHECKS_PID
     int status;
     for (struct oci_probe *probe = oci->probes; probe < end; probe++)
         if (probe->checker != NULL && waitpid(probe->pid, &status, WNOHANG) == probe->pid)
-            checker_command_ended(TAKE_PTR(probe->checker), 0, status, NULL);
+            checker_command_ended(end_probe(probe, status != 0), 0, status, NULL);
     for (struct oci_probe *probe = oci->probes; probe < end; probe++)
         if (probe->checker != NULL)
             ret_pids[count++] = probe->pid;

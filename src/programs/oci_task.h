@@ -20,6 +20,7 @@ struct oci_task {
     struct oci_probe {
         struct checker *checker; // NULL: this entry is free
         pid_t pid;
+        int output; // a memory file
     } probes[TASK_CHECKS_PIDS_MAX];
 };
 

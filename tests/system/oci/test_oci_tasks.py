@@ -58,7 +58,7 @@ def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
     task = start(cluster, agent, scheduler, shell(WAITS), oci("checked"))
     task_id = task["task_id"]["value"]
     scheduler.wait("UPDATE", lambda e: e["update"]["status"].get("healthy"))
-    assert " 1000 1001 50 /home/app /new/place image\n" in read_output(cluster, agent, scheduler, task, "stderr")
+    assert "/home/app" not in read_output(cluster, agent, scheduler, task, "stderr")  # a passed check writes nothing there
     agent.kill()
     cluster.wait_registered(agent.restart(), master)
     seen = cli(["task", "exec", task_id, "sh", "-c", WHO + "; grep Seccomp: /proc/self/status; cat /proc/1/comm >/dev/stdout; env"])
@@ -67,6 +67,7 @@ def test_exec_checks_and_kill_after_a_restart(cluster, master, agent):
     cli(["task", "exec", task_id, "touch", "/tmp/sick"])
     end = scheduler.wait_end(task_id)
     assert (end["state"], end["healthy"]) == ("TASK_KILLED", False)
+    assert " 1000 1001 50 /home/app /new/place image\n" in read_output(cluster, agent, scheduler, task, "stderr")
     assert read_output(cluster, agent, scheduler, task) == "ready\nstopped\n"
     assert "with grace period of 3secs" in read_output(cluster, agent, scheduler, task, "stderr")  # as the agent and the service assume
     wait_gone(agent)
@@ -100,7 +101,8 @@ def test_a_terminal(cluster, agent, scheduler):
 
 
 def test_a_check_has_the_containers_rlimits(cluster, agent, scheduler):
-    check = {"type": "COMMAND", "command": {"value": "echo check $(ulimit -n) $(grep NoNewPrivs /proc/self/status)"}, "delay_seconds": 0}
+    check = {"type": "COMMAND", "command": {"value": "echo check $(ulimit -n) $(grep NoNewPrivs /proc/self/status); false"},
+             "delay_seconds": 0}
     container = {**oci(), "rlimit_info": {"rlimits": [{"type": "RLMT_NOFILE", "soft": 77, "hard": 77}]}}
     task = start(cluster, agent, scheduler, shell("trap exit TERM; " + WAITS), container, health_check=check)
     line = wait_for(lambda: re.search("^check .*", read_output(cluster, agent, scheduler, task, "stderr"), re.M), what="the check")

@@ -9,6 +9,7 @@
 //                       or a negative errno, as an int32_t. It exits when its socket closes.
 //
 // A request is one byte with a descriptor: an order of ORDER_FILE, _ARGUMENT and _ENVIRONMENT.
+// A request to the spawner has a second descriptor, for the output of the child.
 
 #pragma once
 
@@ -22,7 +23,7 @@
 struct oci_request {
     char byte;
     struct iovec part;
-    _Alignas(struct cmsghdr) char room[CMSG_SPACE(sizeof(int))];
+    _Alignas(struct cmsghdr) char room[CMSG_SPACE(2 * sizeof(int))];
     struct msghdr message;
 };
 
@@ -36,27 +37,30 @@ static inline void oci_request_init(struct oci_request *r)
     r->message.msg_controllen = sizeof(r->room);
 }
 
-// Returns -1 and sets errno on failure.
-static inline int oci_request_send(int socket_fd, int order_fd)
+// `output_fd` may be -1. Returns -1 and sets errno on failure.
+static inline int oci_request_send(int socket_fd, int order_fd, int output_fd)
 {
     struct oci_request r;
     oci_request_init(&r);
     struct cmsghdr *head = (void *)r.room;
-    head->cmsg_len = CMSG_LEN(sizeof(int));
+    head->cmsg_len = CMSG_LEN((output_fd >= 0 ? 2 : 1) * sizeof(int));
     head->cmsg_level = SOL_SOCKET;
     head->cmsg_type = SCM_RIGHTS;
-    memcpy(CMSG_DATA(head), &order_fd, sizeof(int));
+    const int fds[] = {order_fd, output_fd};
+    memcpy(CMSG_DATA(head), fds, sizeof(fds));
     return sendmsg(socket_fd, &r.message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -1 : 0;
 }
 
-// Waits for a request, and returns its descriptor. -1: the socket has closed.
-static inline int oci_request_receive(int socket_fd)
+// Waits for a request, and returns its order. -1: the socket has closed.
+static inline int oci_request_receive(int socket_fd, int *ret_output_fd)
 {
     struct oci_request r;
-    int fd = -1;
+    int fds[] = {-1, -1};
     oci_request_init(&r);
     struct cmsghdr *head = (void *)r.room;
     if (recvmsg(socket_fd, &r.message, MSG_CMSG_CLOEXEC) > 0 && head->cmsg_type == SCM_RIGHTS)
-        memcpy(&fd, CMSG_DATA(head), sizeof(fd));
-    return fd;
+        memcpy(fds, CMSG_DATA(head),
+               head->cmsg_len == CMSG_LEN(sizeof(fds)) ? sizeof(fds) : sizeof(int));
+    *ret_output_fd = fds[1];
+    return fds[0];
 }
