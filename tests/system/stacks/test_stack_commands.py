@@ -114,10 +114,13 @@ def test_the_life_of_a_stack(lab):
     def tasks():
         return [task["id"] for app in json.loads(lab.mesos("ann", "app", "info", "shop", "-o", "json")) for task in app["tasks"]]
 
+    write(lab, "bob", {"compose.yaml": SHOP, ".env": "RELEASE=bad", "site/sub/page": ""})
+    deploy(lab, "bob", status=1)
     for who in "ann", "bob":
         write(lab, who, {"compose.yaml": SHOP, ".env": "RELEASE=1", "site/sub/page": who + "\n"})
         deploy(lab, who)
         assert read(who) == ["1", who, "sub"]
+    assert "no earlier deploy" in lab.run("bob", "mesos", "app", "rollback", "shop").stderr
     first = tasks()
     deploy(lab, "ann")
     assert "migrating to 1" in lab.mesos("ann", "app", "logs", "shop/migrate")
@@ -134,6 +137,8 @@ def test_the_life_of_a_stack(lab):
 
     write(lab, "ann", {".env": "RELEASE=2"})
     deploy(lab, "ann")
+    assert re.findall("current|given up|earlier", lab.mesos("ann", "app", "versions", "shop")) == ["current", "given up", "earlier"]
+    assert "/ann/shop/web would replace" in lab.mesos("ann", "app", "rollback", "shop", "--dry-run")
     assert read() == ["1", "2", "new", "sub"]
     lab.mesos("ann", "app", "rollback", "shop", "--wait")
     assert read() == ["1", "2", "1", "ann", "sub"]
@@ -161,6 +166,9 @@ def test_an_images_volume_without_a_mount_is_reported(lab):
     for words in ["deploy", "--stack=bare", "--wait"], ["info", "bare"]:
         done = lab.run("bob", "mesos", "app", *words)
         assert (done.returncode, re.findall(r"VOLUME (\S+) is lost", done.stderr)) == (0, ["/var/db"]), done.stderr
+    assert "bare_default" in done.stdout
+    lab.mesos("bob", "app", "scale", "bare/db", "0", "--wait")
+    assert "Scaling /bob/bare/db from 0 to 1" in deploy(lab, "bob", "--stack=bare", "--watch=0")
     lab.mesos("bob", "app", "delete", "bare", "--yes", "--wait")
 
 

@@ -207,6 +207,8 @@ export default {
     'Elimine essa causa, e ela continua. Se ela mudou a definição, `mesos app rollback --force` volta atrás e encerra as novas instâncias.'],
   deployment_not_ending: ['A implantação de {0} travou, porque uma instância antiga não termina.',
     'Encerre os processos dessa tarefa na máquina dela, ou reinicie a máquina.'],
+  step_failed: ['A etapa única {0} falhou, e a implantação parou nela.',
+    'Corrija a causa e implante de novo, ou volte à versão anterior.'],
   deployments_full: ['Há {1} implantações em andamento, que é o máximo. Ninguém pode iniciar outra.',
     'Corrija os apps cujas implantações não terminam. Em último caso, `mesos app delete` libera uma vaga e encerra esse app.'],
   deployments_nearly_full: ['Há {1} implantações em andamento, de no máximo {2}. Só administradores podem iniciar outra.',

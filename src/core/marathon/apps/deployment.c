@@ -70,6 +70,13 @@ static void lock(struct marathon *m, struct changed_app *changed)
     app_touch(app);
 }
 
+// Whether the action decides if the release counts as finished. A stack's first deploy does too.
+static bool proves_release(const struct app *app, const struct plan_action *action)
+{
+    return action->type == PLAN_RESTART ||
+           (action->type == PLAN_SCALE && definition_is_of_stack(app->current.definition));
+}
+
 static void unlock(struct marathon *m, struct changed_app *changed)
 {
     struct app *app = deployed_find(m, changed->id);
@@ -78,7 +85,9 @@ static void unlock(struct marathon *m, struct changed_app *changed)
     if (app == NULL)
         return;
     if (deployed(app)->change == changed) {
-        if (deployed(app)->plan == PLAN_RESTART && !changed->deployment->is_return)
+        const struct plan_action *action = changed->action;
+        if (action != NULL && !action->is_done && proves_release(app, action) &&
+            !changed->deployment->is_return)
             app_mark_unfinished(app, changed->deployment->version);
         deployed(app)->change = NULL;
         deployed(app)->plan = PLAN_NONE;
@@ -147,7 +156,7 @@ static void follow(struct marathon *m, struct plan_action *action)
     action->changed->action = action;
     if (app == NULL || deployed(app)->change != action->changed)
         return;
-    if (action->is_done && action->type == PLAN_RESTART)
+    if (action->is_done && proves_release(app, action))
         app_mark_finished(app);
     deployed(app)->plan = !action->is_done || action->type == PLAN_STOP ? action->type
                           : action->type == PLAN_START                  ? PLAN_NONE

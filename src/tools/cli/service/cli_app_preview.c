@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app deploy --dry-run`. The service checks the file and fills in the defaults, as it would
-// for a real change. So the difference is that of two whole definitions.
+// `mesos app deploy --dry-run`, and the same of `rollback`. The service checks the file and fills
+// in the defaults, as it would for a real change. So the difference is that of two whole
+// definitions.
 
 #include <stdio.h>
 #include <string.h>
@@ -33,7 +34,7 @@ static const char *name_instances(struct cli *cli, double count)
     return arena_printf(cli->arena, "%.0f instance%s", count, count == 1 ? "" : "s");
 }
 
-static const char *find_effect(struct cli *cli, const struct json_tree *change)
+static const char *find_effect(struct cli *cli, const struct json_tree *change, bool keeps_tasks)
 {
     const struct json_tree *before = json_tree_get(change, "before");
     const struct json_tree *after = json_tree_get(change, "after");
@@ -42,7 +43,7 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
         return arena_printf(cli->arena, "would be deleted, with its %s%s",
                             name_instances(cli, from),
                             cli_app_has_volumes(before) ? " and the data in its volumes" : "");
-    if (json_tree_has(after, "runOnce") && !cli_has_flag(cli, "no-restart"))
+    if (json_tree_has(after, "runOnce") && !keeps_tasks)
         return "would run once";
     if (before->type == JSON_TREE_NULL)
         return arena_printf(cli->arena, "would be created, with %s", name_instances(cli, to));
@@ -63,15 +64,18 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change)
     return "would change without a restart";
 }
 
-static void print_change(struct cli *cli, const struct json_tree *change, bool is_forced)
+static void print_change(struct cli *cli, const struct json_tree *change, const char *target)
 {
+    bool is_forced = strstr(target, "force=true") != NULL,
+         keeps_tasks = strstr(target, "restart=false") != NULL;
     AUTO_BUF struct buf text = BUF_INIT;
     if (cli->ids_only) {
         cli_print("%s\n", cli_clean(cli->arena, json_tree_text(change, "id")));
         return;
     }
     cli_print(cli->has_colours ? "\033[1m%s\033[0m %s\n" : "%s %s\n",
-              cli_clean(cli->arena, json_tree_text(change, "id")), find_effect(cli, change));
+              cli_clean(cli->arena, json_tree_text(change, "id")),
+              find_effect(cli, change, keeps_tasks));
     if (json_tree_has(change, "after"))
         cli_diff_put(json_tree_get(change, "differences"), cli->has_colours, &text);
     cli_write(text.data, text.size);
@@ -115,7 +119,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
         return 0;
     }
     JSON_TREE_FOREACH (changes, one)
-        print_change(cli, one, strstr(change->target, "force=true") != NULL);
+        print_change(cli, one, change->target);
     if (steps->count > 0 && changes->type == JSON_TREE_NULL)
         print_steps(cli, steps);
     cli_say(cli, "%s",

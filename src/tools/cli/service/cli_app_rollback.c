@@ -155,7 +155,7 @@ int cli_app_rollback(struct cli *cli, struct error *err)
         int64_t count = json_tree_integer(json_tree_get(pod, "scaling"), "instances");
         cli_pod_set_instances(cli, found, (uint64_t)count);
         const struct cli_change change = cli_pod_change(cli, found, done);
-        return cli_app_change(cli, &change, err);
+        return (cli_has_flag(cli, "dry-run") ? cli_app_preview : cli_app_change)(cli, &change, err);
     }
     struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(body, "version", json_tree_copy(cli->arena, json_tree_get(found, "version")));
@@ -167,5 +167,5 @@ int cli_app_rollback(struct cli *cli, struct error *err)
         .id = id,
         .done = done,
     };
-    return cli_app_change(cli, &change, err);
+    return (cli_has_flag(cli, "dry-run") ? cli_app_preview : cli_app_change)(cli, &change, err);
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/service/cli_app.h"
+#include "cli/stack/cli_stack.h"
 
 enum { PATHS_NAMED = 4 }; // in a row of the table
 
@@ -173,7 +174,11 @@ int cli_app_versions(struct cli *cli, struct error *err)
 {
     struct history h = {.cli = cli};
     struct json_tree *rows = NULL;
-    int r = cli_app_view_named(cli, &h.view, err);
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_versions(cli, &stack, err);
+    r = cli_app_suggest(cli, cli_app_view(cli, cli->words[0], &h.view, err), err);
     if (r != 0)
         return r;
     h.path = h.view.is_pod ? cli_app_path(cli, "/v2/pods", h.view.id, "::versions")

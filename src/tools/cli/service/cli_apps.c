@@ -459,6 +459,7 @@ static int run_app_delete(struct cli *cli, struct error *err)
 // ---- the commands ----
 
 #define UNTIL_DONE {'w', "wait", NULL, "Wait until the deployment has finished.", NULL, 0}
+#define DRY_RUN {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0}
 #define APP_CHANGE_FLAGS {AT_SERVICE, CLI_PROJECT_FLAG, FORCE, UNTIL_DONE}
 #define OF_INSTANCE                                                                                \
     {                                                                                              \
@@ -577,7 +578,7 @@ const struct cli_command cli_app_commands[] = {
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,
                FORCE,
-               {0, "dry-run", NULL, "Show what would change, and change nothing.", NULL, 0},
+               DRY_RUN,
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
                UNTIL_DONE,
@@ -631,7 +632,7 @@ const struct cli_command cli_app_commands[] = {
              "differs from the current one. The number of instances stays as it is. APP may be a "
              "whole stack.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
-     .flags = APP_CHANGE_FLAGS,
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, FORCE, DRY_RUN, UNTIL_DONE},
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
      .has_output = true,
      .has_ids = true,

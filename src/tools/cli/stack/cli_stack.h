@@ -60,4 +60,5 @@ int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, s
 int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack,
                                   struct error *err);
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err);
+int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct error *err);
 int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err);

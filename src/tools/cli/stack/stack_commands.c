@@ -20,6 +20,17 @@ void cli_stack_warn(struct cli *cli, const struct app_view *service)
             cli_app_print_warning(cli, one->text);
 }
 
+// A job joins a network by this name.
+static void put_networks(struct cli *cli, const struct cli_stack *stack)
+{
+    struct map seen = MAP_INIT;
+    JSON_TREE_FOREACH (stack->apps, app)
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "privateNetworks"), one)
+            if (map_put(&seen, json_tree_text(one, "name"), one) == NULL)
+                cli_field(cli, "Network", json_tree_text(one, "name"));
+    map_free(&seen);
+}
+
 int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err)
 {
     if (cli->output == CLI_JSON) {
@@ -33,6 +44,7 @@ int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err)
             cli_stack_warn(cli, &view);
     }
     cli_field(cli, "Stack", stack->id);
+    put_networks(cli, stack);
     JSON_TREE_FOREACH (stack->apps, app) {
         cli_ingress_put_fields(cli, app);
         cli_put_ports(cli, app);

@@ -111,12 +111,30 @@ static int check_binds(const struct cli_stack *stack, const struct compose_stack
 
 // ---- deploying ----
 
+// The file undoes a `mesos app scale`, which somebody else may have run.
+static void tell_scaling(struct cli *cli, const struct json_tree *former_apps,
+                         const struct json_tree *next)
+{
+    const char *id = json_tree_text(next, "id");
+    long long wanted = json_tree_has(next, "instances") ? json_tree_integer(next, "instances") : 1;
+    if (json_tree_has(next, "runOnce") || json_tree_has(next, "scheduler") ||
+        cli->output == CLI_JSON)
+        return;
+    JSON_TREE_FOREACH (former_apps, former) {
+        long long count = json_tree_integer(former, "instances");
+        if (strcmp(json_tree_text(former, "id"), id) == 0 && count != wanted)
+            cli_say(cli, "Scaling %s from %lld to %lld, as the file says", id, count, wanted);
+    }
+}
+
 static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
                  const struct cli_change *change, struct error *err)
 {
     int r = cli_app_confirm_group(cli, change->body, err);
     if (r != 0)
         return r;
+    JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), next)
+        tell_scaling(cli, stack->apps, next);
     cli_stack_prune(cli, stack, file);
     r = cli_stack_upload(cli, stack, file, err);
     if (r == 0)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app rollback` for a whole stack: its group returns to an earlier version.
+// `mesos app versions` and `rollback` for a whole stack, from the versions of its group.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,29 +52,101 @@ static bool is_unfinished(struct cli *cli, const struct json_tree *group)
     return false;
 }
 
-static int find_former(struct cli *cli, const struct cli_stack *stack, struct json_tree **ret_group,
-                       struct error *err)
+// Returns the newest version of the group from each deploy, the current deploy first.
+static int read_deploys(struct cli *cli, const struct cli_stack *stack,
+                        struct json_tree **ret_groups, struct error *err)
 {
-    struct json_tree *versions, *present = NULL;
+    struct json_tree *versions, *newer = NULL,
+                                *groups = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", stack->id, "/versions"), NULL,
                         &versions, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (versions, one) {
-        r = one->text != NULL ? read_version(cli, stack, one->text, ret_group, err)
+        struct json_tree *group = NULL;
+        r = one->text != NULL ? read_version(cli, stack, one->text, &group, err)
                               : CLI_ERROR_NOT_FOUND;
         if (r != 0 && r != CLI_ERROR_NOT_FOUND)
             return r;
-        if (r != 0 || json_tree_get(*ret_group, "apps")->count == 0)
+        if (r != 0 || json_tree_get(group, "apps")->count == 0)
             break; // the history ends, or the stack was deleted then
-        struct json_tree *definitions = find_definitions(cli, *ret_group);
-        if (present == NULL)
-            present = definitions;
-        else if (!json_tree_is_equal(present, definitions) && !is_unfinished(cli, *ret_group))
-            return 0;
+        struct json_tree *definitions = find_definitions(cli, group);
+        if (newer == NULL || !json_tree_is_equal(newer, definitions))
+            json_tree_add(groups, group);
+        newer = definitions;
+    }
+    *ret_groups = groups;
+    return 0;
+}
+
+// Names the services that differ between two versions of the group, or returns "".
+static const char *name_changes(struct cli *cli, const struct json_tree *from,
+                                const struct json_tree *to)
+{
+    const struct json_tree *before = find_definitions(cli, from),
+                           *after = find_definitions(cli, to);
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (after, one)
+        if (!json_tree_is_equal(one, json_tree_get(before, one->key)))
+            buf_printf(&text, ", %s%s", basename(one->key),
+                       json_tree_has(before, one->key) ? "" : " (added)");
+    JSON_TREE_FOREACH (before, one)
+        if (!json_tree_has(after, one->key))
+            buf_printf(&text, ", %s (deleted)", basename(one->key));
+    return text.size > 0 ? arena_strdup(cli->arena, text.data + strlen(", ")) : "";
+}
+
+int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct error *err)
+{
+    static const struct cli_column columns[] = {
+        {"VERSION", CLI_COLUMN_TEXT}, {"STATE", CLI_COLUMN_STATE}, {"CHANGED", CLI_COLUMN_TEXT}};
+    struct json_tree *groups = NULL;
+    if (cli->word_count > 1)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "To compare a stack with a version: mesos app rollback --dry-run %s %s",
+                         stack->id, cli->words[1]);
+    int r = read_deploys(cli, stack, &groups, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, groups);
+    } else if (cli->ids_only) {
+        JSON_TREE_FOREACH (groups, one)
+            cli_print("%s\n", cli_clean(cli->arena, json_tree_text(one, "version")));
+    } else {
+        struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+        JSON_TREE_FOREACH (groups, one) {
+            cli_table_add(table, json_tree_text(one, "version"));
+            cli_table_add(table, one == groups->first      ? "current"
+                                 : is_unfinished(cli, one) ? "given up"
+                                                           : "earlier");
+            cli_table_add(table, one->next != NULL ? name_changes(cli, one->next, one)
+                                                   : "(the oldest that is kept)");
+        }
+        cli_table_print(table);
+    }
+    return 0;
+}
+
+static int find_former(struct cli *cli, const struct cli_stack *stack, struct json_tree **ret_group,
+                       struct error *err)
+{
+    struct json_tree *groups = NULL;
+    int r = read_deploys(cli, stack, &groups, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (groups, one) {
+        const char *changes = name_changes(cli, groups->first, one);
+        if (changes[0] == '\0' || is_unfinished(cli, one))
+            continue;
+        if (cli->output != CLI_JSON)
+            cli_say(cli, "A rollback to %s changes %s", json_tree_text(one, "version"), changes);
+        *ret_group = one;
+        return 0;
     }
     return error_set(err, CLI_ERROR_NOT_FOUND,
-                     "The cluster's last changes have no earlier version of %s. Deploy an earlier "
+                     "The cluster's last changes have no earlier deploy of %s that has succeeded. "
+                     "Deploy an earlier "
                      "file, or roll back single services",
                      stack->id);
 }
@@ -93,5 +165,5 @@ int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct er
     json_tree_set(body, "version", json_tree_new(cli->arena, JSON_TREE_TEXT, version));
     struct cli_change change = cli_stack_change(cli, stack, body, json_tree_get(group, "apps"));
     change.done = arena_printf(cli->arena, "Rolled %s back to %s", stack->id, version);
-    return cli_app_change(cli, &change, err);
+    return (cli_has_flag(cli, "dry-run") ? cli_app_preview : cli_app_change)(cli, &change, err);
 }
