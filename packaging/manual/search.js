@@ -59,7 +59,7 @@ function scoreWord(index, word) {
  * @param {string} page
  */
 function weighPage(page) {
-  if (/^(internals\/|pt\/|index\.|reference\/(fields|.*-api))/.test(page)) return 0.45;
+  if (/^(internals\/|pt\/|index\.|reference\/(fields|rest-api))/.test(page)) return 0.45;
   return /^(reference|mesos|packages)\//.test(page) ? 0.7 : 1;
 }
 

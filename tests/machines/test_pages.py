@@ -52,8 +52,9 @@ def follow_the_readme(lab, machines):
     assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
     reader.find_shell(m1, "bob").paste("kill $!; wait $!")
 
-    reader.follow("Three masters by hand")
     assert {step.section for step in reader.steps} == {"Three machines"}  # test_secure_cluster.py runs these
+    reader.turn_to("docs/mesos/manual-setup.md")
+    reader.follow("Without packages or root")
     running = "mesos task list -m m1,m2,m3 | grep -E '^long .* running '"
     m1.wait(running, "bob")
     before = [machine.run("pgrep -xf 'sleep 3600'")[1] for machine in machines.values()]
@@ -95,7 +96,7 @@ def follow_the_page_on_groups(lab, machines):
     m3.cut_power()
     m1.wait("mesos group status | grep '2 of 3 voters answer'")
     by_hand.follow("Add, remove or replace a master")
-    by_hand.check_all_ran()
+    assert {step.section for step in by_hand.steps} == {"Without packages or root"}  # follow_the_readme() has run these
     assert m1.check("mesos group status").count(" reachable") == 3
 
     m2.cut_power()
