@@ -9,13 +9,13 @@ import os
 import pathlib
 import socket
 import ssl
-import subprocess
 import threading
 
 import pytest
 
 import cli
 from harness import PATIENCE, open_connection, request, wait_for
+from lib.ingress import make_certificate
 from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not os.path.exists("/usr/sbin/haproxy"), reason="needs Debian's package haproxy")
@@ -106,9 +106,7 @@ def world(cluster, master):
 
 def test_labels(cluster, world):
     """Each app gets what its labels ask for, whatever the labels of the others say."""
-    pem = cluster.path("both.pem")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=shop.test",
-                    "-keyout", pem, "-out", pem], check=True, capture_output=True)
+    pem = make_certificate(cluster.path("both.pem"), "shop.test")
     world.install("--set=certificate=" + pem, "--set=https_port=29443")
     pod = {"id": "/pod", "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.test", "HAPROXY_0_PATH": "/api /v2/"},
            "containers": [{"name": "a", "exec": {"command": {"argv": make_app("pod")["args"]}}, "resources": {"cpus": 0.1, "mem": 32},
@@ -151,6 +149,8 @@ def test_labels(cluster, world):
     with trust.wrap_socket(socket.create_connection((world.ip, 29443)), server_hostname="shop.test") as secure:
         secure.sendall(b"GET / HTTP/1.0\r\nHost: shop.test\r\n\r\n")
         assert secure.makefile("rb").read().endswith(b"\r\n\r\nshop")
+    replaced = pathlib.Path(make_certificate(pem, "shop.test")).read_text(encoding="ascii")
+    wait_for(lambda: ssl.get_server_certificate((world.ip, 29443)) in replaced, 60, "the replaced certificate")
 
     # The balancer's token shows no definition, and changes nothing.
     environment = (find_processes(b"controller.py\0", cluster)[0] / "environ").read_text(encoding="utf-8")

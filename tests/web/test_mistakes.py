@@ -80,10 +80,10 @@ def find_why_it_fails(page, marathon):
     page.wait("document.querySelector('.last-lines')?.innerText == 'no database at db:5432'")
     looks.check_barriers(page)
     looks.keep(page, "services-failing")
-    read_addresses(page)
     page.wait("!!document.querySelector('#failure ~ #instances')")
     assert marathon.ask("PUT", "/v2/apps/sick?force=true", {"cmd": IDLE["cmd"]}).status == 200
     page.wait("!!document.querySelector('#instances ~ #failure')", "its old failures behind its instances", 60)
+    read_addresses(page)
 
 
 def read_addresses(page):

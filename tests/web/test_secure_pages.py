@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A browser in a secure cluster, by the link of `mesos dashboard`."""
 
+import contextlib
 import functools
 import http.server
 import threading
@@ -173,6 +174,18 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
             page.wait_text(texts[people.index(who)], "document.querySelector('main')", 30)
             assert who == "bob" or "HUSH" not in page.run("document.documentElement.outerHTML"), view
         check_offers(secure, page, who)
+
+
+def test_a_visitor_at_a_master_learns_how_to_sign_in(secure, browser):
+    secure.start(agents=0, people=())
+    with contextlib.closing(browser.page()) as page:
+        page.call("Security.setIgnoreCertificateErrors", ignore=True)
+        page.open("https://%s/" % secure.leader.address)
+        page.wait_text("Sign in", "document.querySelector('#signed-out')", 60)
+        assert "mesos user invite" in page.text("#signed-out")
+        fill(page, "#signed-out input", "my password")
+        page.click("#signed-out button")
+        page.wait_text("not a whole invitation link")
 
 
 def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, secure, pages):
