@@ -45,7 +45,7 @@ bool overlay_is_group(const char *text)
     if (text_starts_with(text, OVERLAY_BACKEND))
         return is_list(text + strlen(OVERLAY_BACKEND), measure_port);
     if (!text_starts_with(text, OVERLAY_PRIVATE))
-        return strcmp(text, OVERLAY_PROXY) == 0;
+        return strcmp(text, OVERLAY_PROXY) == 0 || strcmp(text, OVERLAY_INTERNAL) == 0;
     const char *name = text + strlen(OVERLAY_PRIVATE);
     const char *end = name + measure_name(name);
     return end > name && end[0] == ':' && (end[1] == '\0' || is_list(end + 1, measure_name));
@@ -89,7 +89,7 @@ bool overlay_are_groups(char *const *groups, size_t count)
     for (size_t i = 0; i < count; i++)
         if (!overlay_is_group(groups[i]))
             return false;
-    return count <= OVERLAY_NETWORKS_MAX + 2; // with both groups of the ingress
+    return count <= OVERLAY_NETWORKS_MAX + 3; // with a group of each other form
 }
 
 // ---- endpoints ----
@@ -118,7 +118,8 @@ void overlay_add_topics(const Meseta__Overlay__Endpoint *endpoint, struct map *t
 {
     AUTO_ARENA struct arena *arena = arena_new(512, 0);
     WIRE_FOREACH (endpoint, groups, group)
-        map_put(topics, overlay_topic(arena, endpoint->owner, group), NULL);
+        if (strcmp(group, OVERLAY_INTERNAL) != 0)
+            map_put(topics, overlay_topic(arena, endpoint->owner, group), NULL);
 }
 
 static bool is_peer(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint,

@@ -2,10 +2,12 @@
 //
 // The overlay carries private networks, and connects the ingress to its backends. A command task
 // joins it by the `groups` of its NetworkInfo for mesos-bridge:
-//     private:NETWORK:ALIAS,...    it is in its owner's network of that name, under these host
-//     names ingress:backend:PORT,...     the ingress reaches these TCP ports ingress:proxy: it is
-//     the ingress; only for admins
-// Each group has a *topic*. Two endpoints are peers if one has the peer topic of the other's topic.
+//     private:NETWORK:ALIAS,...    it has these host names in its owner's network
+//     ingress:backend:PORT,...     the ingress reaches these TCP ports
+//     ingress:proxy:               it is the ingress; only for admins
+//     internal:                    it connects only to its peers and its own node
+// The first three have a *topic*. Two endpoints are peers if one has the peer topic of the other's
+// topic.
 
 #pragma once
 
@@ -19,6 +21,7 @@
 #define OVERLAY_PRIVATE "private:"
 #define OVERLAY_BACKEND "ingress:backend:"
 #define OVERLAY_PROXY "ingress:proxy:"
+#define OVERLAY_INTERNAL "internal:"
 #define OVERLAY_STATE(NAME) MESETA__OVERLAY__ENDPOINT__STATE__##NAME
 
 enum {
@@ -30,7 +33,7 @@ enum {
 };
 
 bool overlay_is_name(const char *text); // of a network, or an alias
-// Whether the text has one of the three forms. Such a text is safe in rules and in /etc/hosts.
+// Whether the text has one of the four forms. Such a text is safe in rules and in /etc/hosts.
 bool overlay_is_group(const char *text);
 // Returns the aliases or ports of a valid group, ended by NULL.
 char **overlay_list_items(struct arena *arena, const char *group);

@@ -69,12 +69,13 @@ class Site:
         with (directory / "ns").open() as ns, self.network.inside(types.SimpleNamespace(file=ns.fileno())):
             return socket.socket(type=kind)
 
-    def deploy(self, name, networks, node=None, container=None, **fields):
+    def deploy(self, name, networks, node=None, container=None, internal=(), **fields):
         """Returns the app's instances once its deployment is over. `networks` maps names to aliases."""
         app = {"id": name, "cmd": SERVE, "user": OWNER, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 0,
                "constraints": [["hostname", "GROUP_BY", "2"] if node is None else ["hostname", "IS", f"n{node}"]], **fields,
                "container": {"docker": {"image": "plain"}, **(container or {}),
-                             "privateNetworks": [{"name": key, "aliases": aliases} for key, aliases in networks.items()]}}
+                             "privateNetworks": [{"name": key, "aliases": aliases, "internal": key in internal}
+                                                 for key, aliases in networks.items()]}}
         response = self.service.ask("PUT", "/v2/apps/" + name, app)
         assert response.status in (200, 201), response.text
         wait_for(lambda: not self.service.get("/v2/deployments"), 60, lambda: str(self.service.get("/v2/apps/" + name)))

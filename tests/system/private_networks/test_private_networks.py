@@ -75,6 +75,14 @@ def check_ingress(site, backend, db):
         assert fetch(site.socket(view.parent), address, port, 0.2) is None
 
 
+def check_internal(inner, outer):
+    """Only a container with a network that is not internal reaches the LAN."""
+    with socket.create_server((netns.SUBNET + "1", 0)) as lan, inner.socket() as refused, outer.socket() as allowed:
+        allowed.connect(lan.getsockname())
+        refused.settimeout(2)
+        assert refused.connect_ex(lan.getsockname()) != 0
+
+
 def check_outsiders(site, db, containers):
     """Neither containers, the node nor the LAN reach the database, even with a route to it."""
     subprocess.run(["ip", "route", "replace", "10.208.0.0/12", "via", site.machines[0].ip], check=True)
@@ -148,20 +156,22 @@ def check_restarts(site, client, db):
 def test_private_networks(hub, cluster):
     site = Site(cluster, hub)
     check_bad_definitions(site)
-    [db] = site.deploy("shop/db", {"back": ["db", "Postgres"]}, node=0, healthChecks=HEALTH)
+    [db] = site.deploy("shop/db", {"back": ["db", "Postgres"]}, node=0, internal=["back"], healthChecks=HEALTH)
     webs = site.deploy("shop/web", {"front": []}, instances=2, healthChecks=HEALTH)
     first = "busybox wget -qO- http://postgres/ http://web/ || exec sleep 1000; " + SERVE  # it has one attempt
-    [client] = site.deploy("shop/api", {"back": [], "front": []}, node=0, cmd=first)
+    [client] = site.deploy("shop/api", {"back": [], "front": []}, node=0, internal=["back"], cmd=first)
     wait_reached(client, "api", client)
     wait_reached(client, "web", *webs)
     wait_reached(webs[1], "api", client)
     assert webs[0].resolve("db") is None
     check_job(site, db)
+    check_internal(db, client)
 
     # Staging has the same names, ports, node and owner. Another owner even has the network's name.
     [staging_db] = site.deploy("staging/db", {"staging": []}, node=0)
     [staging] = site.deploy("staging/api", {"staging": []}, node=0)
-    [foreign] = site.deploy("other/db", {"back": []}, node=0, user="bin", ingress=[{"host": "other.example", "port": 80}])
+    [foreign] = site.deploy("other/db", {"back": []}, node=0, user="bin", internal=["back"],
+                            ingress=[{"host": "other.example", "port": 80}])
     check_ingress(site, foreign, db)
     wait_reached(staging, "db", staging_db)
     assert {(staging.fetch("db"), client.fetch("db")) for _ in range(5)} == {(staging_db.id, db.id)}

@@ -278,7 +278,7 @@ static void test_network(void **state)
     load(WEB "  ports: ['8080:81', '[::]:8080:81', '127.0.0.1:53-54:63-64/udp']\n"
              "  x-ingress: [a.example.com/api, 'b.example.com:82']\n  links: ['db:sql']\n"
              " db: {image: db, container_name: pg, networks: {back: {aliases: [main]}}}\n"
-             "networks: {back: {external: true}}\n");
+             "networks: {back: {external: true, internal: true}}\n");
     expect(app("web"), "container.portMappings",
            "[{'containerPort':81,'publishedPort':8080,'protocol':'tcp'},"
            "{'containerPort':63,'publishedPort':53,'protocol':'udp','hostIp':'127.0.0.1'},"
@@ -288,7 +288,7 @@ static void test_network(void **state)
     expect(app("web"), "container.privateNetworks",
            "[{'name':'staging_default','aliases':['web']}]");
     expect(app("db"), "container.privateNetworks",
-           "[{'name':'back','aliases':['db','pg','sql','main']}]");
+           "[{'name':'back','internal':true,'aliases':['db','pg','sql','main']}]");
     expect(app("db"), "container.portMappings", "[]");
 }
 

@@ -15,6 +15,14 @@ static bool is_backend(const Marathon__App *app)
     return false;
 }
 
+static bool is_internal(const Marathon__Container *container)
+{
+    WIRE_FOREACH (container, private_networks, one)
+        if (!one->internal)
+            return false;
+    return container->n_private_networks > 0;
+}
+
 bool private_networks_are_needed(const Marathon__App *app)
 {
     return WIRE_GET(app->container, n_private_networks) > 0 || is_backend(app);
@@ -92,9 +100,11 @@ void private_networks_put(struct arena *arena, const Marathon__App *app, bool ha
     if (!private_networks_are_needed(app) && !WIRE_GET(app->container, is_ingress))
         return;
     const char *slash = has_default_alias ? strrchr(app->id, '/') : NULL;
-    WIRE_RESERVE(arena, info, groups, app->container->n_private_networks + 2);
+    WIRE_RESERVE(arena, info, groups, app->container->n_private_networks + 3);
     WIRE_FOREACH (app->container, private_networks, one)
         WIRE_PUSH(info, groups, make_private_group(arena, one, slash != NULL ? slash + 1 : ""));
+    if (is_internal(app->container))
+        WIRE_PUSH(info, groups, TEXT(OVERLAY_INTERNAL));
     if (is_backend(app))
         WIRE_PUSH(info, groups, make_backend_group(arena, app));
     if (app->container->is_ingress)

@@ -92,6 +92,17 @@ static void put_output(const struct overlay_plan *plan, struct buf *out)
     buf_puts(out, "}\n");
 }
 
+// The node forwards no packet with a TTL of 1, whatever its own rules are. So the executor still
+// reaches its agent, and mapped ports still respond.
+static void put_internal(const struct overlay_plan *plan, struct buf *out)
+{
+    WIRE_FOREACH (plan->view->self, groups, group)
+        if (strcmp(group, OVERLAY_INTERNAL) == 0)
+            buf_puts(out, "chain internal { type filter hook postrouting priority 0;\n"
+                          "ct direction reply accept\n"
+                          "oifname \"eth0\" ip ttl set 1\n}\n");
+}
+
 // ---- incoming packets ----
 
 // The ingress connects to a backend's listed ports. A backend can only respond.
@@ -144,6 +155,7 @@ void overlay_put_rules(const struct overlay_plan *plan, struct buf *out)
             put_balancer(service, out);
     }
     put_output(plan, out);
+    put_internal(plan, out);
     put_ingress(plan, out);
     put_input(plan, out);
     // Mapped ports also reach a program that listens only on the address of its host name.

@@ -38,8 +38,7 @@ static struct json_tree *find_names(const struct translation *t)
 static void add_private_networks(const struct translation *t)
 {
     struct compose *c = t->c;
-    const struct json_tree *names = find_names(t), *internal = NULL;
-    bool may_go_out = false;
+    const struct json_tree *names = find_names(t);
     JSON_TREE_FOREACH (json_tree_get(t->service, "networks"), use) {
         const struct json_tree *declared = compose_declared(c, "networks", use->key);
         if (declared->type == JSON_TREE_NULL || compose_is_exhausted(c, use))
@@ -50,16 +49,11 @@ static void add_private_networks(const struct translation *t)
             add_alias(c, aliases, one, one->text);
         compose_set_copy(c, network, "name", compose_find(declared, "name"));
         compose_set(network, "aliases", aliases);
-        internal = compose_find(declared, "internal");
-        may_go_out |= !json_tree_is_true(declared, "internal");
+        compose_set_copy(c, network, "internal", compose_find(declared, "internal"));
         if (compose_find(declared, "driver_opts.encrypted") != NULL)
             REFUSE(c, json_tree_get(declared, "driver_opts"),
                    "private networks are not encrypted. Remove the option, and use TLS");
     }
-    if (internal != NULL && !may_go_out)
-        REFUSE(c, internal,
-               "'internal' is not supported, since every service can connect to the outside. "
-               "Remove it: the network stays closed to others");
 }
 
 // ---- published ports ----
