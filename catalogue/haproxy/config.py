@@ -60,7 +60,8 @@ HEAD = """global
   crt-base {files}
   {grace}
 defaults
-  timeout connect 2s
+  timeout connect 1s
+  timeout check 1s
   timeout client {TIMEOUT}s
   timeout server {TIMEOUT}s
   timeout tunnel 1h
@@ -105,8 +106,10 @@ HTTP = """  option http-server-close
   http-request set-header X-Forwarded-Port %[dst_port]
 """
 # Only the leader is ready, and nothing but its portal is exposed. A master holds a body in memory before it knows who asks.
+# Here, connecting includes the TLS handshake.
 PORTAL = """  http-request return status 413 if {{ req.hdr_val(content-length) gt 1048576 }} || {{ req.hdr(transfer-encoding) -m found }}
   http-request set-path /portal%[path]
+  timeout connect 2s
   timeout server 1h
   option httpchk
   http-check send meth GET uri /portal/ready ver HTTP/1.1 hdr Host {host}
