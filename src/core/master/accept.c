@@ -16,6 +16,7 @@
 #include "master/internal.h"
 #include "master/launch_secrets.h"
 #include "master/member_limits.h"
+#include "master/overlay.h"
 #include "model/causes.h"
 #include "model/check_kind.h"
 #include "model/gpu_share.h"
@@ -240,6 +241,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     }
     master_take_consumed(c, wanted);
     master_framework_note_task(f, info);
+    master_overlay_add_permit(f, a, info);
     Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
     struct task *t =
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));

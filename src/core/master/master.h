@@ -123,6 +123,9 @@ struct master_ops {
     void (*task_ended)(void *ctx, const struct task *task, const char *hostname);
     // Returns the value of a stored secret (model/stored_secret.h), or NULL. May be NULL.
     const ProtobufCBinaryData *(*find_secret)(void *ctx, const char *owner, const char *name);
+    // Returns a signature that all masters of a secure cluster make alike, and no agent can make.
+    // It is called only for agents whose channel has a `machine`.
+    char *(*sign)(void *ctx, struct arena *arena, const char *text);
     // During a snapshot (see records.h): `record` is about to change or be freed.
     void (*before_change)(void *ctx, enum master_record kind, void *record);
     // Reports each authorization decision, if options.is_audited is set.

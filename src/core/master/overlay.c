@@ -6,6 +6,7 @@
 #include <endian.h>
 #include <stdio.h>
 
+#include "auth/credentials.h"
 #include "base/text.h"
 #include "master/internal.h"
 #include "model/overlay.h"
@@ -14,6 +15,7 @@
 #include "wire/wire.h"
 
 #define REVIEW_NS NS_PER_S
+#define PERMIT_LABEL "meseta_network_permit"
 
 struct overlay_node {
     struct arena *arena;         // owns `info`
@@ -251,24 +253,71 @@ static void on_review_due(struct timer *timer, struct instant now)
     timer_set(&o->master->timers, timer, now.mono + REVIEW_NS);
 }
 
+// ---- permits ----
+
+// Returns NULL if the cluster is not secure yet.
+static char *make_permit(const struct agent *a, const char *owner, char *const *groups,
+                         size_t count)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (a->key_name == NULL)
+        return NULL;
+    buf_printf(&text, "%s %zu:%s", a->key_name, strlen(owner), owner);
+    for (size_t i = 0; i < count; i++)
+        buf_printf(&text, " %zu:%s", strlen(groups[i]), groups[i]);
+    return a->master->ops->sign(a->master->ctx, a->master->scratch, text.data);
+}
+
+void master_overlay_add_permit(const struct framework *f, const struct agent *a,
+                               Mesos__V1__TaskInfo *task)
+{
+    struct arena *arena = a->master->scratch;
+    const Mesos__V1__NetworkInfo *request = overlay_find_request(task->container);
+    if (request == NULL || task->command == NULL)
+        return;
+    const char *owner = task->command->user != NULL ? task->command->user : f->info->user;
+    Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    label->key = arena_strdup(arena, PERMIT_LABEL);
+    label->value = make_permit(a, owner, request->groups, request->n_groups);
+    if (label->value == NULL)
+        return;
+    if (task->labels == NULL)
+        task->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    WIRE_RESERVE(arena, task->labels, labels, 1);
+    WIRE_PUSH(task->labels, labels, label);
+    wire_unpin(&task->base);
+}
+
+static bool has_permit(const struct agent *a, const Meseta__Overlay__Endpoint *endpoint,
+                       const Mesos__V1__Labels *labels)
+{
+    const char *permit = make_permit(a, endpoint->owner, endpoint->groups, endpoint->n_groups);
+    if (permit == NULL)
+        return true;
+    WIRE_FOREACH (labels, labels, label)
+        if (label->value != NULL && credential_is_secret(permit, label->value))
+            return true;
+    return false;
+}
+
 // ---- announcements ----
 
-// Whether the agent runs the endpoint's task, with that owner and those groups.
-static bool is_genuine(const struct agent *a, const Meseta__Overlay__Endpoint *endpoint)
+// Whether the agent runs the endpoint's task, with that owner and those groups. Fills `details`.
+static bool is_genuine(const struct agent *a, const Meseta__Overlay__Endpoint *endpoint,
+                       Mesos__V1__Task *details)
 {
     const struct task *task = find_task(a, endpoint);
-    Mesos__V1__Task details = MESOS__V1__TASK__INIT;
     if (task == NULL || !overlay_is_endpoint(endpoint) ||
-        task_details_put(&details, a->master->scratch, task->details, task->details_size, NULL) < 0)
+        task_details_put(details, a->master->scratch, task->details, task->details_size, NULL) < 0)
         return false;
-    const Mesos__V1__NetworkInfo *request = overlay_find_request(details.container);
+    const Mesos__V1__NetworkInfo *request = overlay_find_request(details->container);
     if (request == NULL || request->n_groups != endpoint->n_groups)
         return false;
     WIRE_FOREACH (request, groups, group)
         if (strcmp(group, endpoint->groups[group_index]) != 0)
             return false;
     return text_is_equal(endpoint->owner,
-                         details.user != NULL ? details.user : task->framework->info->user);
+                         details->user != NULL ? details->user : task->framework->info->user);
 }
 
 // Reads the address in "slave(1)@10.0.0.7:5051".
@@ -294,11 +343,12 @@ static Meseta__Overlay__Node *admit(const struct agent *a, const struct overlay_
     WIRE_RESERVE(arena, reply, taken, announcement->n_endpoints);
     WIRE_FOREACH (announcement, endpoints, one) {
         const char *key = arena_printf(arena, "%s/%s", one->framework_id, one->task_id);
-        if (map_put(&tasks, key, one) != NULL || !is_genuine(a, one))
+        Mesos__V1__Task details = MESOS__V1__TASK__INIT;
+        if (map_put(&tasks, key, one) != NULL || !is_genuine(a, one, &details))
             continue;
         const struct overlay_node *holder =
             map_get(&a->master->overlay->addresses, overlay_address_text(arena, one->address));
-        if (holder != NULL && holder != node) {
+        if ((holder != NULL && holder != node) || !has_permit(a, one, details.labels)) {
             WIRE_PUSH(reply, taken, one->address);
         } else {
             WIRE_PUSH(reply, accepted, one->address);

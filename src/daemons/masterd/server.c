@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "masterd/access/permits.h"
 #include "masterd/access/secret_routes.h"
 #include "masterd/access/secure.h"
 #include "masterd/internal.h"
@@ -522,6 +523,7 @@ static const struct master_ops ops = {
     .notice = notice,
     .task_ended = master_ended_add,
     .find_secret = master_access_find_secret,
+    .sign = master_access_sign,
     .before_change = master_answers_before_change,
     .round = note_round,
     .decided = on_decided,

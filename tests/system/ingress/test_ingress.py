@@ -201,6 +201,7 @@ def test_a_site_with_https(hub, secure, site):
     with site.load() as counts:
         fail_and_fix_an_order(site)
         replace_certificates(site)
+        secure.mesos("admin", "cluster", "authority", "replace")  # The running tasks keep their permits for private networks.
         update_and_renew(site)
     assert set(counts) == {"Hello", "Again"}, counts
     survivor = ["edge1", "edge2"].index(secure.service.tasks("ann/shop/web")[0]["host"])

@@ -27,8 +27,10 @@ struct scene {
     int address_shift; // added to the address of a node that joins
 };
 
-static void join(struct scene *c, int node)
+// The node reports its task, with the permit that the node `holder` has got for the task `like`.
+static void join_with(struct scene *c, int node, int holder, int like)
 {
+    const char *owner = tasks[like].owner, *group = tasks[like].group;
     const char *resources = amount(&c->w, "cpus:1;mem:32");
     c->e[node] = (struct end){.base.machine = arena_printf(c->w.arena, "h%d", node)};
     end_send(
@@ -41,9 +43,15 @@ static void join(struct scene *c, int node)
         "\"framework_id\":{\"value\":\"F\"},\"agent_id\":{\"value\":\"A%d\"},"
         "\"state\":\"TASK_RUNNING\",\"resources\":%s,\"user\":\"%s\",\"container\":{"
         "\"type\":\"MESOS\",\"network_infos\":[{\"name\":\"mesos-bridge\","
-        "\"groups\":[\"%s\"]}]}}]}]}}",
+        "\"groups\":[\"%s\"]}]},\"labels\":{\"labels\":[{\"key\":\"meseta_network_permit\","
+        "\"value\":\"signed h%d %zu:%s %zu:%s\"}]}}]}]}}",
         node, node, resources, node + c->address_shift, node, node, resources, tasks[node].owner,
-        tasks[node].group);
+        tasks[node].group, holder, strlen(owner), owner, strlen(group), group);
+}
+
+static void join(struct scene *c, int node)
+{
+    join_with(c, node, node, node);
 }
 
 // Announces one endpoint for `task`, with the owner and the group of the task `like`.
@@ -122,6 +130,22 @@ static void test_a_node_speaks_only_for_its_tasks(void **state)
     assert_int_equal(reply->nodes[0]->n_endpoints, 0);
 }
 
+static void test_an_invented_task_gets_no_peers(void **state)
+{
+    struct scene *c = *state;
+    static const int permits[][2] = {{ANN, ANN}, {ANN_TOO, BOB}, {ANN_TOO, BACKEND}};
+    for (size_t i = 0; i < ARRAY_COUNT(permits); i++) {
+        world_fail_over(&c->w);
+        join(c, ANN);
+        announce(c, ANN, ANN, ANN, ANN, "");
+        join_with(c, ANN_TOO, permits[i][0], permits[i][1]);
+        announce(c, ANN_TOO, ANN_TOO, ANN_TOO, ANN_TOO, "");
+        const Meseta__Overlay__Update *reply = next_update(c, ANN_TOO);
+        assert_true(reply->n_taken == 1 && reply->n_nodes == 0);
+        assert_int_equal(find_told(c), 0);
+    }
+}
+
 static void test_a_new_leader_waits_for_a_node(void **state)
 {
     struct scene *c = *state;
@@ -165,6 +189,7 @@ static void test_peers_follow_a_new_address(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_an_invented_task_gets_no_peers, begin, end),
         cmocka_unit_test_setup_teardown(test_peers_follow_a_new_address, begin, end),
         cmocka_unit_test_setup_teardown(test_only_peers_hear_of_a_change, begin, end),
         cmocka_unit_test_setup_teardown(test_a_node_speaks_only_for_its_tasks, begin, end),

@@ -140,7 +140,14 @@ static void note_end(void *ctx, const struct task *task, const char *hostname)
     w->ended_state = task->state;
 }
 
+static char *sign(void *ctx, struct arena *arena, const char *text)
+{
+    (void)ctx;
+    return arena_printf(arena, "signed %s", text);
+}
+
 static const struct master_ops ops = {
+    .sign = sign,
     .task_ended = note_end,
     .before_change = before_change,
     .send_event = send_event,

@@ -4,6 +4,7 @@
 // may be refused.
 
 #include "api/understood.h"
+#include "masterd/access/permits.h"
 #include "masterd/access/shell.h"
 #include "replica/member/member.h"
 
@@ -64,6 +65,7 @@ static Meseta__Access__Authority describe_authority(struct access_job *job)
     Meseta__Access__Authority next = MESETA__ACCESS__AUTHORITY__INIT;
     next.certificate = job->authority.certificate;
     next.key = job->authority.key;
+    next.permit_key = access_find_permit_key(job->shell->core, job->arena);
     next.fingerprint = job->authority.fingerprint;
     next.expires = job->authority.expires;
     next.has_is_of_site = next.is_of_site = is_of_site(job->state);

@@ -425,10 +425,11 @@ static struct member *find_by_address(const struct overlay *o, uint32_t address)
     return NULL;
 }
 
-// A running container loses its address only if a new leader gave it out while this node was away.
+// The master also refuses the address of a task without a permit (core/master/overlay.h).
 static void take_refusal(struct overlay *o, struct member *member)
 {
-    struct error err = {.text = "Its private address was given out while its node was away"};
+    struct error err = {.text = "Its private address was given out while its node was away, or it "
+                                "began before the cluster was secured"};
     if (member != NULL &&
         (member->stage != MEMBER_PROPOSED || propose_address(o, member, &err) < 0))
         container_fail(member->container, "%s", err.text);
