@@ -75,8 +75,9 @@ def check_ingress(site, backend, db):
         assert fetch(site.socket(view.parent), address, port, 0.2) is None
 
 
-def check_internal(inner, outer):
-    """Only a container with a network that is not internal reaches the LAN."""
+def check_internal(site, inner, outer):
+    """Only a container with a network that is not internal reaches the LAN. Mapped ports still respond."""
+    assert fetch(socket.socket(), site.machines[0].ip, site.service.tasks("shop/db")[0]["ports"][0], 30) == inner.id
     with socket.create_server((netns.SUBNET + "1", 0)) as lan, inner.socket() as refused, outer.socket() as allowed:
         allowed.connect(lan.getsockname())
         refused.settimeout(2)
@@ -156,7 +157,8 @@ def check_restarts(site, client, db):
 def test_private_networks(hub, cluster):
     site = Site(cluster, hub)
     check_bad_definitions(site)
-    [db] = site.deploy("shop/db", {"back": ["db", "Postgres"]}, node=0, internal=["back"], healthChecks=HEALTH)
+    [db] = site.deploy("shop/db", {"back": ["db", "Postgres"]}, node=0, internal=["back"], healthChecks=HEALTH,
+                       container={"portMappings": [{"containerPort": 80, "hostPort": 0}]})
     webs = site.deploy("shop/web", {"front": []}, instances=2, healthChecks=HEALTH)
     first = "busybox wget -qO- http://postgres/ http://web/ || exec sleep 1000; " + SERVE  # it has one attempt
     [client] = site.deploy("shop/api", {"back": [], "front": []}, node=0, internal=["back"], cmd=first)
@@ -165,7 +167,7 @@ def test_private_networks(hub, cluster):
     wait_reached(webs[1], "api", client)
     assert webs[0].resolve("db") is None
     check_job(site, db)
-    check_internal(db, client)
+    check_internal(site, db, client)
 
     # Staging has the same names, ports, node and owner. Another owner even has the network's name.
     [staging_db] = site.deploy("staging/db", {"staging": []}, node=0)
