@@ -98,6 +98,18 @@ static void an_app_without_room_is_named_until_an_agent_joins(void **state)
     finish(&w);
 }
 
+static void a_port_outside_the_range_is_not_just_called_taken(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    put_app(&w, "web", "'cmd':'serve','requirePorts':true,'portDefinitions':[{'port':8081}]");
+    play(&w, 35);
+    SAYS(&w, "text",
+         "/web is down, with none of 1 instances ready, since they find no room: its ports are "
+         "taken, or outside the nodes' range.");
+    finish(&w);
+}
+
 static void an_unhealthy_app_is_named(void **state)
 {
     static const char *const checks[] = {HEALTH(0), HEALTH(2)}; // it is spared, or killed
@@ -634,6 +646,7 @@ int main(void)
         cmocka_unit_test(an_app_on_every_agent_that_crashes_is_named),
         cmocka_unit_test(an_app_above_its_users_limit_is_only_a_warning),
         cmocka_unit_test(an_app_without_room_is_named_until_an_agent_joins),
+        cmocka_unit_test(a_port_outside_the_range_is_not_just_called_taken),
         cmocka_unit_test(an_unhealthy_app_is_named),
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
         cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),

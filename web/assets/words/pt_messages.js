@@ -188,7 +188,7 @@ export default {
   'its partition no longer admits its user': 'a sua partição não admite mais o seu usuário',
   'it needs a time limit within its partition\'s maximum': 'ela precisa de um limite de tempo dentro do máximo da sua partição',
   'its partition \'{0}\' has no nodes, or was deleted': 'a sua partição \'{0}\' não tem nós, ou foi apagada',
-  'its ports are not free': 'as portas dele não estão livres',
+  "its ports are taken, or outside the nodes' range": 'as portas dele estão ocupadas, ou fora da faixa dos nós',
   'only agents with GPUs are free': 'só agentes com GPUs estão livres',
   'it is sticky, and waits for its former agent': 'ele usa sticky e espera pelo agente anterior',
   'its new instances crash': 'as novas instâncias caem',

@@ -279,7 +279,7 @@ static const char *tell_lack(const struct app *app)
         [WHY_MEMORY] = "too little memory is free",
         [WHY_DISK] = "too little disk is free",
         [WHY_GPUS] = "too few GPUs are free",
-        [WHY_PORTS] = "its ports are not free",
+        [WHY_PORTS] = "its ports are taken, or outside the nodes' range",
         [WHY_SCARCE] = "only agents with GPUs are free",
     };
     if (app_tell_limit(app) != NULL)
