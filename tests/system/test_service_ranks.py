@@ -198,6 +198,7 @@ COMMANDS = [
     ("mesos app versions /c{n}", PEOPLE),
     ("mesos app logs /steps{n}", OWNER),
     ("mesos app exec /steps{n} true", OWNER),
+    ("mesos app run /c{n} true", OWNER),
     ("mesos app deploy {folder}/app{n}.json --dry-run", OWNER),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),

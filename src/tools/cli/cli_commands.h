@@ -49,6 +49,7 @@ int cli_task_files(struct cli *cli, struct error *err);
 int cli_task_exec(struct cli *cli, struct error *err);
 int cli_task_attach(struct cli *cli, struct error *err);
 int cli_app_exec(struct cli *cli, struct error *err);
+int cli_app_run(struct cli *cli, struct error *err);
 int cli_app_continue(struct cli *cli, struct error *err);
 int cli_package_install(struct cli *cli, struct error *err);
 int cli_package_update(struct cli *cli, struct error *err);

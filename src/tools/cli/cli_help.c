@@ -22,7 +22,8 @@ static const struct {
     {"Get started:", {"cluster init", "cluster join", "user add", "status", "dashboard"}},
     {"Batch jobs (sbatch, squeue and srun work too):",
      {"job submit", "job list", "job logs", "job cancel", "queue list"}},
-    {"Services:", {"app deploy", "app list", "app logs", "app scale", "package install"}},
+    {"Services (from Docker Compose files too):",
+     {"app deploy", "app list", "app logs", "app scale", "package install"}},
     {"Nodes and tasks:", {"node list", "node label", "node drain", "task list", "task exec"}},
 };
 
@@ -163,6 +164,8 @@ static void put_everyday(unsigned width, struct buf *out)
     put_wrapped("`mesos help --all` lists all commands, and `mesos GROUP` lists a group's.", 0,
                 columns, out);
     put_wrapped("`mesos COMMAND --help` has a command's flags and examples.", 0, columns, out);
+    put_wrapped("The manual is in the dashboard, and in /usr/share/doc/meseta/html.", 0, columns,
+                out);
 }
 
 void cli_put_overview(const char *group, unsigned width, struct buf *out)

@@ -155,8 +155,36 @@ static void add_name(const struct parse *p, struct json_tree *names, const char 
     json_tree_set(names, name, json_tree_new(p->cli->arena, JSON_TREE_NULL, NULL));
 }
 
+// Returns what to do in place of a flag of `docker compose`, or NULL.
+static const char *find_flag_hint(const char *command, const char *flag)
+{
+    static const struct {
+        const char *command, *flags, *hint;
+    } hints[] = {
+        {"mesos app logs", "--since --until -t --timestamps",
+         "lines are stored without their times, so use --tail"},
+        {"mesos app exec", "--index", "--instance chooses an instance"},
+        {"mesos app run", "--entrypoint", "with -i, the command runs without the entry point"},
+        {"mesos app run", "-d --detach -v --volume", "use `mesos job submit --image`"},
+        {"mesos app deploy", "-d --detach", "without --wait, it returns at once"},
+        {"mesos app deploy", "--build", "run `docker compose build --push` first"},
+        {"mesos app deploy", "--pull --force-recreate", "use `mesos app restart APP`"},
+        {"mesos app deploy", "--remove-orphans", "--yes deletes the services that the file lacks"},
+        {"mesos app deploy", "--project-name", "--stack names the stack"},
+        {"mesos app delete", "-v --volumes", "`mesos volume remove` destroys a volume"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(hints); i++)
+        if (strcmp(command, hints[i].command) == 0 && words_have(hints[i].flags, flag))
+            return hints[i].hint;
+    return NULL;
+}
+
 static int unknown_flag(const struct parse *p, const char *word)
 {
+    const char *hint = find_flag_hint(command_name(p), word);
+    if (hint != NULL)
+        return error_set(p->err, CLI_ERROR_USAGE, "`%s` has no flag '%s'; %s", command_name(p),
+                         word, hint);
     const struct cli_flag *flag;
     struct json_tree *names = json_tree_new(p->cli->arena, JSON_TREE_OBJECT, NULL);
     for (size_t i = 0; (flag = cli_flag_at(p->cli->command, i)) != NULL; i++)
@@ -238,6 +266,12 @@ static const char *find_synonym(const char *line)
         {"mesos app down", "app delete STACK"},
         {"mesos app ps", "app list"},
         {"mesos app config", "app check compose.yaml"},
+        {"mesos app cp",
+         "app exec APP cat FILE >COPY` or `mesos app exec APP sh -c 'cat >FILE' <COPY"},
+        {"mesos app stats", "task info APP"},
+        {"mesos app top", "app exec APP ps"},
+        {"mesos app pull", "app restart APP"},
+        {"mesos app port", "app info APP"},
         {"mesos job delete", "job remove"},
         {"mesos job rerun", "job requeue"},
         {"mesos volume delete", "volume remove"},
@@ -426,7 +460,7 @@ static int complain(struct cli *cli, int code, const struct error *err)
     fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
     if (cli->command != NULL &&
         (cli->command->run == cli_task_exec || cli->command->run == cli_app_exec ||
-         cli->command->run == cli_job_ssh))
+         cli->command->run == cli_app_run || cli->command->run == cli_job_ssh))
         return CLI_NOT_RUN;
     return (int)cli_exit_status(code);
 }

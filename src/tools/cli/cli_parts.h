@@ -31,6 +31,8 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, const int64_t
 struct cli_exec {
     char **words; // the program and its arguments; NULL-terminated
     bool is_interactive, is_terminal;
+    const char *user, *directory;      // in a container with the runtime oci; NULL: its own
+    const struct json_tree *variables; // an object with more of them; may be NULL
 };
 // `mesos task exec` in that container. Returns the program's exit status, or an error.
 int cli_task_exec_in(struct cli *cli, const struct address *agent,

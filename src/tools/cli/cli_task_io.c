@@ -28,17 +28,43 @@ static Mesos__V1__ContainerID *make_inner(struct arena *arena, const char *value
 
 // ---- exec ----
 
-static Mesos__V1__ContainerInfo *make_terminal(struct arena *arena)
+static Mesos__V1__ContainerInfo *make_container(struct arena *arena, const struct cli_exec *exec)
 {
+    bool has_oci = exec->user != NULL || exec->directory != NULL;
+    if (!has_oci && !exec->is_terminal)
+        return NULL;
     Mesos__V1__ContainerInfo *info =
         WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
     info->type = MESOS__V1__CONTAINER_INFO__TYPE__MESOS;
+    if (has_oci) {
+        info->oci = WIRE_NEW(arena, Mesos__V1__OciInfo, mesos__v1__oci_info);
+        info->oci->user = arena_strdup(arena, exec->user);
+        info->oci->working_dir = arena_strdup(arena, exec->directory);
+    }
+    if (!exec->is_terminal)
+        return info;
     info->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
     Mesos__V1__TTYInfo__WindowSize *size =
         WIRE_NEW(arena, Mesos__V1__TTYInfo__WindowSize, mesos__v1__ttyinfo__window_size);
     if (cli_io_window_size(&size->rows, &size->columns))
         info->tty_info->window_size = size;
     return info;
+}
+
+static Mesos__V1__Environment *make_environment(struct arena *arena, const struct json_tree *given)
+{
+    if (given == NULL || given->count == 0)
+        return NULL;
+    Mesos__V1__Environment *all = WIRE_NEW(arena, Mesos__V1__Environment, mesos__v1__environment);
+    all->variables = arena_calloc(arena, given->count, sizeof(*all->variables));
+    JSON_TREE_FOREACH (given, pair) {
+        Mesos__V1__Environment__Variable *variable =
+            WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
+        variable->name = arena_strdup(arena, pair->key);
+        variable->value = arena_strdup(arena, pair->text);
+        all->variables[all->n_variables++] = variable;
+    }
+    return all;
 }
 
 // Waits for the container, and gets the command's exit status.
@@ -81,7 +107,8 @@ int cli_task_exec_in(struct cli *cli, const struct address *agent,
     body.command->arguments = exec->words;
     while (exec->words[body.command->n_arguments] != NULL)
         body.command->n_arguments++;
-    body.container = exec->is_terminal ? make_terminal(cli->arena) : NULL;
+    body.command->environment = make_environment(cli->arena, exec->variables);
+    body.container = make_container(cli->arena, exec);
     struct cli_io_options options = {
         .agent = agent,
         .call =

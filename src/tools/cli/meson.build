@@ -56,6 +56,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'packages/cli_package_accounts.c', 'packages/cli_package_warnings.c',
   'packages/cli_package_checks.c', 'packages/cli_package_endings.c', 'packages/cli_package_probe.c', 'packages/cli_package_update.c', 'packages/cli_packages.c',
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
+  'service/cli_app_run.c',
   'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',
   'service/cli_app_tasks.c', 'service/cli_app_versions.c', 'service/cli_app_watch.c',
   'stack/stack_commands.c', 'stack/stack_deploy.c', 'stack/stack_find.c', 'stack/stack_names.c', 'stack/stack_rollback.c', 'stack/stack_uploads.c',

@@ -101,11 +101,11 @@ static void refuse_oci_fields(struct problems *p, const Marathon__Container *con
         problem_add_member(p, at, field, "needs \"runtime\": \"oci\" beside it");
 }
 
-// USER or USER:GROUP, each a name or a number.
+// USER or USER:GROUP, each a name or a number. "" is the image's USER, also for a job.
 static bool is_image_user(const char *text)
 {
     const char *colon = strchr(text, ':');
-    if (text[0] == '\0' || strlen(text) > 256 || strpbrk(text, " \t\r\n") != NULL)
+    if (strlen(text) > 256 || strpbrk(text, " \t\r\n") != NULL)
         return false;
     return colon == NULL || (colon != text && colon[1] != '\0' && strchr(colon + 1, ':') == NULL);
 }

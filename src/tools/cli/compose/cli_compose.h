@@ -9,8 +9,8 @@
 
 // clang-format off
 #define CLI_COMPOSE_FLAGS                                                                          \
-    {0, "stack", "NAME", "The stack's name. The default is the Compose file's `name`, or its "     \
-                         "directory's.", NULL, CLI_TEXT},                                          \
+    {'p', "stack", "NAME", "The stack's name. The default is the Compose file's `name`, or its "   \
+                           "directory's.", NULL, CLI_TEXT},                                        \
     {0, "override", "FILE", "Merge this Compose file over the first. May be repeated.", NULL,      \
      CLI_TEXTS},                                                                                   \
     {0, "env-file", "FILE", "Read Compose's variables from this file, in place of .env. May be "   \

@@ -127,6 +127,7 @@ struct app_place {
     struct app_agent *agent;
     char *path;                        // of the sandbox, in the caller's arena
     Mesos__V1__ContainerID *container; // only with `needs_container`, likewise
+    bool is_running;                   // only with `needs_container`
 };
 
 int cli_app_find_place(struct cli *cli, struct app_places *places, const struct app_task *task,
@@ -197,6 +198,13 @@ void cli_app_print_list(struct cli *cli, const struct json_tree *apps,
 const char *cli_app_once_state(const struct json_tree *app);
 // Ends a row of cli_app_task_table.
 void cli_app_add_condition(struct cli_table *table, const struct app_task *task);
+
+// ---- commands in containers (cli_app_exec.c) ----
+
+bool cli_app_is_oci(const struct json_tree *app);
+// Reads the words and flags that `app exec` and `app run` share, and finds the app.
+int cli_app_read_command(struct cli *cli, struct cli_exec *ret_exec, struct app_view *ret_view,
+                         struct error *err);
 
 // ---- commands ----
 

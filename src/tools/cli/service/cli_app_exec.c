@@ -9,6 +9,7 @@
 
 #include "cli/cli_commands.h"
 #include "cli/service/cli_app.h"
+#include "cli/service/cli_runs.h"
 
 enum { RANK_BEST = 3 };
 
@@ -66,15 +67,32 @@ static bool has_input(void)
     return fstat(STDIN_FILENO, &status) == 0 && !S_ISCHR(status.st_mode);
 }
 
+// As with `docker compose exec`, a command that is typed at a terminal gets that terminal.
+static bool is_at_terminal(const struct cli *cli)
+{
+    return tcgetpgrp(STDIN_FILENO) == getpgrp() && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
+           cli->output != CLI_JSON && !cli_has_flag(cli, "no-tty") &&
+           !cli_has_flag(cli, "interactive");
+}
+
 static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct error *err)
 {
     static char shell[] = "sh";
     static char *default_words[] = {shell, NULL};
+    struct json_tree *variables = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     struct cli_exec exec = {
         .words = cli->words + 1,
         .is_interactive = cli_has_flag(cli, "interactive") || has_input(),
         .is_terminal = cli_has_flag(cli, "tty"),
+        .user = cli_flag_value(cli, "user"),
+        .directory = cli_flag_value(cli, "workdir"),
+        .variables = variables,
     };
+    for (size_t i = 0; i < cli->many_count; i++)
+        if (cli_run_add_variable(cli->arena, variables, cli->many[i], err) < 0)
+            return CLI_ERROR_USAGE;
+    if (exec.directory != NULL && exec.directory[0] != '/')
+        return error_set(err, CLI_ERROR_USAGE, "--workdir must be an absolute path");
     if (exec.words[0] != NULL && strcmp(exec.words[0], "--") == 0)
         exec.words++;
     else if (exec.words[0] != NULL && exec.words[0][0] == '-')
@@ -85,7 +103,32 @@ static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct
         exec.is_interactive = true;
         exec.is_terminal = exec.is_terminal || isatty(STDIN_FILENO);
     }
+    exec.is_terminal = exec.is_terminal && !cli_has_flag(cli, "no-tty");
     *ret_exec = exec;
+    return 0;
+}
+
+bool cli_app_is_oci(const struct json_tree *app)
+{
+    return strcmp(json_tree_text(json_tree_get(app, "container"), "runtime"), "oci") == 0;
+}
+
+int cli_app_read_command(struct cli *cli, struct cli_exec *ret_exec, struct app_view *ret_view,
+                         struct error *err)
+{
+    int r = read_command(cli, ret_exec, err);
+    if (r == 0)
+        r = cli_app_view_named(cli, ret_view, err);
+    if (r != 0)
+        return r;
+    if (ret_view->is_outline)
+        return error_set(err, CLI_ERROR_DENIED,
+                         "%s is another user's, so you may not run commands in it", ret_view->id);
+    if ((cli_has_flag(cli, "user") || cli_has_flag(cli, "workdir")) &&
+        !cli_app_is_oci(ret_view->definition))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--user and --workdir need an app with the runtime oci, unlike %s",
+                         ret_view->id);
     return 0;
 }
 
@@ -95,16 +138,16 @@ int cli_app_exec(struct cli *cli, struct error *err)
     struct app_view view;
     struct app_places places = {0};
     struct app_place place;
-    int r = read_command(cli, &exec, err);
-    if (r == 0)
-        r = cli_app_view_named(cli, &view, err);
+    int r = cli_app_read_command(cli, &exec, &view, err);
     if (r != 0)
         return r;
-    if (view.is_outline)
-        return error_set(err, CLI_ERROR_DENIED,
-                         "%s is another user's, so you may not run commands in it", view.id);
+    if (is_at_terminal(cli))
+        exec.is_interactive = exec.is_terminal = true;
     const struct app_task *task = NULL;
     r = choose(cli, &view, &places, &task, &place, err);
+    if (r == CLI_ERROR_NOT_FOUND && view.task_count == 0 && !view.is_pod)
+        error_set(err, r, "%s. `mesos app run` needs no instance",
+                  arena_strdup(cli->arena, err->text));
     if (r == 0)
         tell_choice(cli, &view, task);
     // A program without arguments is often one that prompts. It would end without a word.

@@ -146,6 +146,7 @@ int cli_app_find_place(struct cli *cli, struct app_places *places, const struct 
         place.container = find_container(cli->arena, record);
         if (place.container == NULL)
             return error_set(err, CLI_ERROR_NOT_FOUND, "The task %s has no container", task->id);
+        place.is_running = strcmp(json_tree_text(record, "state"), "TASK_RUNNING") == 0;
         agent_id = json_tree_text(record, "slave_id");
         if (task->container != NULL) {
             executor = json_tree_text(record, "executor_id");

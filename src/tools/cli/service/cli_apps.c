@@ -470,6 +470,14 @@ static int run_app_delete(struct cli *cli, struct error *err)
         NULL,                                                                                      \
         0}
 #define OF_CONTAINER {'c', "container", "NAME", "Only this container of a pod.", NULL, 0}
+// clang-format off
+#define COMMAND_FLAGS                                                                              \
+    {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},                                   \
+    {'T', "no-tty", NULL, "Give the command no terminal.", NULL, 0},                               \
+    {'u', "user", "USER[:GROUP]", "Run as this user of the image, by name or number.", NULL, 0},   \
+    {'w', "workdir", "DIR", "Start in this directory of the image.", NULL, 0},                     \
+    {'e', "env", "NAME=VALUE", "Set a variable. NAME alone passes yours on.", NULL, CLI_TEXTS}
+// clang-format on
 
 const struct cli_command cli_app_commands[] = {
     {.name = "app list",
@@ -519,6 +527,7 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app exec",
      .summary = "Run a command or a shell in an instance of an app.",
      .help =
+         "At a terminal, -it is the default. "
          "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
          "definition, and a healthy one if it can. If the master does not show that instance, "
          "the command takes another and says so. That one may be older. Put flags before APP. The "
@@ -529,15 +538,35 @@ const struct cli_command cli_app_commands[] = {
                CLI_PROJECT_FLAG,
                {'i', "interactive", NULL, "Forward standard input also if it is a terminal.", NULL,
                 0},
-               {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
+               COMMAND_FLAGS,
                OF_INSTANCE,
                OF_CONTAINER},
      .examples = {{"app exec shop/web", "a shell"},
-                  {"app exec -it shop/web python3", "another program that prompts"},
+                  {"app exec -u postgres shop/db psql", "a program that prompts, as another user"},
                   {"app exec --instance=3f2a91c0 shop/web env", "one command, in one instance"}},
      .passes_rest = true,
      .has_output = true,
      .run = cli_app_exec},
+    {.name = "app run",
+     .summary = "Run a one-off command in a new container of an app.",
+     .help = "The command is a batch job with the app's image, variables, secrets, volumes and "
+             "networks, so no instance needs to run. You get its output and its exit status, and "
+             "Ctrl-C cancels it. COMMAND goes to the image's entry point. With -i or -t it runs "
+             "without the entry point, and the image needs sh and sleep. Put flags before APP.",
+     .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, false)},
+     .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
+               {'i', "interactive", NULL, "Forward standard input.", NULL, 0},
+               COMMAND_FLAGS,
+               {0, "cpus", "NUMBER", "Its CPUs. Default: the app's, and at least 0.5.", NULL, 0},
+               {0, "mem", "SIZE", "Its memory. Default: the app's, and at least 512MB.", NULL, 0},
+               {0, "rm", NULL, "Remove the container afterwards. This is the default.", NULL, 0},
+               {0, "no-deps", NULL, "Start no other app. This is the default.", NULL, 0}},
+     .examples = {{"app run shop/web ./manage.py migrate", "a database migration"},
+                  {"app run -it shop/web sh", "a shell, also while the app keeps crashing"}},
+     .passes_rest = true,
+     .has_output = true,
+     .run = cli_app_run},
     {.name = "app versions",
      .summary = "List an app's definitions, and what each one changed.",
      .help = "The newest comes first. `mesos app rollback` takes any of them. With VERSION, the "

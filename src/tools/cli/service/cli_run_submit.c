@@ -223,14 +223,15 @@ static int add_conditions(const struct order *o, const char *list, struct error 
 }
 
 // "NAME=VALUE", or "NAME" for the value that it has here.
-static int add_variable(const struct order *o, const char *text, struct error *err)
+int cli_run_add_variable(struct arena *arena, struct json_tree *env, const char *text,
+                         struct error *err)
 {
-    char *name = arena_strndup(o->cli->arena, text, strcspn(text, "="));
+    char *name = arena_strndup(arena, text, strcspn(text, "="));
     const char *value = strchr(text, '=') != NULL ? strchr(text, '=') + 1 : getenv(name);
     if (name[0] == '\0' || value == NULL)
         return error_set(err, CLI_ERROR_USAGE, "--env: '%s' is no NAME=VALUE, and no variable",
                          text);
-    json_tree_set(o->env, name, text_of(o, value));
+    json_tree_set(env, name, json_tree_new(arena, JSON_TREE_TEXT, value));
     return 0;
 }
 
@@ -340,7 +341,7 @@ static int add_repeated(struct order *o, struct error *err)
     for (size_t i = 0; r == 0 && i < o->cli->many_count; i++) {
         const char *flag = o->cli->many_flags[i], *text = o->cli->many[i];
         if (strcmp(flag, "env") == 0) {
-            r = add_variable(o, text, err);
+            r = cli_run_add_variable(o->cli->arena, o->env, text, err);
         } else if (strcmp(flag, "secret") == 0) {
             r = add_secret(o, text, err);
         } else if (strcmp(flag, "copy") == 0) {
@@ -371,7 +372,7 @@ static void take_variables(const struct order *o)
         bool names_gpus = variable_names_gpus(*one);
         if ((names_gpus && drops_gpus) || cli_app_withholds(o->cli, *one))
             continue;
-        add_variable(o, *one, NULL);
+        cli_run_add_variable(o->cli->arena, o->env, *one, NULL);
         if (names_gpus && !text_ends_with(*one, "=") &&
             !text_starts_with(*one, "CUDA_DEVICE_ORDER="))
             choice = *one;

@@ -25,6 +25,9 @@ int cli_job_remove(struct cli *cli, struct error *err);
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
 int cli_run_update(struct cli *cli, struct error *err);
+// Adds "NAME=VALUE" to the object `env`. "NAME" alone takes this process' value.
+int cli_run_add_variable(struct arena *arena, struct json_tree *env, const char *text,
+                         struct error *err);
 // Adds "NAME:PATH", perhaps followed by ":ro" or ":rw", to `run`. The service checks the name.
 // With an image, NAME may be an absolute path of the node.
 int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text, bool has_image,
