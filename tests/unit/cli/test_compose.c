@@ -292,6 +292,14 @@ static void test_network(void **state)
     expect(app("db"), "container.portMappings", "[]");
 }
 
+static void test_the_ingress_replaces_ports_80_and_443(void **state)
+{
+    (void)state;
+    load(WEB "  ports: ['80:8000', '443:8443']\n  x-ingress: a.example.com\n");
+    expect(app("web"), "container.portMappings", "[]");
+    expect(app("web"), "ingress", "[{'host':'a.example.com','port':8000}]");
+}
+
 // The names must never change, nor depend on where the directory is.
 static void test_volumes(void **state)
 {
@@ -417,7 +425,7 @@ static void test_all_findings_come_at_once(void **state)
         {'M', " data:/d]", "'data' is not declared"},
         {'R', "cap_add: [NET_ADMIN]", "the app's field container/capAdd(0)"},
         {'R', "env_file: none", "the env file"},
-        {'R', "ports: ['10.0.0.1:80:80', 81,", "'host_ip: 10.0.0.1' is not"},
+        {'R', "ports: ['10.0.0.1:82:80', 81,", "'host_ip: 10.0.0.1' is not"},
         {'M', " '80:http']", "'80:http' is no port"},
         {'R', "x-ingress: a.example.com", "the service has several ports"},
         {'M', "enviroment: {}", "'enviroment' is unknown. Did you mean 'environment'?"},
@@ -469,6 +477,7 @@ int main(void)
         TEST(test_resources),
         TEST(test_lifecycle),
         TEST(test_network),
+        TEST(test_the_ingress_replaces_ports_80_and_443),
         TEST(test_volumes),
         TEST(test_no_volume_hides_a_missing_path),
         TEST(test_a_copy_lacks_the_volumes_below_it),

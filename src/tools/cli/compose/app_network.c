@@ -65,6 +65,15 @@ static void add_port(const struct translation *t, const struct json_tree *port,
     struct json_tree *mapping = compose_new(c, port, JSON_TREE_OBJECT, NULL);
     char *end;
     long published = strtol(json_tree_text(port, "published"), &end, 10);
+    bool has_routes = json_tree_has(t->app, "ingress");
+    if (has_routes && (published == 80 || published == 443)) {
+        WARN(c, port, "port %ld is not published, since the ingress serves it", published);
+        return;
+    }
+    if (has_routes && published != 0)
+        WARN(c, port,
+             "a published port makes a replica stop before its update, so the site may go down. "
+             "'x-ingress' needs no 'ports'");
     if (*end == '-')
         WARN(c, port, "only the first port of the range is tried, on each replica's node");
     else if (*end != '\0')
@@ -90,10 +99,14 @@ static void count_port(int64_t *only, int64_t port)
     *only = *only == 0 || *only == port ? port : -1;
 }
 
-// Returns the service's only TCP port, 80 if it names none, or -1 if it names several.
+// Returns the port that is published as 80, or else the service's only TCP port, 80 if it names
+// none, or -1 if it names several.
 static int64_t find_http_port(const struct json_tree *service)
 {
     int64_t only = 0;
+    JSON_TREE_FOREACH (json_tree_get(service, "ports"), one)
+        if (strcmp(json_tree_text(one, "published"), "80") == 0)
+            return json_tree_integer(one, "target");
     JSON_TREE_FOREACH (json_tree_get(service, "expose"), one)
         if (!text_ends_with(one->text, "/udp"))
             count_port(&only, strchr(one->text, '-') != NULL ? -1 : strtol(one->text, NULL, 10));
@@ -129,10 +142,10 @@ void compose_add_network(const struct translation *t)
     compose_set_text(t->c, compose_add_object(t->c, t->app, "networks", t->app), "mode",
                      "container/bridge");
     add_private_networks(t);
+    add_routes(t);
     JSON_TREE_FOREACH (json_tree_get(t->service, "ports"), port)
         add_port(t, port, mappings);
     if (json_tree_has(t->service, "links") && json_tree_has(t->service, "network_mode"))
         REFUSE(t->c, json_tree_get(t->service, "links"),
                "'links' need a private network. Remove 'network_mode'");
-    add_routes(t);
 }
