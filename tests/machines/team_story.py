@@ -26,7 +26,7 @@ services:
     volumes: ["data:/data"]
     ports: ["5432:80", "5432:53/udp", "127.0.0.1:8082:81", "80:80", "8080:80", "9100:80"]
     configs: [{source: site, target: /etc/nginx/conf.d/default.conf}]
-volumes: {data: {x-size: 300M}}
+volumes: {data: {}}
 configs: {site: {content: "server { listen 80; listen 81; return 200 bob; }"}}
 """
 # With SO_REUSEPORT, as here, root's programs do not keep the agent from binding their ports.
