@@ -16,7 +16,8 @@ const SYNONYMS = [
   'node machine worker', 'https tls ssl', 'domain hostname ingress', 'remove delete decommission', 'cancel kill', 'memory ram oom',
   'env variable', 'pending waiting queued', 'replica instance', 'app service', 'directory folder', 'mail email notification',
   'postgres postgresql database', 'persistent volume', 'quota limit', 'output log stdout', 'k8s kubernetes', 'gpu cuda nvidia',
-  'expose publish', 'exec shell', 'down failure unreachable', 'utilization usage', 'walltime time', 'password secret credential',
+  'rollback roll', 'expose publish', 'exec shell', 'down failure unreachable', 'utilization usage', 'walltime time',
+  'password secret credential',
 ].map((group) => group.split(' '));
 
 /** @param {string} word */
@@ -42,15 +43,15 @@ function buildIndex() {
 function scoreWord(index, word) {
   /** @type {Map<Section, number>} */
   const scores = new Map();
-  const add = (/** @type {string} */ term, /** @type {number} */ weight, editDistance = 0) => {
-    for (const { ref, score } of index.query((/** @type {any} */ query) => query.term(term, { editDistance }))) {
+  const add = (/** @type {string} */ term, /** @type {number} */ weight, options = {}) => {
+    for (const { ref, score } of index.query((/** @type {any} */ query) => query.term(term, { ...options }))) {
       scores.set(sections[ref], Math.max(scores.get(sections[ref]) ?? 0, weight * score));
     }
   };
   add(word, 1);
   for (const other of SYNONYMS.map((group) => group.map(stem)).find((group) => group.includes(word)) ?? []) add(other, 0.6);
   if (!scores.size) add(`${word}*`, 0.6);
-  if (!scores.size && word.length > 5) add(word, 0.4, 1);
+  if (!scores.size && word.length > 5) add(word, 0.4, { editDistance: 1 });
   return scores;
 }
 
@@ -80,13 +81,14 @@ function findSections(words) {
 }
 
 /**
- * Returns a section's text from the sentence that has most of the words.
+ * Returns a section's text from the sentence that has most of the words, or from its start if the heading has as many.
  * @param {Section} section
  * @param {string[]} words
  */
 function quote(section, words) {
   const sentences = section.text.split(/(?<=[.?]) /);
-  const counts = sentences.map(listStems).map((stems) => words.filter((word) => stems.includes(word)).length);
+  const counts = sentences.map((sentence, at) => listStems(at ? sentence : `${section.title} ${section.heading} ${sentence}`))
+    .map((stems) => words.filter((word) => stems.includes(word)).length);
   return sentences.slice(counts.indexOf(Math.max(...counts))).join(' ').replace(/^(.{200}\S*) .*/, '$1 …');
 }
 
@@ -102,8 +104,9 @@ function showResults(query) {
     item.append(link, text);
     document.querySelector('ul.search')?.append(item);
   }
-  document.querySelector('input[name=q]')?.setAttribute('value', query);
+  for (const box of document.querySelectorAll('input[name=q]')) box.setAttribute('value', query);
   document.querySelector('.search-summary')?.append(found.length ? `The best pages for “${query}”:` : 'No page matches. Try other words.');
 }
 
-showResults(new URLSearchParams(location.search).get('q') ?? '');
+const typed = new URLSearchParams(location.search).get('q');
+if (typed) showResults(typed);

@@ -29,7 +29,7 @@ SEARCHES = {
     "health check": "services/health-checks", "volume": "services/volumes", "secrets": "services/secrets", "rollback": "services/updates",
     # The page lacks a word of these.
     "job stuck pending": "jobs/pending", "limit gpus per user": "jobs/queue", "https custom domain": "services/load-balancer",
-    "postgres persistent volume": "services/volumes", "kuberntes": "packages/kubernetes",
+    "postgres persistent volume": "services/volumes", "kuberntes": "packages/kubernetes", "kuber": "packages/kubernetes",
 }
 
 
