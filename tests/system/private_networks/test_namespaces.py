@@ -39,7 +39,7 @@ class Container:
         self.directory.mkdir(0o700, parents=True)
 
     def run(self, command, *peers, **fields):
-        nodes = [{"agent_id": one.address, "endpoints": [one.endpoint],
+        nodes = [{"agent_id": one.address, "endpoints": [one.endpoint], "is_silent": one.machine in self.network.apart,
                   "address": to_number("127.0.0.1" if one.machine is self.machine else one.machine.ip)} for one in peers]
         view = {"self": self.endpoint, "nodes": nodes, "subnet": to_number("10.214.0.0"), "prefix": 15}
         subprocess.run([*self.machine.prefix, harness.BIN + "/mesos-network", command], text=True, check=True,
@@ -119,7 +119,8 @@ def test_names(add):
     assert web.resolve("my_db") == address
 
 
-def test_connections_avoid_a_dead_node(add):
+@pytest.mark.parametrize("stand_ins", [0, 1])
+def test_connections_avoid_a_dead_node(add, stand_ins):
     client, near, far = add(0, "private:a:"), add(0, "private:a:web"), add(1, "private:a:web")
     client.run("attach", near, far)
     for one in near, far:
@@ -137,8 +138,14 @@ def test_connections_avoid_a_dead_node(add):
     with near.socket(port=80) as first, far.socket(port=80) as second, far.socket(port=81) as only:
         send(80, first, second)
         send(81, only, only)
-        client.network.split([far.machine])
-        send(80, first, first, first)
+        with client.socket() as pooled:
+            pooled.connect((address, 81))
+            client.network.split([far.machine])
+            send(80, first, first, first)
+            pooled.send(b"request")
+            client.run("update", near, far, *(add(0, "private:a:web") for _ in range(stand_ins)))
+            with pytest.raises(ConnectionResetError):
+                pooled.recv(1)
         client.run("update", near)
         send(80, first)
 

@@ -55,7 +55,9 @@ static void put_fallback(const struct overlay_service *service, struct buf *out)
 static void put_balancer(const struct overlay_service *service, struct buf *out)
 {
     put_fallback(service, out);
-    buf_printf(out, "chain service_%s {\ndelete @fresh { tcp sport }\n", service->address);
+    buf_printf(out, "chain service_%s {\n", service->address);
+    buf_puts(out, "tcp flags & syn == 0 goto refuse\n"); // The connection has lost its instance.
+    buf_puts(out, "delete @fresh { tcp sport }\n");
     for (size_t i = 0; i < service->target_count; i++) {
         const char *target = service->targets[i]->address;
         buf_printf(out, "tcp sport @tried_%s delete @tried_%s { tcp sport } ", target, target);

@@ -137,10 +137,11 @@ static void remove_peers(const struct tunnel *t)
             buf_printf(&ip, "neighbour delete %s" ON_DEVICE "\n", was->address);
         if (is == NULL || is->endpoint->mac != was->endpoint->mac)
             buf_printf(&bridge, "fdb delete %s" ON_DEVICE " self\n", was->mac);
-        if (is == NULL && was->is_named)
+        bool is_replaced = is != NULL && was->is_target && !is->is_target;
+        if ((is == NULL && was->is_named) || (is_replaced && is->node->is_silent))
             (void)overlay_run(t->order, WORDS("conntrack", "-D", "--reply-src", was->address), "",
                               NULL);
-        else if (is != NULL && was->is_target && !is->is_target)
+        else if (is_replaced)
             (void)overlay_run(t->order,
                               WORDS("conntrack", "-D", "-p", "udp", "--reply-src", was->address),
                               "", NULL);
