@@ -140,6 +140,7 @@ def sign_in(page, link):
 
 def check_her_project(page):
     page.click("#projects a")
+    page.wait(f"document.querySelector('#addresses a')?.hostname == '{SIBLING}'", timeout=60)
     page.click("a[href^='#/new?group']")
     page.wait("document.querySelector('#field-project')?.value == 'project:shop'")
     fill(page, "#field-id", "/shop/new")
@@ -213,7 +214,7 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     anns = deploy(secure, "ann", {"id": "/ann/own", "cmd": f"echo '{MARKUP}' > page.html; exec sleep 1000"})
     deploy(secure, "admin", {"id": "/shop/web", "user": "project:shop", "cmd": f"echo '{MARKUP}'; exec /bin/busybox httpd -f -p $PORT0",
                              "container": {"type": "MESOS", "docker": {"image": "plain"}}, "networks": [{"mode": "host"}],
-                             "ingress": [{"host": SIBLING}]})
+                             "ingress": [{"host": SIBLING}], "labels": {"MESOS_STACK": "shop"}})
     wait_for(lambda: all("url" in one for one in secure.service.get("/v2/ingress")["hosts"]), 60, lambda: secure.service.get("/v2/ingress"))
     link, origin = invite(secure, "carla", "--project=shop"), f"https://{HOST}:{ingress.https_port}"
 
@@ -254,7 +255,7 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     assert second.ask("GET", "/v2/apps", Cookie="{name}={value}".format(**cookie)).status == 401
     sign_in(page, invite(secure, "carla", "--url=" + origin))
     with second.losing_its_streams():
-        secure.mesos("admin", "user", "remove", "carla")
+        assert "secrets of the project shop" in secure.run("admin", "mesos", "user", "remove", "carla").stderr
     page.wait_text("Sign in to see this page", MAIN, 60)
     assert "--reuse" in secure.run("admin", "mesos", "user", "invite", "carla", "--url=" + origin).stderr
     invite(secure, "carla", "--reuse", "--url=" + origin)

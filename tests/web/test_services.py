@@ -179,8 +179,7 @@ def test_only_sandboxes_of_its_own(cluster, master, marathon):
 
 def test_a_one_time_step_that_has_succeeded(marathon, pages):
     marathon.change("POST", "/v2/apps", {"id": "/migrate", "cmd": "echo migrated", "cpus": 0.1, "mem": 32, "runOnce": {}}, status=201)
-    page = pages(marathon)
-    page.open(f"http://{marathon.address}/#/apps/migrate")
+    page = pages(marathon, "/#/apps/migrate")
     page.wait_text("Succeeded", "document.querySelector('#state')", 30)
     assert "Scale" not in page.text(".page-head")
     page.click("#state .links a")

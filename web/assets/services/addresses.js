@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where an app's users reach it: its host names at the ingress, and its published ports.
-import { html } from '../lib.js';
+import { html, useEffect } from '../lib.js';
+import { useLive } from '../data.js';
 import { said, t } from '../words.js';
 import { Pill, webLink } from '../parts/bits.js';
 
@@ -12,6 +13,7 @@ import { Pill, webLink } from '../parts/bits.js';
  */
 
 const PORTS_MAX = 6;
+const PENDING_EVERY_MS = 3000;
 
 /** @type {Record<string, [string, string]>} */
 const NOT_READY = { pending: ['busy', t('Pending')], failed: ['bad', t('Failed')], no_ingress: ['warn', t('No ingress')] };
@@ -35,14 +37,26 @@ function PublishedPort({ task, port }) {
     ${(port.publishedPort ?? port.port) !== port.port && html`<span class="muted">${t('Port {0} was not available.', String(port.publishedPort))}</span>`}</li>`;
 }
 
-/** @param {{app: {ingressState?: Route[], tasks: Task[]}}} props */
-export function AppAddresses({ app }) {
-  const routes = app.ingressState ?? [];
-  const ports = app.tasks.filter((task) => task.state === 'TASK_RUNNING').flatMap((task) => (task.published ?? []).map((port) => ({ task, port })));
+/** @param {{apps: {ingressState?: Route[], tasks: Task[]}[], reload: () => void}} props */
+export function Addresses({ apps, reload }) {
+  const routes = apps.flatMap((app) => app.ingressState ?? []);
+  const running = apps.flatMap((app) => app.tasks).filter((task) => task.state === 'TASK_RUNNING');
+  const ports = running.flatMap((task) => (task.published ?? []).map((port) => ({ task, port })));
+  const isPending = routes.some((route) => route.state in NOT_READY);
+  useEffect(() => { // No event tells of a certificate.
+    const timer = isPending ? setInterval(reload, PENDING_EVERY_MS) : 0;
+    return () => clearInterval(timer);
+  }, [isPending]);
   if (routes.length + ports.length === 0) return null;
   return html`<ul class="plain" id="addresses" aria-label=${t('Address')}>
     ${routes.map((route) => html`<${IngressRoute} route=${route} />`)}
     ${ports.slice(0, PORTS_MAX).map((one) => html`<${PublishedPort} ...${one} />`)}
     ${ports.length > PORTS_MAX && html`<li class="muted">${t('and {0} more', ports.length - PORTS_MAX)}</li>`}
   </ul>`;
+}
+
+/** @param {{group: string, ids: string[]}} props `ids` are those of its services */
+export function StackAddresses({ group, ids }) {
+  const { data, reload } = useLive('/v2/apps', { id: group, embed: 'apps.tasks' }, { topics: [...ids, 'link'] });
+  return data && html`<${Addresses} apps=${data.apps.filter((/** @type {{id: string}} */ app) => ids.includes(app.id))} reload=${reload} />`;
 }

@@ -9,7 +9,7 @@ import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
-import { AppAddresses } from './addresses.js';
+import { Addresses } from './addresses.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
@@ -69,7 +69,7 @@ function Versions({ app }) {
         ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Roll back to that one')}</a></p>`}`}</div><//>`;
 }
 
-function App({ app, warnings }) {
+function App({ app, warnings, reload }) {
   const item = useQueueItem(app.id);
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const use = useInstances(app.id, app.tasksRunning > 0);
@@ -83,7 +83,7 @@ function App({ app, warnings }) {
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
     : html`<span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span>`}</p>
-      <${AppAddresses} app=${app} />
+      <${Addresses} apps=${[app]} reload=${reload} />
       <${AppActions} app=${app} />
     <//>
     <${Warnings} of=${warnings} />
@@ -116,12 +116,12 @@ function NoApp({ id }) {
 export default function OneApp({ params }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
-  const isPending = data?.app.tasks.some((task) => task.pull) || data?.app.ingressState?.some((route) => !['ready', 'unused'].includes(route.state));
-  useEffect(() => { // no event tells of a pull's progress, or of a certificate
-    const timer = isPending ? setInterval(reload, PULL_EVERY_MS) : 0;
+  const isPulling = data?.app.tasks.some((task) => task.pull);
+  useEffect(() => { // no event tells of a pull's progress
+    const timer = isPulling ? setInterval(reload, PULL_EVERY_MS) : 0;
     return () => clearInterval(timer);
-  }, [isPending]);
+  }, [isPulling]);
   if (error?.status === 404) return html`<${NoApp} id=${id} />`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
-  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;
+  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} reload=${reload} />`}`;
 }
