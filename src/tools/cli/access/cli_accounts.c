@@ -14,6 +14,7 @@
 #include "base/shell_word.h"
 #include "cli/access/cli_access.h"
 #include "cli/access/cli_login_token.h"
+#include "cli/access/cli_owner.h"
 #include "cli/browser/cli_invite.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
@@ -298,11 +299,20 @@ static void warn_of_logins(struct cli *cli, const struct json_tree *accounts, co
     }
 }
 
+// `roster` is from before the removal.
+static void warn_of_secrets(const struct json_tree *roster, const char *name)
+{
+    JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
+        JSON_TREE_FOREACH (json_tree_get(project, "accounts"), account)
+            if (text_is_equal(account->text, name))
+                cli_project_warn_of_secrets(json_tree_text(project, "name"), name);
+}
+
 static int run_user_remove(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0], *laptop = cli_flag_value(cli, "laptop");
     const char *target = cli_access_query(cli, path, "name", name);
-    struct json_tree *json, *accounts = NULL;
+    struct json_tree *json, *accounts = NULL, *roster = NULL;
     if (cli_has_flag(cli, "browsers"))
         return cli_user_remove_browsers(cli, err);
     if (laptop != NULL)
@@ -311,6 +321,8 @@ static int run_user_remove(struct cli *cli, struct error *err)
     struct error ignored;
     bool has_list =
         laptop == NULL && cli_access_ask(cli, "GET", path, NULL, &accounts, &ignored) == 0;
+    bool has_roster =
+        has_list && cli_access_ask(cli, "GET", "/meseta/roster", NULL, &roster, &ignored) == 0;
     int r = cli_access_ask(cli, "DELETE", target, NULL, &json, err);
     if (r != 0)
         return r;
@@ -323,6 +335,8 @@ static int run_user_remove(struct cli *cli, struct error *err)
                  name[0] == '@' ? "group" : "user", name);
     if (has_list)
         warn_of_logins(cli, accounts, name);
+    if (has_roster)
+        warn_of_secrets(roster, name);
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/secret/cli_secret.h"
@@ -111,7 +112,10 @@ static int run_remove(struct cli *cli, struct error *err)
     change.name = cli->words[0];
     change.remove = cli->words + 1;
     change.n_remove = cli->word_count - 1;
-    return send_change(cli, path, &change.base, "changed", err);
+    int r = send_change(cli, path, &change.base, "changed", err);
+    for (size_t i = 0; r == 0 && i < change.n_remove; i++)
+        cli_project_warn_of_secrets(change.name, change.remove[i]);
+    return r;
 }
 
 // ---- deleting ----
