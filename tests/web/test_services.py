@@ -186,6 +186,12 @@ def test_a_one_time_step_that_has_succeeded(marathon, pages):
     page.wait_text("migrated", "document.querySelector('.reader')", 30)
 
 
+def test_a_kill_by_the_health_check_says_so(marathon, pages):
+    check = {"protocol": "COMMAND", "command": {"value": "false"}, "delaySeconds": 0, "gracePeriodSeconds": 0, "maxConsecutiveFailures": 1}
+    assert marathon.ask("POST", "/v2/apps", {**WEB, "instances": 1, "backoffSeconds": 300, "healthChecks": [check]}).status == 201
+    pages(marathon, "/#/apps/shop/web").wait_text("Killed since its health check failed", timeout=60)
+
+
 def test_what_waits(marathon, pages):
     """On a phone, in the dark."""
     assert marathon.ask("POST", "/v2/apps", {**WEB, "cpus": 100}).status == 201

@@ -100,11 +100,20 @@ static char *explain_memory(const struct instance *i, const Mesos__V1__TaskStatu
     return status_has_memory_report(status) ? outcome_tell_memory(definition->mem) : NULL;
 }
 
+// Returns NULL if the status' own message tells the cause.
+static char *explain_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->is_condemned)
+        return mem_printf("Killed since its health check failed: %s", health_cause(i));
+    if (status->state == TASK(KILLED) && status->has_healthy && !status->healthy)
+        return mem_printf("Killed since its health check failed. %s",
+                          status->message != NULL ? status->message : "");
+    return explain_memory(i, status);
+}
+
 static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    AUTO_FREE char *why =
-        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
-                        : explain_memory(i, status);
+    AUTO_FREE char *why = explain_end(i, status);
     struct task_failure failure = {
         .task_id = status->task_id->value,
         .state = task_state_name(status->state),
