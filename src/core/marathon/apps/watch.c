@@ -288,6 +288,8 @@ static const char *tell_lack(const struct app *app)
         return "it waits until you choose its volume with `mesos volume use`";
     if (sticky_count_waiting(app) > 0)
         return "it is sticky, and waits for its former agent";
+    if (tell_lacking_runtime(app) != NULL)
+        return tell_lacking_runtime(app);
     if (app->current.spec.mount_count > 0 && !app->lacks_part) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)
@@ -295,8 +297,6 @@ static const char *tell_lack(const struct app *app)
         if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
             return "the node of its volume is full or closed, or does not meet its constraints";
     }
-    if (tell_lacking_runtime(app) != NULL)
-        return tell_lacking_runtime(app);
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
     // The checks have an order. The offers that got furthest are the nearest to a fit.
