@@ -268,7 +268,7 @@ static const char *find_synonym(const char *line)
         {"mesos app config", "app check compose.yaml"},
         {"mesos app cp",
          "app exec APP cat FILE >COPY` or `mesos app exec APP sh -c 'cat >FILE' <COPY"},
-        {"mesos app stats", "task info APP"},
+        {"mesos app stats", "dashboard"},
         {"mesos app top", "app exec APP ps"},
         {"mesos app pull", "app restart APP"},
         {"mesos app port", "app info APP"},

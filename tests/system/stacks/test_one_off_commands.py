@@ -103,7 +103,7 @@ def test_run_with_input(lab):
 
 
 def test_a_signal_cancels_the_job(lab):
-    with lab.popen("ann", "mesos", "app", "run", "shop/db", "sh", "-c", "echo up; sleep 1000", stdout=subprocess.PIPE) as process:
+    with lab.popen("ann", "mesos", "app", "run", "shop/db", "sh", "-c", "echo up; exec sleep 1000", stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == "up\n"
         process.send_signal(signal.SIGINT)
     assert process.returncode == 130

@@ -82,11 +82,8 @@ static void fit_container(struct cli *cli, const struct json_tree *app, const st
     set_text(cli, container, "user",
              exec->user != NULL ? exec->user : json_tree_text(container, "user"));
     set_text(cli, container, "workingDir", exec->directory);
-    if (exec->is_interactive) {
+    if (exec->is_interactive)
         json_tree_remove(container, "entrypoint");
-        json_tree_remove(container, "stopSignal");
-        json_tree_set(container, "init", json_tree_new_bool(cli->arena, true));
-    }
 }
 
 static int set_resources(struct cli *cli, const struct json_tree *app, struct json_tree *run,
@@ -123,12 +120,14 @@ static int submit(struct cli *cli, const struct json_tree *app, const struct cli
         fit_container(cli, app, exec, json_tree_find(run, "container"));
     JSON_TREE_FOREACH (exec->variables, variable)
         set_text(cli, add(cli, run, "env", JSON_TREE_OBJECT), variable->key, variable->text);
-    if (exec->is_interactive)
+    if (exec->is_interactive) {
         set_text(cli, run, "cmd", IDLE_SCRIPT);
-    else
+        json_tree_set(run, "taskKillGracePeriodSeconds", json_tree_new_integer(cli->arena, 0));
+    } else {
         for (char **word = exec->words; *word != NULL; word++)
             json_tree_add(add(cli, run, "args", JSON_TREE_ARRAY),
                           json_tree_new(cli->arena, JSON_TREE_TEXT, *word));
+    }
     int r = set_resources(cli, app, run, err);
     return r != 0 ? r
                   : cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, body), ret_job, err);
