@@ -28,10 +28,11 @@ struct flags {
 };
 
 static const struct flag rows[] = {
-    FLAG_ROW(struct flags, door.membership, "membership", NULL, FLAG_TEXT, MEMBERSHIP_OF_PACKAGE,
-             FLAG_NOT_EMPTY | FLAG_OWN_FILE,
-             "The folder that `mesos cluster init` or `join` has made. Run the door as its owner, "
-             "or as root, who then becomes the owner."),
+    FLAG_ROW(
+        struct flags, door.membership, "membership", NULL, FLAG_TEXT, MEMBERSHIP_OF_PACKAGE,
+        FLAG_NOT_EMPTY | FLAG_OWN_FILE,
+        "The directory that `mesos cluster init` or `join` has made. Run this proxy as its owner, "
+        "or as root, who then becomes the owner."),
     FLAG_ROW(
         struct flags, door.master_port, "master_port", NULL, FLAG_INT, "5049", 0,
         "The loopback port at which clients without TLS reach the leading master. 0 closes it."),

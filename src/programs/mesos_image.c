@@ -37,10 +37,10 @@ struct options {
 
 static const struct flag rows[] = {
     FLAG_ROW(struct options, docker_store_dir, "docker_store_dir", NULL, FLAG_TEXT,
-             IMAGE_STORE_DEFAULT, 0, "The store's folder."),
+             IMAGE_STORE_DEFAULT, 0, "The store's directory."),
     FLAG_ROW(struct options, docker_registry, "docker_registry", NULL, FLAG_TEXT,
              "https://registry-1.docker.io", 0,
-             "The registry for names without one; or a folder with archives, as 'docker save' "
+             "The registry for names without one; or a directory with archives, as 'docker save' "
              "writes them: NAME.tar."),
     FLAG_ROW(struct options, docker_config, "docker_config", NULL, FLAG_TEXT, NULL, FLAG_SECRET,
              "Docker's configuration with logins for registries: JSON, or file:///path."),

@@ -471,7 +471,7 @@ def test_services_without_a_leader_are_one_trouble(cluster, master):
 
     with FakeService(list_troubles("b:1")) as second, FakeService(list_troubles("a:1", second.flag.partition("=")[2])) as first:
         text = Status(cluster, master).cli(["status", PATIENT, first.flag], FAILED)
-    assert (text.count("No service leads"), text.count("sees a state")) == (1, 2) and " 3 critical" in text
+    assert (text.count("No mesos-marathon leads"), text.count("sees a state")) == (1, 2) and " 3 critical" in text
 
 
 def test_only_the_active_marathon_gets_the_login(cluster, master):

@@ -18,19 +18,19 @@
 // What any daemon finds on its machine, and the kinds of later releases.
 #define TROUBLE_KINDS_OF_MACHINES(K)                                                               \
     K(OTHER_CRITICAL, "other_critical", CRITICAL, "other",                                         \
-      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "The daemon {0} reports a problem that this release does not know. In its own words: "       \
       "\"{1}\"",                                                                                   \
-      "Read that daemon's own list of troubles, and install one release everywhere.",              \
+      "Read that daemon's own list of problems, and install one release everywhere.",              \
       "")                                                                                          \
     K(OTHER_WARNING, "other_warning", WARNING, "other",                                            \
-      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "The daemon {0} reports a problem that this release does not know. In its own words: "       \
       "\"{1}\"",                                                                                   \
-      "Read that daemon's own list of troubles, and install one release everywhere.",              \
+      "Read that daemon's own list of problems, and install one release everywhere.",              \
       "")                                                                                          \
     K(OTHER_UNKNOWN, "other_unknown", UNKNOWN, "other",                                            \
-      "The daemon {0} reports a trouble that this release does not know. In its own words: "       \
+      "The daemon {0} reports a problem that this release does not know. In its own words: "       \
       "\"{1}\"",                                                                                   \
-      "Read that daemon's own list of troubles, and install one release everywhere.",              \
+      "Read that daemon's own list of problems, and install one release everywhere.",              \
       "")                                                                                          \
     K(DISK_NEARLY_FULL, "disk_nearly_full", WARNING, "machine",                                    \
       "The disk of {1} on {0} is {3}% full.",                                                      \
@@ -42,11 +42,11 @@
       "df -h --output=target,avail,pcent,iavail,ipcent {2}")                                       \
     K(DISK_HANGS, "disk_hangs", CRITICAL, "machine",                                               \
       "The disk of {1} on {0} does not answer.",                                                   \
-      "Mend the disk or the mount of {2} on that machine.",                                        \
+      "Fix the disk or the mount of {2} on that machine.",                                         \
       "")                                                                                          \
     K(DISK_FAILS, "disk_fails", CRITICAL, "machine",                                               \
       "The work directory of {1} on {0} cannot be used: \"{3}\".",                                 \
-      "Mend the disk or the mount of {2} on that machine, and restart the daemon.",                \
+      "Fix the disk or the mount of {2} on that machine, and restart the daemon.",                 \
       "sudo journalctl -k -n 50")                                                                  \
     K(CERTIFICATE_ENDS_SOON, "certificate_ends_soon", WARNING, "machine",                          \
       "The certificate of {1} on {0} ends at {3}.",                                                \
@@ -80,13 +80,13 @@
       "sudo ss -tulpn")                                                                            \
     K(ZOOKEEPER_AWAY, "zookeeper_away", CRITICAL, "machine",                                       \
       "{1} on {0} cannot use ZooKeeper: {2}.",                                                     \
-      "Start a majority of ZooKeeper's servers, or mend the network or the flag --zk.",            \
+      "Start a quorum of ZooKeeper's servers, or fix the network or the flag --zk.",               \
       "")
 
 #define TROUBLE_KINDS_OF_MASTERS(K)                                                                \
     K(NO_LEADER, "no_leader", CRITICAL, "master",                                                  \
       "Master {0} knows no leader, so no task starts: {1}.",                                       \
-      "Start the masters that are down, or mend the network between them.",                        \
+      "Start the masters that are down, or fix the network between them.",                         \
       "mesos group status")                                                                        \
     K(MASTER_STANDS_BY, "master_stands_by", UNKNOWN, "master",                                     \
       "Master {0} does not lead, and speaks only for itself.",                                     \
@@ -112,7 +112,7 @@
       "mesos group status")                                                                        \
     K(MASTER_UNFIT, "master_unfit", WARNING, "master",                                             \
       "Master {0} is of no use to its group: {1}.",                                                \
-      "Mend that on its machine, or replace the master with `mesos group replace`.",               \
+      "Fix that on its machine, or replace the master with `mesos group replace`.",                \
       "mesos group status")                                                                        \
     K(NO_QUORUM_MARGIN, "no_quorum_margin", WARNING, "master",                                     \
       "Only {1} of {2} masters can vote. One more failure leaves the cluster without a leader.",   \
@@ -151,14 +151,14 @@
       "Check the network and the load of that master, and then the power of the agents' nodes.",   \
       "mesos node list")                                                                           \
     K(AUTHORITY_ENDS_SOON, "authority_ends_soon", WARNING, "cluster",                              \
-      "The cluster's authority ends at {1}, and all certificates with it.",                        \
-      "Bring a new one of your site with `mesos cluster authority replace --certificate=FILE "     \
+      "The cluster's CA expires at {1}, and all certificates with it.",                            \
+      "Bring a new CA of your site with `mesos cluster authority replace --certificate=FILE "      \
       "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
       "site refuse.",                                                                              \
       "mesos cluster authority")                                                                   \
     K(AUTHORITY_EXPOSED, "authority_exposed", CRITICAL, "cluster",                                 \
-      "A master that was removed knows the key of the cluster's authority.",                       \
-      "Bring a new one of your site with `mesos cluster authority replace --certificate=FILE "     \
+      "A master that was removed knows the key of the cluster's CA.",                              \
+      "Bring a new CA of your site with `mesos cluster authority replace --certificate=FILE "      \
       "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
       "site refuse.",                                                                              \
       "mesos cluster authority")                                                                   \
@@ -179,7 +179,7 @@
       "mesos cluster settings")                                                                    \
     K(BACKUP_FAILED, "backup_failed", WARNING, "backup",                                           \
       "The last backup of the {1} to {2} on {0} has failed: {3}",                                  \
-      "Mend that, and save a backup; one that is saved to a file also ends this for a schedule "   \
+      "Fix that, and save a backup; one that is saved to a file also ends this for a schedule "    \
       "that was given up.",                                                                        \
       "")                                                                                          \
     K(BACKUP_OVERDUE, "backup_overdue", WARNING, "backup",                                         \
@@ -201,7 +201,7 @@
       "")                                                                                          \
     K(AGENT_DISCONNECTED, "agent_disconnected", WARNING, "agent",                                  \
       "Agent {0} does not answer, and gets no new tasks.",                                         \
-      "Start that machine and its agent, or mend the network; `systemctl status mesos-slave` "     \
+      "Start that machine and its agent, or fix the network; `systemctl status mesos-slave` "      \
       "there says why the agent stays away.",                                                      \
       "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_UNREACHABLE, "agent_unreachable", WARNING, "agent",                                    \
@@ -211,7 +211,7 @@
       "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_FLAPS, "agent_flaps", WARNING, "agent",                                                \
       "Agent {0} loses its connection again and again.",                                           \
-      "Mend its network, or what makes it restart; its log says which. This ends when it stays "   \
+      "Fix its network, or what makes it restart; its log says which. This ends when it stays "    \
       "connected.",                                                                                \
       "journalctl -u mesos-slave -n 50")                                                           \
     K(AGENT_DISK_FULL, "agent_disk_full", CRITICAL, "agent",                                       \
@@ -230,7 +230,7 @@
       "journalctl -u mesos-slave -n 50")                                                           \
     K(AGENT_CANNOT_START_TASKS, "agent_cannot_start_tasks", CRITICAL, "agent",                     \
       "Agent {0} takes no tasks. It says: \"{1}\"",                                                \
-      "Mend that on its machine; the agent tries again by itself within 15 seconds.",              \
+      "Fix that on its machine; the agent tries again by itself within 15 seconds.",               \
       "journalctl -u mesos-slave -n 50")                                                           \
     K(AGENT_PART_BROKEN, "agent_part_broken", WARNING, "agent",                                    \
       "Agent {0} cannot use {1}, and starts no task that needs it. It says: \"{2}\"",              \
@@ -263,7 +263,7 @@
       "sudo systemctl start mesos-slave")                                                          \
     K(AGENT_NOT_REGISTERED, "agent_not_registered", CRITICAL, "agent",                             \
       "Agent {0} finds no leading master.",                                                        \
-      "Start the masters, or mend the network or the agent's flag --master.",                      \
+      "Start the masters, or fix the network or the agent's flag --master.",                       \
       "mesos status")                                                                              \
     K(AGENT_REFUSED, "agent_refused", CRITICAL, "agent",                                           \
       "The master refuses agent {0}: {1}",                                                         \
@@ -284,22 +284,22 @@
     K(FRAMEWORK_DISCONNECTED, "framework_disconnected", WARNING, "framework",                      \
       "The framework \"{3}\" of {2} is not connected, so nobody looks after its tasks.",           \
       "Start its scheduler. Only if it will never return, use `mesos framework teardown`, "        \
-      "which ends its tasks.",                                                                     \
+      "which kills its tasks.",                                                                    \
       "mesos framework info {1}")                                                                  \
     K(SERVICE_DISCONNECTED, "service_disconnected", CRITICAL, "service",                           \
-      "The service {0} is not connected. No app is repaired, and no job starts.",                  \
-      "Start mesos-marathon. If it runs, its log says why it stays away. Only if this service "    \
+      "mesos-marathon {0} is not connected. No app is repaired, and no job starts.",               \
+      "Start mesos-marathon. If it runs, its log says why it stays away. Only if mesos-marathon "  \
       "is retired, find its id with `mesos framework list`, and use `mesos framework "             \
       "teardown`, which ends all its apps, jobs and runs.",                                        \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_REPLACED, "service_replaced", CRITICAL, "service",                                   \
-      "A service {0} is connected, but not as the framework {1} of that name. Nobody looks "       \
+      "mesos-marathon {0} is connected, but not as the framework {1} of that name. Nobody looks "  \
       "after the work of that framework.",                                                         \
-      "If that framework has a service of its own, start that. If the service has lost its "       \
-      "state, restart it with `--take_over_framework` and that id, before you define apps. In a "  \
-      "secure cluster, use `mesos cluster set take_over_framework=ID`. If the flag has no "        \
-      "effect, the log of the leading service says why. Only if nobody needs that work, use "      \
-      "`mesos framework teardown`, which ends all apps, jobs and runs of that framework.",         \
+      "If that framework has a mesos-marathon of its own, start that. If mesos-marathon has lost " \
+      "its state, restart it with `--take_over_framework` and that id, before you define apps. "   \
+      "In a secure cluster, use `mesos cluster set take_over_framework=ID`. If the flag has no "   \
+      "effect, the log of the leading mesos-marathon says why. Only if nobody needs that work, "   \
+      "use `mesos framework teardown`, which ends all apps, jobs and runs of that framework.",     \
       "mesos framework info {1}")                                                                  \
     K(SERVICE_MISSING, "service_missing", CRITICAL, "service",                                     \
       "No mesos-marathon has connected to the leading master. No app is repaired, and no job "     \
@@ -307,15 +307,15 @@
       "Start mesos-marathon on the master machines.",                                              \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_SILENT, "service_silent", CRITICAL, "service",                                       \
-      "The service {0} is connected, but has stopped reporting. It may hang.",                     \
-      "Restart the leading mesos-marathon, or mend the network to it.",                            \
+      "mesos-marathon {0} is connected, but has stopped reporting. It may hang.",                  \
+      "Restart the leading mesos-marathon, or fix the network to it.",                             \
       "sudo systemctl restart mesos-marathon")                                                     \
     K(SERVICE_HIDDEN, "service_hidden", UNKNOWN, "service",                                        \
-      "A service has a trouble that the masters' rules hide from you.",                            \
+      "mesos-marathon has a problem that the masters' rules hide from you.",                       \
       "Ask somebody who may see all frameworks.",                                                  \
       "")                                                                                          \
     K(SERVICE_UNREPORTED, "service_unreported", UNKNOWN, "service",                                \
-      "The service {0} has not told the master of its apps and jobs.",                             \
+      "mesos-marathon {0} has not told the master of its apps and jobs.",                          \
       "Ask again in some seconds. If this stays, upgrade mesos-marathon, and allow "               \
       "/troubles/report in --firewall_rules.",                                                     \
       "")
@@ -329,61 +329,61 @@
 // remedy, with its cost.
 #define TROUBLE_KINDS_OF_SERVICE(K)                                                                \
     K(SERVICE_NO_LEADER, "service_no_leader", CRITICAL, "service",                                 \
-      "No service leads, so no app, job or run starts: {1}.",                                      \
-      "Start mesos-marathon on a majority of its machines, and mend the network between them. "    \
-      "If a majority runs and a machine was removed, restart the running ones.",                   \
+      "No mesos-marathon leads, so no app or job starts: {1}.",                                    \
+      "Start mesos-marathon on a quorum of its machines, and fix the network between them. "       \
+      "If a quorum runs and a machine was removed, restart the running ones.",                     \
       "mesos group status --service={0}")                                                          \
     K(SERVICE_DOWN, "service_down", WARNING, "service",                                            \
-      "The service {0} does not answer.",                                                          \
+      "mesos-marathon {0} does not answer.",                                                       \
       "If that machine was removed from the cluster, leave it off. Otherwise start it and its "    \
       "mesos-marathon. If it is lost for good, use `mesos group replace --marathon`, or `mesos "   \
       "node remove` in a secure cluster.",                                                         \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_LEFT_ELECTION, "service_left_election", WARNING, "service",                          \
-      "The service {0} has left the election in ZooKeeper.",                                       \
-      "Start that machine and its mesos-marathon. If it is retired, restart the other services "   \
+      "mesos-marathon {0} has left the election in ZooKeeper.",                                    \
+      "Start that machine and its mesos-marathon. If it is retired, restart the other replicas "   \
       "one by one.",                                                                               \
       "sudo systemctl start mesos-marathon")                                                       \
     K(SERVICE_UNFIT, "service_unfit", WARNING, "service",                                          \
-      "The service {0} is of no use to its group: {1}.",                                           \
-      "Mend that on its machine, or replace it with `mesos group replace --marathon`.",            \
+      "mesos-marathon {0} is of no use to its group: {1}.",                                        \
+      "Fix that on its machine, or replace it with `mesos group replace --marathon`.",             \
       "mesos group status --marathon")                                                             \
     K(SERVICE_NO_MARGIN, "service_no_margin", WARNING, "service",                                  \
-      "Only {1} of {2} services can vote. After one more failure, no app, job or run starts.",     \
-      "Bring the other services back, and stop none of these meanwhile.",                          \
+      "Only {1} of {2} replicas can vote. After one more failure, no app or job starts.",          \
+      "Bring the other replicas back, and stop none of these meanwhile.",                          \
       "mesos group status --marathon")                                                             \
     K(SERVICE_CONFLICT, "service_conflict", CRITICAL, "service",                                   \
-      "The service {0} sees a state that competes with its own: {1}.",                             \
-      "Decide which state shall count, and start the other services afresh.",                      \
+      "mesos-marathon {0} sees a state that competes with its own: {1}.",                          \
+      "Decide which state shall count, and start the other replicas afresh.",                      \
       "mesos group status --service={0}")                                                          \
     K(SERVICE_SETTINGS_DIFFER, "service_settings_differ", WARNING, "service",                      \
-      "The service {0} has other settings than the leader, so an election would change them: "     \
+      "mesos-marathon {0} has other settings than the leader, so an election would change them: "  \
       "{1}.",                                                                                      \
       "Store the right values with `mesos cluster set`, and remove the local flags. Without a "    \
-      "secure cluster, give all services the same flags, and restart them.",                       \
+      "secure cluster, give all replicas the same flags, and restart them.",                       \
       "")                                                                                          \
     K(SERVICE_STANDBY_UNREPORTED, "service_standby_unreported", UNKNOWN, "service",                \
-      "The service {0} does not tell the leader of its disk and certificate: {1}.",                \
-      "Let the services reach /troubles/own of each other. If it is of an earlier release, "       \
+      "mesos-marathon {0} does not tell the leader of its disk and certificate: {1}.",             \
+      "Let the replicas reach /troubles/own of each other. If it is of an earlier release, "       \
       "upgrade it.",                                                                               \
       "")                                                                                          \
     K(SERVICE_NO_MASTER, "service_no_master", CRITICAL, "service",                                 \
-      "The service {0} is not subscribed at a master, so no app, job or run starts.",              \
-      "Start the masters that its --master names, or mend the way to them. Its log has the "       \
+      "mesos-marathon {0} is not subscribed at a master, so no app or job starts.",                \
+      "Start the masters that its --master names, or fix the way to them. Its log has the "        \
       "cause.",                                                                                    \
       "")                                                                                          \
     K(SERVICE_DISPLACED, "service_displaced", CRITICAL, "service",                                 \
-      "Another service has subscribed with the framework id of {0}.",                              \
+      "Another mesos-marathon has subscribed with the framework id of {0}.",                       \
       "Stop one of the two. If {0} is to stay, restart it then.",                                  \
       "")                                                                                          \
     K(SERVICE_NOT_TAKEN_OVER, "service_not_taken_over", CRITICAL, "service",                       \
-      "The service {0} has not taken over the framework {1}, which has its name and has tasks, "   \
-      "but no service.",                                                                           \
-      "If that framework has a service of its own, start that. If the state was lost, restart "    \
-      "all services with `--take_over_framework` and that id, before you define apps. Otherwise "  \
-      "those would run twice, and get new, empty volumes. In a secure cluster, use `mesos "        \
-      "cluster set take_over_framework=ID`. If the flag has no effect, the log of the leading "    \
-      "service says why.",                                                                         \
+      "mesos-marathon {0} has not taken over the framework {1}, which has its name and has "       \
+      "tasks, but no mesos-marathon.",                                                             \
+      "If that framework has a mesos-marathon of its own, start that. If the state was lost, "     \
+      "restart all replicas with `--take_over_framework` and that id, before you define apps. "    \
+      "Otherwise those would run twice, and get new, empty volumes. In a secure cluster, use "     \
+      "`mesos cluster set take_over_framework=ID`. If the flag has no effect, the log of the "     \
+      "leading mesos-marathon says why.",                                                          \
       "mesos framework list")                                                                      \
     K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
       "{0} has lost its state, and noticed that at {1}. Its earlier apps, jobs, schedules and "    \
@@ -395,16 +395,17 @@
       "group accept-loss` ends this.",                                                             \
       "mesos task list")                                                                           \
     K(SERVICE_CANNOT_WRITE, "service_cannot_write", CRITICAL, "service",                           \
-      "The service {0} cannot write its state to {1}, so it takes no change and starts nothing.",  \
-      "Free space there, or bring that store back. The service's log has the cause.",              \
+      "mesos-marathon {0} cannot write its state to {1}, so it takes no change and starts "        \
+      "nothing.",                                                                                  \
+      "Free space there, or bring that store back. mesos-marathon's log has the cause.",           \
       "")                                                                                          \
     K(SERVICE_ROLE_REFUSED, "service_role_refused", WARNING, "service",                            \
-      "The master refuses the role {0} to the service, so its work in that role waits.",           \
+      "The master refuses the role {0} to mesos-marathon, so its work in that role waits.",        \
       "Allow the role in the masters' --roles or --acls, and restart them. Or give that work "     \
       "another role.",                                                                             \
       "")                                                                                          \
     K(SERVICE_STARTING, "service_starting", UNKNOWN, "service",                                    \
-      "The service {0} has not read its state yet.",                                               \
+      "mesos-marathon {0} has not read its state yet.",                                            \
       "Ask again in a moment.",                                                                    \
       "")                                                                                          \
     K(APP_DOWN_CRASHES, "app_down_crashes", CRITICAL, "app",                                       \
@@ -419,12 +420,12 @@
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_UNHEALTHY, "app_down_unhealthy", CRITICAL, "app",                                   \
       "{0} is down, with none of {2} instances ready, since they fail their health checks.",       \
-      "Mend the program or its health check, and deploy it. If an earlier definition has "         \
+      "Fix the program or its health check, and deploy it. If an earlier definition has "          \
       "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_UNHEALTHY, "app_short_unhealthy", WARNING, "app",                                  \
       "{0} has only {1} of {2} instances ready, since the others fail their health checks.",       \
-      "Mend the program or its health check, and deploy it. If an earlier definition has "         \
+      "Fix the program or its health check, and deploy it. If an earlier definition has "          \
       "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NO_ROOM, "app_down_no_room", CRITICAL, "app",                                       \
@@ -443,7 +444,7 @@
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away: {3} ({4}).",                                                                       \
-      "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
+      "Start or reactivate that agent. If a restore of the cluster state has locked it out, run "  \
       "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
       "`mesos node remove`, or to `mesos agent gone` if its node has a new agent. That cannot "    \
       "be undone, and its instances get new, empty volumes.",                                      \
@@ -451,7 +452,7 @@
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
       "away: {3} ({4}).",                                                                          \
-      "Start or reactivate that agent. If a restore of the registry has locked it out, run "       \
+      "Start or reactivate that agent. If a restore of the cluster state has locked it out, run "  \
       "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
       "`mesos node remove`, or to `mesos agent gone` if its node has a new agent. That cannot "    \
       "be undone, and its instances get new, empty volumes.",                                      \
@@ -470,11 +471,11 @@
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NOT_READY, "app_down_not_ready", CRITICAL, "app",                                   \
       "{0} is down, with none of {2} instances ready, since they take long to become ready.",      \
-      "Mend what they wait for: an image, a download or a check. Then restart the app.",           \
+      "Fix what they wait for: an image, a download or a check. Then restart the app.",            \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_NOT_READY, "app_short_not_ready", WARNING, "app",                                  \
       "{0} has only {1} of {2} instances ready, since the others take long to become ready.",      \
-      "Mend what they wait for: an image, a download or a check. Then restart the app.",           \
+      "Fix what they wait for: an image, a download or a check. Then restart the app.",            \
       "mesos app info {0}")                                                                        \
     K(APP_NOT_SPREAD, "app_not_spread", WARNING, "app",                                            \
       "{0} has {1} of its {2} instances on {3}, although {4} has none and could take one.",        \
@@ -490,7 +491,7 @@
       "Ask again in half a minute. If it is still down then, the status names the cause.",         \
       "mesos app info {0}")                                                                        \
     K(APP_NOT_JUDGED, "app_not_judged", UNKNOWN, "app",                                            \
-      "{0} is below its number, and the service's new leader does not know yet why.",              \
+      "{0} is below its number, and mesos-marathon's new leader does not know yet why.",           \
       "Ask again in half a minute.",                                                               \
       "mesos app info {0}")                                                                        \
     K(VOLUME_UNDECIDED, "volume_undecided", CRITICAL, "app",                                       \
@@ -533,21 +534,21 @@
       "Fix the cause and deploy again, or roll back.", "mesos app logs {0}") \
     K(DEPLOYMENTS_FULL, "deployments_full", WARNING, "service",                                    \
       "{1} deployments are running, which is the most that may. Nobody can start another.",        \
-      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete` "          \
+      "Fix the apps whose deployments do not end. As a last resort, `mesos app delete` "           \
       "frees a place, and ends that app.",                                                         \
       "mesos app list")                                                                            \
     K(DEPLOYMENTS_NEARLY_FULL, "deployments_nearly_full", WARNING, "service",                      \
       "{1} deployments are running, of at most {2}. Only admins can start another.",               \
-      "Mend the apps whose deployments do not end. As a last resort, `mesos app delete` "          \
+      "Fix the apps whose deployments do not end. As a last resort, `mesos app delete` "           \
       "frees a place, and ends that app.",                                                         \
       "mesos app list")                                                                            \
     K(JOB_FAILING, "job_failing", WARNING, "job",                                                  \
       "The job {0} has failed {1} times in a row.",                                                \
-      "Mend what `mesos job logs --stderr` or `mesos job logs` shows. Its next success ends "      \
+      "Fix what `mesos job logs --stderr` or `mesos job logs` shows. Its next success ends "       \
       "this; `mesos job run` starts it at once, even beside an active run.",                       \
       "mesos job info job:{0}")                                                                    \
     K(JOB_MISSED, "job_missed", WARNING, "job",                                                    \
-      "The job {0} has missed a start, since no service led before its deadline.",                 \
+      "The job {0} has missed a start, since no mesos-marathon led before its deadline.",          \
       "Wait for its next start. If it may run this late, start it with `mesos job run`.",          \
       "mesos job info job:{0}")                                                                    \
     K(JOB_NO_ROOM, "job_no_room", WARNING, "job",                                                  \
@@ -558,7 +559,7 @@
     K(JOB_NEVER_FITS, "job_never_fits", WARNING, "job",                                            \
       "A run of the job {0} waits for agents that the cluster lacks now: {1}.",                    \
       "Add an agent that fits. Or let the job ask for less, and give its waiting runs up with "    \
-      "`mesos job stop`, which also ends its running ones.",                                       \
+      "`mesos job stop`, which also kills its running ones.",                                      \
       "mesos job info job:{0}")                                                                    \
     K(JOB_OVERRUNS, "job_overruns", WARNING, "job",                                                \
       "The job {0} misses its starts, since its run {1} does not end.",                            \
@@ -571,13 +572,13 @@
       "lost.",                                                                                     \
       "mesos job logs job:{0} {1}")                                                                \
     K(JOB_INVALID, "job_invalid", WARNING, "job",                                                  \
-      "The job {0} cannot start, since this service refuses its definition.",                      \
-      "Start the service with its former flags. Or add the job again, which names what is "        \
+      "The job {0} cannot start, since mesos-marathon refuses its definition.",                    \
+      "Start mesos-marathon with its former flags. Or add the job again, which names what is "     \
       "wrong.",                                                                                    \
       "mesos job info job:{0}")                                                                    \
     K(JOB_NO_ZONE, "job_no_zone", WARNING, "job",                                                  \
-      "The job {0} does not start, since the leading service lacks its time zone.",                \
-      "Install that zone (tzdata) on the services' machines, and restart them. Or give the job "   \
+      "The job {0} does not start, since the leading mesos-marathon lacks its time zone.",         \
+      "Install that zone (tzdata) on the replicas' machines, and restart them. Or give the job "   \
       "another zone.",                                                                             \
       "mesos job info job:{0}")                                                                    \
     K(JOB_BARRED, "job_barred", WARNING, "job",                                                    \
@@ -586,49 +587,49 @@
       "MESOS_MEMBER.",                                                                             \
       "mesos job info job:{0}")                                                                    \
     K(RUN_NEVER_FITS, "run_never_fits", WARNING, "run",                                            \
-      "Run {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \
+      "Job {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \
       "Add agents that fit, reactivate them, or bring them back from maintenance. `mesos job "     \
-      "cancel` gives the run up, and also ends its running elements.",                             \
+      "cancel` gives the job up, and also kills its running tasks.",                               \
       "mesos job info run:{0}")                                                                    \
     K(RUN_OVER_LIMIT, "run_over_limit", WARNING, "run",                                            \
-      "Run {0} of {1} waits in vain: one element exceeds that user's limit.",                      \
-      "Raise the limit with `mesos queue user`. `mesos job cancel` gives the run up, and also "    \
-      "ends its running elements.",                                                                \
+      "Job {0} of {1} waits in vain: one task exceeds that user's limit.",                         \
+      "Raise the limit with `mesos queue user`. `mesos job cancel` gives the job up, and also "    \
+      "kills its running tasks.",                                                                  \
       "mesos job info run:{0}")                                                                    \
     K(RUN_REFUSED_BY_PARTITION, "run_refused_by_partition", WARNING, "run", \
-      "Run {0} of {1} waits in vain: {2}.", \
+      "Job {0} of {1} waits in vain: {2}.",                                                        \
       "Change its time limit or its partition with `mesos job update`, or the partition's " \
       "settings with `mesos queue partition`.", \
       "mesos job info run:{0}") \
     K(RUN_DEPENDENCY_FAILED, "run_dependency_failed", WARNING, "run",                              \
-      "Run {0} of {1} waits in vain: a run that it needs has failed.",                             \
-      "Mend that other run, and repeat it with `mesos job requeue --failed`. `mesos job cancel` "  \
-      "gives the waiting run up, and also ends its running elements.",                             \
+      "Job {0} of {1} waits in vain: a job that it needs has failed.",                             \
+      "Fix that other job, and repeat it with `mesos job requeue --failed`. `mesos job cancel` "   \
+      "gives the waiting job up, and also kills its running tasks.",                               \
       "mesos job info run:{0}")                                                                    \
     K(RUN_RESERVATION_OVER, "run_reservation_over", WARNING, "run",                                \
-      "Run {0} of {1} waits in vain: the reservation {2} is gone, is not for that user, or "       \
+      "Job {0} of {1} waits in vain: the reservation {2} is gone, is not for that user, or "       \
       "leaves it no time.",                                                                        \
       "Give it another reservation, or none, with `mesos job update --reservation`. `mesos job "   \
-      "cancel` gives the run up, and also ends its running elements.",                             \
+      "cancel` gives the job up, and also kills its running tasks.",                               \
       "mesos job info run:{0}")                                                                    \
     K(RUN_BARRED, "run_barred", WARNING, "run",                                                    \
-      "Run {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
-      "Give that account its role back. `mesos job cancel` gives the run up, and also ends its "   \
-      "running elements.",                                                                         \
+      "Job {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
+      "Give that account its role back. `mesos job cancel` gives the job up, and also kills its "  \
+      "running tasks.",                                                                            \
       "mesos job info run:{0}")                                                                    \
     K(RUN_HELD_BY_RESTORE, "run_held_by_restore", WARNING, "run",                                  \
-      "Run {0} of {1} has elements that a restore holds. They may have run after the backup.",     \
+      "Job {0} of {1} has tasks that a restore holds. They may have run after the backup.",        \
       "Find out whether they have. Once all agents are back, `mesos job release` starts them, "    \
-      "perhaps for the second time. It starts all held elements of the run, also those that a "    \
+      "perhaps for the second time. It starts all held tasks of the job, also those that a "       \
       "user holds. `mesos job hold` holds all that wait, without this warning; only an admin can " \
       "release an admin's hold. "                                                                  \
-      "`mesos job cancel` gives the run up, and also ends its running elements.",                  \
+      "`mesos job cancel` gives the job up, and also kills its running tasks.",                    \
       "mesos job info run:{0}")                                                                    \
     K(AGENT_FORGOTTEN, "agent_forgotten", CRITICAL, "agent",                                       \
-      "The leading master does not know agent {0}, where the service has tasks. They count as "    \
+      "The leading master does not know agent {0}, where mesos-marathon has tasks. They count as " \
       "lost a minute after this began, or jobs in a secure cluster after 15 minutes. Jobs then "   \
       "fail or start again, and apps without volumes start elsewhere. The old tasks may run on.",  \
-      "Start that machine and its agent. After a restore of a secure cluster's registry, run "     \
+      "Start that machine and its agent. After a restore of a secure cluster's state, run "        \
       "`mesos cluster join --again` there as root, with a new token for agents; its tasks go "     \
       "on. If you have removed the machine on purpose, this ends with its tasks.",                 \
       "mesos node list")                                                                           \
@@ -640,11 +641,13 @@
       "deployed it.",                                                                              \
       "mesos task list")                                                                           \
     K(JOBS_UNLISTED, "jobs_unlisted", WARNING, "cluster",                                          \
-      "Jobs of {0} run that the service's state lacks. `squeue` and `mesos job` do not know them.", \
+      "Jobs of {0} run that mesos-marathon's state lacks. `squeue` and `mesos job` do not know "   \
+      "them.",                                                                                     \
       "Do not submit them again. They run to their end, and `mesos task kill` ends them earlier.", \
       "mesos task list")                                                                           \
     K(TASKS_UNLISTED, "tasks_unlisted", WARNING, "cluster",                                        \
-      "{0} has tasks that the service's state lacks. They run on, but are none of its instances.", \
+      "{0} has tasks that mesos-marathon's state lacks. They run on, but are none of its "         \
+      "instances.",                                                                                \
       "`mesos app info` names them, and says what to do. A restart replaces those of the app's "   \
       "own user. Those of another user are ended with `mesos task kill`, by her or an admin.",     \
       "mesos task list")                                                                           \
@@ -672,12 +675,12 @@
       "After a fix, `mesos ingress renew` orders it at once.",                                     \
       "mesos ingress list")                                                                        \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
-      "Agent {0} rests from all work, since many programs fail only there.",                       \
-      "Mend what fails there. Then `mesos node resume` gives it work again.",                      \
+      "Agent {0} is quarantined, since many programs fail only there.",                            \
+      "Fix what fails there. Then `mesos node resume` gives it work again.",                       \
       "mesos agent rests")                                                                         \
     K(AGENT_RESTS_FROM, "agent_rests_from", WARNING, "agent",                                      \
-      "Agent {0} rests from {2}, whose tasks fail or cannot start there.",                         \
-      "Mend what fails there, or a wrong path of that work. Then `mesos node resume` gives the "   \
+      "Agent {0} is quarantined for {2}, whose tasks fail or cannot start there.",                 \
+      "Fix what fails there, or a wrong path of that work. Then `mesos node resume` gives the "    \
       "agent work again.",                                                                         \
       "mesos agent rests")
 
@@ -685,29 +688,29 @@
 #define TROUBLE_KINDS_OF_COMMAND(K)                                                                \
     K(NO_MASTER_FOUND, "no_master_found", CRITICAL, "master",                                      \
       "No leading master was found at {0}, which is from {1}.",                                    \
-      "Start mesos-master on a majority of its machines. If they run, check that address and "     \
+      "Start mesos-master on a quorum of its machines. If they run, check that address and "       \
       "the network.",                                                                              \
       "")                                                                                          \
     K(NO_MASTER_ELECTED, "no_master_elected", CRITICAL, "master",                                  \
       "ZooKeeper at {0} names no leading master: {1}.",                                            \
-      "Start a majority of ZooKeeper's servers, and a master.",                                    \
+      "Start a quorum of ZooKeeper's servers, and a master.",                                      \
       "")                                                                                          \
     K(MASTER_NOT_HEARD, "master_not_heard", UNKNOWN, "master",                                     \
-      "The master {0} has not told its troubles: {1}.",                                            \
+      "The master {0} has not told its problems: {1}.",                                            \
       "If it refuses you, set its login. If it does not answer, start it, or check the way to "    \
       "it from here.",                                                                             \
       "")                                                                                          \
     K(SERVICE_NOT_HEARD, "service_not_heard", UNKNOWN, "service",                                  \
-      "The service {0} has not told its troubles: {1}.",                                           \
+      "mesos-marathon {0} has not told its problems: {1}.",                                        \
       "If it refuses you, set its login. If it does not answer, start it, or check the way to "    \
       "it from here.",                                                                             \
       "")                                                                                          \
     K(SERVICE_NOT_FOUND, "service_not_found", UNKNOWN, "service",                                  \
       "No master has said where mesos-marathon is, so apps and jobs were not looked at.",          \
-      "If the cluster has that service, name it with --service.",                                  \
+      "If the cluster has mesos-marathon, name it with --service.",                                \
       "")                                                                                          \
     K(SERVICE_NOT_SEEN_LEADING, "service_not_seen_leading", UNKNOWN, "service",                    \
-      "No service has named a leader.",                                                            \
+      "No mesos-marathon has named a leader.",                                                     \
       "Ask again in a moment: an election takes some seconds.",                                    \
       "")
 

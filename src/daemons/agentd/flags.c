@@ -56,7 +56,7 @@ static const struct flag rows[] = {
               "Where sandboxes lie. It must survive restarts; /tmp is no good place."),
     CONTAINER(runtime_dir, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
               "Where the state of running containers lies, until the machine restarts. "
-              "Without it: /var/run/mesos for root, else a folder in work_dir."),
+              "Without it: /var/run/mesos for root, else a directory in work_dir."),
     CONTAINER(
         launcher_dir, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "Where mesos-executor, mesos-containerizer and the other helpers lie. Without it: beside "
@@ -104,7 +104,7 @@ static const struct flag rows[] = {
               "Keep tasks out of the agent's systemd unit, in a scope of their own. An agent "
               "without root asks the user's systemd for one if it needs cgroups."),
     CONTAINER(systemd_runtime_directory, FLAG_TEXT, "/run/systemd/system",
-              FLAG_MACHINE | FLAG_LOCAL, "The folder that exists only where systemd runs."),
+              FLAG_MACHINE | FLAG_LOCAL, "The directory that exists only where systemd runs."),
     CONTAINER(cgroups_enable_cfs, FLAG_BOOL, "false", FLAG_CLUSTER,
               "Hold containers to their cpus also while others are idle."),
     CONTAINER(
@@ -155,9 +155,9 @@ static const struct flag rows[] = {
               "{\"type\":\"MESOS\",\"volumes\":[{\"host_path\":\"tmp\",\"container_path\":\"/tmp\","
               "\"mode\":\"RW\"}]} for a /tmp of their own (with filesystem/linux)."),
     CONTAINER(pin_cpus, FLAG_BOOL, "true", FLAG_CLUSTER,
-              "Not in Mesos. Submitted runs with whole cpus get processors of their own, as do "
+              "Not in Mesos. Batch jobs with whole cpus get CPUs of their own, as do "
               "other command tasks with MESOS_PIN_CPUS=1. In a container that may use all "
-              "processors, only if this flag is given."),
+              "CPUs, only if this flag is given."),
     CONTAINER(private_job_shm, FLAG_BOOL, "false", FLAG_CLUSTER,
               "Not in Mesos. Each batch job gets an empty /dev/shm, which is freed when the job "
               "ends. A job with MESOS_PRIVATE_SHM=0 keeps the node's. It needs an agent of root."),
@@ -170,7 +170,7 @@ static const struct flag rows[] = {
     CONTAINER(docker_volume_checkpoint_dir, FLAG_TEXT, "/var/run/mesos/isolators/docker/volume",
               FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
               "Where it is written down which volumes of Docker's drivers are mounted (with "
-              "docker/volume). The default stands for the same folder in runtime_dir."),
+              "docker/volume). The default stands for the same directory in runtime_dir."),
     CONTAINER(docker_volume_chown, FLAG_BOOL, "false", FLAG_CLUSTER,
               "Whether such a volume becomes the container's user's, without what is in it."),
     CONTAINER(
@@ -305,11 +305,12 @@ static const struct flag rows[] = {
     ROW(qos_correction_interval_min, FLAG_DURATION, "0ns", FLAG_CLUSTER,
         "The shortest time between two corrections; a second at least."),
     ROW(oversubscribed_resources_interval, FLAG_DURATION, "15secs", FLAG_CLUSTER,
-        "How often the estimator is asked. The master is told when its answer changed."),
+        "How often the estimator is asked. The master is told when its response changed."),
     CONTAINER(container_logger, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
               "What limits the stdout and stderr of containers: "
               "org_apache_mesos_LogrotateContainerLogger, with its parameters in --modules "
-              "(docs/admin/logs.md). Not given: they grow without limit."),
+              "(docs/admin/logs.md). Not given: only the logs of apps are limited, if the setting "
+              "marathon.app_log_size is on."),
     ROW(modules, FLAG_TEXT, NULL, FLAG_CLUSTER,
         "Parameters of --resource_estimator, --qos_controller and --container_logger, as JSON in "
         "Mesos' form: {\"libraries\":[{\"modules\":[{"
@@ -353,7 +354,7 @@ static const struct flag rows[] = {
         "With 'docker' containers may have images, of Docker's and OCI's form."),
     CONTAINER(
         docker_registry, FLAG_TEXT, "https://registry-1.docker.io", FLAG_CLUSTER | FLAG_NOT_EMPTY,
-        "The registry of images whose name has none; or a folder in which they lie, as 'docker "
+        "The registry of images whose name has none; or a directory in which they lie, as 'docker "
         "save' writes them: NAME.tar."),
     CONTAINER(
         docker_config, FLAG_TEXT, NULL,
@@ -363,7 +364,7 @@ static const struct flag rows[] = {
     CONTAINER(
         docker_store_dir, FLAG_TEXT, IMAGE_STORE_DEFAULT, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Where images are kept. It should survive restarts of the machine; agents may share it. "
-        "Without root the default is the folder 'images' in work_dir."),
+        "Without root the default is the directory 'images' in work_dir."),
     NAMED(container.ignores_image_runtime, "docker_ignore_runtime", FLAG_BOOL, "false",
           FLAG_CLUSTER, "Leave entry point, environment and working directory of images out."),
     NAMED(
@@ -401,10 +402,10 @@ static const struct flag rows[] = {
         "Refused: executors run beside their agent, so start that on the host."),
     CONTAINER(
         network_cni_config_dir, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
-        "A folder with configurations of networks, a file for each, as plugins by the Container "
+        "A directory with configurations of networks, a file for each, as plugins by the Container "
         "Network Interface have them. It is read for each container that joins one."),
     CONTAINER(network_cni_plugins_dir, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
-              "The folders with the plugins, separated by colons."),
+              "The directories with the plugins, separated by colons."),
     CONTAINER_TIME(
         network_cni_timeout, "30secs", FLAG_CLUSTER,
         "How long a plugin may take to join a container to a network, or to take it out."),
@@ -446,7 +447,7 @@ static const struct flag rows[] = {
 // be one.
 #define IDLE(n, name, type, text, why) MISSING(n, name, NULL, type, text, FLAG_IDLE, why ".", NULL)
 #define NO_APPC "images are those of Docker and OCI"
-#define EMPTY_FOLDER "the folder must be empty, since nothing is loaded from it"
+#define EMPTY_FOLDER "the directory must be empty, since nothing is loaded from it"
 #define NO_IP6 "tasks on the host's network report only its IPv4 address"
 #define FIRST_REQUEST "the agent logs in with its first request"
 

@@ -75,7 +75,7 @@ bool daemon_flags_is_given(const struct flag_table tables[DAEMON_TABLE_COUNT], c
 // ---- --membership ----
 
 #define DAEMON_MEMBERSHIP_HELP                                                                     \
-    "Not in Mesos. The folder that `mesos cluster init` or `join` has made. The daemon then "      \
+    "Not in Mesos. The directory that `mesos cluster init` or `join` has made. The daemon then "   \
     "speaks "                                                                                      \
     "TLS with its files, and serves only those whom the cluster knows."
 // Checks that no flag or variable contradicts --membership, and turns TLS on. Call it in place of

@@ -34,9 +34,9 @@ static const struct flag rows[] = {
         "Not in Marathon. A directory for the state of a service that runs alone, or with "
         "--peers."),
     ROW(peers, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
-        "Not in Marathon. All services of a group, this one too: s1,s2,s3, or with ports s1:8081. "
-        "They elect their leader and keep the state among themselves, without ZooKeeper. With "
-        "--membership, the default is the roster's services."),
+        "Not in Marathon. All HA replicas of mesos-marathon, this one too: s1,s2,s3, or with "
+        "ports s1:8081. They elect their leader and keep the state among themselves, without "
+        "ZooKeeper. With --membership, the default is the roster's services."),
     ROW(group_credential, FLAG_TEXT, NULL,
         FLAG_CLUSTER | FLAG_LOCAL | FLAG_RULE | FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "Not in Marathon. With --peers: a file with a principal and its secret, the same for all "
@@ -87,8 +87,8 @@ static const struct flag rows[] = {
         "Not in Marathon. With --http_writers: further users who may submit runs, as the Unix user "
         "with their own name, and change those. Separated by commas, or * for all."),
     ROW(members_queue_only, FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_RULE,
-        "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps and "
-        "no defined jobs, which the queue's limits do not count."),
+        "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps "
+        "and no cron jobs, which the queue's limits do not count."),
     ROW(personal_groups, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Marathon. In a secure cluster, keeps the group /NAME, and volume names that begin "
         "with 'NAME.', for the user NAME, whose stacks need them. `mesos cluster init` sets it."),
@@ -125,7 +125,7 @@ static const struct flag rows[] = {
     ROW(dns_domain, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The domain of those names. Queries about other names are refused."),
     ROW(dns_ttl, FLAG_INT, "5", FLAG_CLUSTER,
-        "Not in Marathon. Seconds for which a DNS answer may be cached."),
+        "Not in Marathon. Seconds for which a DNS response may be cached."),
     ROW(hostname, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "The host name to tell others. Not given: --http_address, or the machine's name where that "
         "is 0.0.0.0 or there is a certificate."),
@@ -133,19 +133,21 @@ static const struct flag rows[] = {
         "What the framework is called."),
     ROW(cluster_id, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "Not in Marathon. The id of the cluster to run in, as 'mesos cluster-id' prints it. Not "
-        "given: the one that the service first ran in. With another id, it starts its apps there."),
+        "given: the one that mesos-marathon first ran in. With another id, it starts its apps "
+        "there."),
     ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The id of a framework whose state was lost. A service without instances "
         "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed, "
         "or if the record 'framework' was deleted."),
     ROW(from_marathon, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
-        "Not in Marathon. A folder with groups.json and state.json of a Marathon that was stopped. "
-        "A service without apps takes its place, and keeps its tasks and volumes "
+        "Not in Marathon. A directory with groups.json and state.json of a Marathon that was "
+        "stopped. A service without apps takes its place, and keeps its tasks and volumes "
         "(docs/mesos/from-marathon.md)."),
     ROW(mesos_role, FLAG_TEXT, "*", FLAG_CLUSTER | FLAG_RULE_VALUE,
         "The role whose resources are used, besides the unreserved."),
     ROW(mesos_user, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_RULE_VALUE | FLAG_NOT_EMPTY,
-        "As whom tasks run whose app names no user. Not given: the user who starts the service."),
+        "As whom tasks run whose app names no user. Not given: the user who starts "
+        "mesos-marathon."),
     NAMED("mesos_authentication_principal", principal, FLAG_TEXT, NULL,
           FLAG_CLUSTER | FLAG_LOCAL | FLAG_RULE_VALUE | FLAG_NOT_EMPTY,
           "As whom to log in to the master."),
@@ -156,7 +158,7 @@ static const struct flag rows[] = {
           FLAG_CLUSTER | FLAG_LOCAL | FLAG_RULE | FLAG_NOT_EMPTY | FLAG_OWN_FILE,
           "A file with the secret."),
     ROW(failover_timeout, FLAG_INT, "604800", FLAG_CLUSTER,
-        "For how many seconds tasks go on while the service is away."),
+        "For how many seconds tasks go on while mesos-marathon is away."),
     ROW(checkpoint, FLAG_BOOL, "true", FLAG_CLUSTER | FLAG_LOCAL,
         "Whether tasks survive a restart of their agent."),
     ROW(disable_checkpoint, FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_LOCAL,
@@ -175,10 +177,9 @@ static const struct flag rows[] = {
         "Stands before HOST and PORT... in the environment of tasks."),
     ROW(enable_features, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "gpu_resources: apps and scheduled jobs may ask for GPUs, and run on agents that have "
-        "some. Submitted runs need no flag. task_killing: tasks that are being ended are seen "
-        "as such. external_volumes, secrets and vips are always there, and may be named. So may "
-        "maintenance_mode, which is on by default. Several "
-        "are separated by commas."),
+        "some. Batch jobs need no flag. task_killing: tasks that are being ended are seen as "
+        "such. external_volumes, secrets and vips are always there, and may be named. So may "
+        "maintenance_mode, which is on by default. Several are separated by commas."),
     ROW(task_launch_timeout, FLAG_INT, "300000", FLAG_CLUSTER,
         "Milliseconds until a task that has not started is given up."),
     ROW(min_ready_time, FLAG_DURATION, "3secs", FLAG_CLUSTER,
@@ -211,14 +212,13 @@ static const struct flag rows[] = {
         "Milliseconds for which ZooKeeper may hear nothing of this service before it leads no "
         "more."),
     ROW(max_answers_size, FLAG_BYTES, "1GB", FLAG_CLUSTER,
-        "Not in Marathon. How many bytes of answers may wait for clients that do not read them. "
-        "Then "
-        "others are told to ask again, and after ten seconds those are cut off."),
+        "Not in Marathon. How many bytes of responses may wait for clients that do not read "
+        "them. Then others are told to ask again, and after ten seconds those are cut off."),
     ROW(describe, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "Not in Marathon. Prints a document and ends: openapi describes the API; app, pod, group, "
         "job, run and chronos are JSON schemas for editors."),
     ROW(zk_timeout, FLAG_INT, "10000", FLAG_MACHINE | FLAG_LOCAL,
-        "Milliseconds that ZooKeeper has for an answer."),
+        "Milliseconds that ZooKeeper has for a response."),
     ROW(access_control_allow_origin, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Pages of other sites that may read here in a browser: *, or https://a.example.com, "
         "https://b.example.com."),

@@ -28,28 +28,29 @@ static const struct flag rows[] = {
     FLAG_ROW(struct master_flags, daemon.port, "port", NULL, FLAG_INT, "5050",
              FLAG_MACHINE | FLAG_LOCAL, "The port to listen on; 0 picks one."),
     ROW(work_dir, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL,
-        "Where the registry is kept. Not needed for in_memory."),
+        "Where the cluster state is kept. Not needed for in_memory."),
     ROW(registry, FLAG_TEXT, "replicated_log", FLAG_MACHINE | FLAG_LOCAL,
-        "How the registry is kept. replicated_log: it outlives the master. With --masters it is in "
-        "group.db in each master's --work_dir, with --zk in ZooKeeper (beneath log_replicas in its "
-        "path), else in the SQLite file registry.db in --work_dir. in_memory: it ends with the "
-        "master, and agents bring back what runs."),
+        "How the cluster state is kept. replicated_log: it outlives the master. With --masters "
+        "it is in group.db in each master's --work_dir, with --zk in ZooKeeper (beneath "
+        "log_replicas in its path), else in the SQLite file registry.db in --work_dir. "
+        "in_memory: it ends with the master, and agents bring back what runs."),
     ROW(quorum, FLAG_SIZE, NULL, FLAG_MACHINE | FLAG_LOCAL,
-        "The number of registry replicas that make a majority. Needed with --zk, as in Mesos; "
-        "what counts is the quorum of ZooKeeper's own servers."),
+        "The number of replicas that make a quorum. Needed with --zk, as in Mesos; what counts "
+        "is the quorum of ZooKeeper's own servers."),
     PLACE("registry_fetch_timeout", fetch_timeout_ns, FLAG_DURATION, "1mins",
           FLAG_CLUSTER | FLAG_LOCAL,
-          "How long reading the registry may take before the master ends; with ZooKeeper, how long "
-          "that may say nothing meanwhile."),
+          "How long reading the cluster state may take before the master ends; with ZooKeeper, "
+          "how long that may say nothing meanwhile."),
     PLACE("registry_store_timeout", store_timeout_ns, FLAG_DURATION, "20secs",
           FLAG_CLUSTER | FLAG_LOCAL,
-          "How long writing to the registry may take before the master ends. While its disk is "
-          "full, it tries again and again, so long."),
+          "How long writing to the cluster state may take before the master ends. While its disk "
+          "is full, it tries again and again, so long."),
     PLACE("zk", zk, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_LOCAL | FLAG_URL | FLAG_OWN_FILE,
           "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
-          "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
-          "given, nor --masters: this master is the only one. With --masters, the group takes over "
-          "the registry that is there, and then only announces its leader there."),
+          "zk://user:password@host:port/path, or file:// and the path of a file that has it. "
+          "Not given, nor --masters: this master is the only one. With --masters, the group "
+          "takes over the cluster state that is there, and then only announces its leader "
+          "there."),
     ROW(join_mesos, FLAG_BOOL, "false", FLAG_MACHINE | FLAG_LOCAL,
         "Not in Mesos. With --zk: stand for election beside masters of Apache Mesos, to take their "
         "cluster over. This master first copies their leader's registry, and keeps the copy up to "
@@ -64,28 +65,28 @@ static const struct flag rows[] = {
         "shown. "
         "It replaces this master's registry, once. A path, or file:// and a path. 'none' lets this "
         "master begin with an empty registry although --work_dir has that of Apache Mesos."),
-    PLACE(
-        "masters", members, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
-        "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
-        "elect their leader and keep the registry among themselves, without ZooKeeper. With "
-        "--membership and without --zk, the default is the roster's masters."),
+    PLACE("masters", members, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
+          "Not in Mesos. All HA masters, this one too: m1,m2,m3, or with ports m1:5051. They "
+          "elect their leader and keep the cluster state among themselves, without ZooKeeper. "
+          "With --membership and without --zk, the default is the roster's masters."),
     PLACE("group_credential", credential, FLAG_TEXT, NULL,
           FLAG_CLUSTER | FLAG_LOCAL | FLAG_RULE | FLAG_OWN_FILE | FLAG_NOT_EMPTY,
           "Not in Mesos. With --masters: a file with a principal and its secret, the same for all "
           "members. "
           "They show it to each other. Required if any login is. A path, or file:// and a path. "
           "SIGHUP reads it anew."),
-    PLACE(
-        "leave_group", leaves_group, FLAG_BOOL, "false", FLAG_MACHINE | FLAG_LOCAL,
-        "Not in Mesos. Moves the registry out of a stopped group: from this member's group.db into "
-        "registry.db, or with --zk into ZooKeeper. It does nothing if there is no group.db."),
+    PLACE("leave_group", leaves_group, FLAG_BOOL, "false", FLAG_MACHINE | FLAG_LOCAL,
+          "Not in Mesos. Moves the cluster state out of a stopped group: from this member's "
+          "group.db into registry.db, or with --zk into ZooKeeper. It does nothing if there is "
+          "no group.db."),
     PLACE("election_timeout", election_timeout_ns, FLAG_DURATION, "2secs", FLAG_CLUSTER,
           "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
           "another. They do not wait for this if its connections close."),
     ROW(cluster, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY, "The cluster's name, for people."),
     ROW(cluster_id, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
-        "Not in Mesos. The id that the cluster has from now on. After the loss of the registry, "
-        "give the id that the agents name in their logs, and they return with their tasks."),
+        "Not in Mesos. The id that the cluster has from now on. After the loss of the cluster "
+        "state, give the id that the agents name in their logs, and they return with their "
+        "tasks."),
     ROW(roles, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_RULE,
         "The only roles that frameworks may have, comma separated."),
     ROW(weights, FLAG_TEXT, NULL, FLAG_CLUSTER,
@@ -113,7 +114,7 @@ static const struct flag rows[] = {
         "Not in Mesos. Whether agents that are partly used are offered before those that are free, "
         "so that large tasks find room."),
     ROW(allocator_agent_recovery_factor, FLAG_DOUBLE, "0.80", FLAG_CLUSTER,
-        "After a failover, where roles have quotas, offers wait until that part of the registry's "
+        "After a failover, where roles have quotas, offers wait until that part of the known "
         "agents came back."),
     ROW(allocator_recovery_timeout, FLAG_DURATION, "10mins", FLAG_CLUSTER,
         "But no longer than this."),
@@ -152,7 +153,7 @@ static const struct flag rows[] = {
         "agents wait longer and longer between their tries, and short timeouts lose them."),
     ALIAS(recovery_agent_removal_limit, "recovery_slave_removal_limit", FLAG_TEXT, "100%",
           FLAG_CLUSTER,
-          "The percentage of the registry's agents that may stay away from a new master. When more "
+          "The percentage of the known agents that may stay away from a new master. When more "
           "do, the master ends rather than mark them unreachable."),
     ALIAS(agent_removal_rate_limit, "slave_removal_rate_limit", FLAG_TEXT, NULL, FLAG_CLUSTER,
           "How many silent agents may be marked unreachable in what time, as in 1/10mins. Not "
@@ -164,7 +165,7 @@ static const struct flag rows[] = {
         "none: "
         "a wrong path is not taken for a new cluster."),
     ROW(registry_gc_interval, FLAG_DURATION, "15mins", FLAG_CLUSTER,
-        "How often the registry is looked through for unreachable agents to forget."),
+        "How often the cluster state is looked through for unreachable agents to forget."),
     ROW(registry_max_agent_age, FLAG_DURATION, "2weeks", FLAG_CLUSTER,
         "How long an unreachable agent is remembered."),
     ROW(registry_max_agent_count, FLAG_SIZE, "102400", FLAG_CLUSTER,
@@ -213,10 +214,10 @@ static const struct flag rows[] = {
         "that is sent to it. Then the framework is disconnected, and its offers go to others. A "
         "process that is only stopped or slow is not affected."),
     ROW(max_answers_size, FLAG_BYTES, "1GB", FLAG_CLUSTER,
-        "How many bytes of large answers (/state and the like) may wait to be read. When it is "
-        "more, the next one is not made before others were read, and after ten seconds the "
+        "How many bytes of large responses (/state and the like) may wait to be read. When it "
+        "is more, the next one is not made before others were read, and after ten seconds the "
         "connections that hold the oldest one are closed. A quarter of that much memory is kept "
-        "for the next answer, until nobody has asked for ten seconds."),
+        "for the next response, until nobody has asked for ten seconds."),
     FLAG_ROW(
         struct master_flags, daemon.credentials, "credentials", NULL, FLAG_TEXT, NULL,
         FLAG_CLUSTER | FLAG_LOCAL | FLAG_RULE | FLAG_OWN_FILE | FLAG_NOT_EMPTY,
@@ -248,7 +249,7 @@ static const struct flag rows[] = {
     ALIAS(authenticate_agents, "authenticate_slaves", FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_LOCAL,
           "Whether agents need them (--credential of mesos-agent)."),
     ROW(webui_dir, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL,
-        "The dashboard's files. Not given, or a folder that does not exist: those built in."),
+        "The dashboard's files. Not given, or a directory that does not exist: those built in."),
 };
 
 // Flags of Mesos that are not implemented here.

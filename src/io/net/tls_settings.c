@@ -29,12 +29,12 @@ const struct flag tls_flag_rows[TLS_FLAG_COUNT] = {
         "Whether plain connections are taken beside encrypted ones, and tried where the other side "
         "speaks no TLS: for the time in which a cluster is switched over."),
     ROW(cert_file, NULL, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
-        "The file with the certificate, and with those between it and its authority (PEM). It is "
+        "The file with the certificate, and with those between it and its CA (PEM). It is "
         "read anew on SIGHUP, as all files of TLS are."),
     ROW(key_file, NULL, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "The file with the certificate's private key (PEM), without a password."),
     ROW(ca_file, NULL, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
-        "The file with the authorities whose certificates are trusted (PEM). Not given: those that "
+        "The file with the CAs whose certificates are trusted (PEM). Not given: those that "
         "the system trusts."),
     ROW(ca_dir, NULL, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "A directory with such files, named as `openssl rehash` does."),
@@ -46,7 +46,7 @@ const struct flag tls_flag_rows[TLS_FLAG_COUNT] = {
     ROW(verify_ipadd, NULL, FLAG_BOOL, "false", 0,
         "Whether IP addresses in certificates count as names."),
     ROW(verification_depth, "ssl_verify_depth", FLAG_INT, "4", 0,
-        "How many certificates may stand between one and its authority."),
+        "How many certificates may stand between a peer and its CA."),
     ROW(hostname_validation_scheme, NULL, FLAG_TEXT, "legacy", 0,
         "Which name a certificate must have. openssl: that which was connected to. legacy: also "
         "that which DNS tells for the other side's address, and those who connect must have it."),

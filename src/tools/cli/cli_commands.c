@@ -57,7 +57,7 @@ static const struct cli_command single_commands[] = {
     {.name = "usage",
      .summary = "Show who used how much of the cluster.",
      .help = "The command sums running and ended tasks. The hours are what tasks asked for, and "
-             "USED-CPU is the processor time in hours that they took. If a master does not answer, "
+             "USED-CPU is the CPU time in hours that they took. If a master does not answer, "
              "the command names it, and the exit status is 3.",
      .flags = {{0, "by", "WORDS",
                 "Group by up to three of role, user, framework, name, node, state and day, "

@@ -38,8 +38,8 @@ const struct cli_config_key cli_config_keys[] = {
      "Whether to verify their certificates. LIBPROCESS_SSL_VERIFY_SERVER_CERT overrides this.",
      false},
     {"agent.ssl_ca_file", TOML_TEXT,
-     "The file of the authority that has signed the certificates of masters, agents and the "
-     "service. With it they are verified, unless agent.ssl_verify is false. "
+     "The file of the CA that has signed the certificates of masters, agents and "
+     "mesos-marathon. With it they are verified, unless agent.ssl_verify is false. "
      "LIBPROCESS_SSL_CA_FILE overrides this.",
      false},
     {"marathon.principal", TOML_TEXT,

@@ -57,7 +57,7 @@ static void a_wait_is_told_in_words(void **state)
         {"{`reason`:`Held`,`message`:`A task of it has failed on n2 after the backup`}",
          "is held. A task of it has failed on n2 after the backup"},
         {"{`reason`:`NodeResting`,`message`:`Not started: cannot enter /x`}",
-         "only a resting agent has room, after: Not started: cannot enter /x"},
+         "only a quarantined node has room, after: Not started: cannot enter /x"},
         {"{`state`:`FAILED`,`notStarted`:true}", "not started"},
         {"{`state`:`NODE_FAIL`,`message`:`Its agent was away for too long`}",
          "node lost: Its agent was away for too long"},

@@ -444,7 +444,7 @@ static void runs_that_can_never_start_are_named(void **state)
     play(&w, 1);
     NAMES(&w, "run_never_fits 1, run_dependency_failed 4, run_reservation_over 5");
     SAYS(&w, "text",
-         "Run 1 of root waits for agents that the cluster lacks now: it needs 64 CPUs on a node, "
+         "Job 1 of root waits for agents that the cluster lacks now: it needs 64 CPUs on a node, "
          "and no agent for it has more than 4.");
     world_add_agent_as(&w, "cpus:64;mem:4096", NULL);
     crash_after_s = 100000;
@@ -492,7 +492,7 @@ static void a_resting_agent_is_named_until_it_is_woken(void **state)
                   "");
     play(&w, 15);
     NAMES(&w, "agent_rests_from a0");
-    SAYS(&w, "text", "Agent a0 rests from /Run/1, whose tasks fail or cannot start there.");
+    SAYS(&w, "text", "Agent a0 is quarantined for /Run/1, whose tasks fail or cannot start there.");
     expect_answer(&w, "DELETE", "/v2/rests/a0", "", 204, "");
     NAMES(&w, "");
     finish(&w);

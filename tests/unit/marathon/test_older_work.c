@@ -481,7 +481,7 @@ static bool warns_of_hold(struct story *s)
         continue;
     inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
     inspection_free(inspection);
-    return strstr(text.data, "Run 1 of root has elements that a restore holds") != NULL;
+    return strstr(text.data, "Job 1 of root has tasks that a restore holds") != NULL;
 }
 
 static void test_a_restores_hold_is_a_trouble(void **state)

@@ -31,7 +31,7 @@ export const REASONS = {
   UserLimit: t('Its user is at a limit'), Maintenance: t('Waits for the end of maintenance'), Reservation: t('Waits because of a reservation'),
   Volume: t('Waits for its volume'),
   PartitionAccess: t('Is not admitted to its partition'), PartitionTimeLimit: t('Exceeds the time limit of its partition'),
-  NeverFits: t('Fits on no agents'), NodeResting: t('Only a resting agent has room'),
+  NeverFits: t('Fits on no agents'), NodeResting: t('Only a quarantined node has room'),
   HeldByAdmin: t('Is held by an admin'), HeldByRestore: t('Is held by a restore'),
 };
 

@@ -533,7 +533,7 @@ export default {
   'Waits for the end of maintenance': 'Espera o fim da manutenção',
   'Waits because of a reservation': 'Espera por causa de uma reserva',
   'Fits on no agents': 'Não cabe em nenhum agente',
-  'Only a resting agent has room': 'Só um agente afastado tem espaço',
+  'Only a quarantined node has room': 'Só um agente afastado tem espaço',
   'Quarantined': 'Em quarentena',
   'Waits for its turn': 'Espera a sua vez',
   'Waits for resources': 'Espera por recursos',

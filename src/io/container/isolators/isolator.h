@@ -10,13 +10,13 @@
 // All isolators, in the order in which their steps run, each with its line for --help. The name by
 // which --isolation selects one is in its struct.
 #define ISOLATORS(ROW)                                                                             \
-    ROW(linux_affinity, "Gives a job processors of its own, unless --no-pin_cpus (always on)")     \
+    ROW(linux_affinity, "Gives a job CPUs of its own, unless --no-pin_cpus (always on)")           \
     ROW(namespaces_pid, "A container sees only its own processes")                                 \
     ROW(namespaces_ipc, "A container has shared memory of its own")                                \
     ROW(cgroups_cpu, "Shares cpus by weight, and enforces cpu limits")                             \
     ROW(cgroups_mem, "Limits memory")                                                              \
     ROW(cgroups_pids, "Limits processes and threads to --cgroups_pids_max")                        \
-    ROW(cgroups_cpuset, "Makes a cpuset cgroup, for a job's processors or your own limits")        \
+    ROW(cgroups_cpuset, "Makes a cpuset cgroup, for a job's CPUs or your own limits")              \
     ROW(cgroups_blkio, "Measures disk reads and writes")                                           \
     ROW(cgroups_hugetlb, "Makes a hugetlb cgroup, for limits that you set")                        \
     ROW(cgroups_net_cls, "Marks outgoing packets with a class (cgroups v1)")                       \

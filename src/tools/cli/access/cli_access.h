@@ -65,7 +65,7 @@ int cli_user_token(struct cli *cli, struct error *err);
      .words = {{"KIND", CLI_CHOICE, true, false, "master agent"}},                                 \
      .flags = {TOKEN_TTL,                                                                          \
                {0, "uses", "NUMBER", "Admit at most this many machines.", NULL, 0},                \
-               {0, "vouch", NULL, "Let the agents vouch for their users.", NULL, 0},               \
+               {0, "vouch", NULL, "Make the new agents login nodes.", NULL, 0},                    \
                {0, "list", NULL, "List the tokens, also those of laptops.", NULL, 0},              \
                {0, "withdraw", "ID", "End this token.", NULL, 0}},                                 \
      .examples = {{"cluster token agent", "for any number of agents, for a day"},                  \

@@ -370,7 +370,7 @@ static int run_logins_remove(struct cli *cli, struct error *err)
 const struct cli_command cli_user_commands[] = {
     {.name = "user add",
      .summary = "Add a user to a secure cluster, or change a user's role.",
-     .help = "NAME is her Unix account. On a machine that vouches for its users, she then needs no "
+     .help = "NAME is her Unix account. On a login node, she then needs no "
              "password. Root and system accounts cannot be users. @NAME adds all users of a Unix "
              "group, as the leading master finds them, also in LDAP.",
      .words = {ONE("NAME", CLI_TEXT)},

@@ -249,7 +249,7 @@ const struct cli_command cli_machine_commands[] = {
     {.name = "machine vouch",
      .summary = "Make an agent a login node, whose Unix accounts the cluster trusts.",
      .help = "People can then work on that machine, and jobs there can submit jobs. Root there can "
-             "act as any user, though never as an admin. Masters always vouch.",
+             "act as any user, though never as an admin. Masters are always login nodes.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {{0, "off", NULL, "Take that right away.", NULL, 0}},
      .examples = {{"machine vouch login1", "let people work on login1"}},

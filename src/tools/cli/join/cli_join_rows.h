@@ -95,7 +95,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err);
      .words = {MANY("MASTER", CLI_TEXT, true)}, \
      .flags = {{0, "address", "HOST", "This machine's new IP address or name. It then no longer " \
                                       "moves by itself.", NULL, 0}, \
-               {0, "membership", "DIR", "The directory that was made with --no-start. Stop its door " \
+               {0, "membership", "DIR", "The directory made with --no-start. Stop mesos-door "     \
                                         "first.", NULL, CLI_FILE}, \
                {'y', "yes", NULL, "Take an --address that this machine does not have, without asking.", NULL, 0}}, \
      .examples = {{"cluster readdress 10.1.0.1 10.1.0.2 10.1.0.3", "after a move to a new subnet"}, \

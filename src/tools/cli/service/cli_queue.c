@@ -597,8 +597,8 @@ const struct cli_command cli_queue_commands[] = {
      .help =
          "Each row has the place, the reason and the expected start of a job's first pending task. "
          "Jobs without a place come last: they are held, wait for others, or can never start.",
-     .flags = {{'u', "user", "NAME", "Show only this user's runs.", NULL, 0}, AT_SERVICE},
-     .examples = {{"queue list", "who is next"}, {"queue list -u ann", "why ann's runs wait"}},
+     .flags = {{'u', "user", "NAME", "Show only this user's jobs.", NULL, 0}, AT_SERVICE},
+     .examples = {{"queue list", "who is next"}, {"queue list -u ann", "why ann's jobs wait"}},
      .has_output = true,
      .run = run_list},
     {.name = "queue shares",
@@ -640,7 +640,7 @@ const struct cli_command cli_queue_commands[] = {
     {.name = "queue account",
      .summary = "Show or define a group of users with a weight.",
      .help = "An account's weight is divided among those of its users who have work. A defined "
-             "account refuses the runs of other users. Only admins change accounts.",
+             "account refuses the jobs of other users. Only admins change accounts.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {SETTING("weight", "N", "Its weight against other accounts and users. Default: 1."),
                SETTING("users", "NAMES", "All its users, separated by commas."),
@@ -685,7 +685,7 @@ const struct cli_command cli_queue_commands[] = {
     {.name = "queue reserve",
      .summary = "Reserve nodes for some users' jobs, for a time.",
      .help =
-         "Only runs that name the reservation start in it. Other runs start on its hosts only if "
+         "Only jobs that name the reservation start in it. Other jobs start on its hosts only if "
          "they end before it begins. It ends no task, and does not keep apps or other frameworks "
          "away. For an existing reservation, settings that you leave out stay.",
      .words = {ONE("NAME", CLI_TEXT)},

@@ -14,7 +14,7 @@ static const char *const reasons[][2] = {
     {"Resources", "waits for resources"},
     {"Priority", "waits for earlier runs"},
     {"NeverFits", "fits on no agents"},
-    {"NodeResting", "only a resting agent has room"},
+    {"NodeResting", "only a quarantined node has room"},
     {"UserLimit", "its user is at a limit"},
     {"Maintenance", "waits for the end of maintenance"},
     {"Reservation", "waits because of a reservation"},
