@@ -609,7 +609,8 @@ static void stakes_trust_only_what_a_drain_would(void **state)
 // People paste them at night.
 static void no_command_of_the_service_starts_or_ends_work(void **state)
 {
-    static const char *const harmless[] = {"",
+    static const char *const harmless[] = {"mesos app logs {0}",
+                                           "",
                                            "mesos app info {0}",
                                            "mesos app list",
                                            "mesos task list",

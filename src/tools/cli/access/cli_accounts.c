@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "base/shell_word.h"
+#include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/access/cli_login_token.h"
 #include "cli/access/cli_owner.h"
