@@ -214,7 +214,7 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     anns = deploy(secure, "ann", {"id": "/ann/own", "cmd": f"echo '{MARKUP}' > page.html; exec sleep 1000"})
     deploy(secure, "admin", {"id": "/shop/web", "user": "project:shop", "cmd": f"echo '{MARKUP}'; exec /bin/busybox httpd -f -p $PORT0",
                              "container": {"type": "MESOS", "docker": {"image": "plain"}}, "networks": [{"mode": "host"}],
-                             "ingress": [{"host": SIBLING}], "labels": {"MESOS_STACK": "shop"}})
+                             "ingress": [{"host": SIBLING}]})
     wait_for(lambda: all("url" in one for one in secure.service.get("/v2/ingress")["hosts"]), 60, lambda: secure.service.get("/v2/ingress"))
     link, origin = invite(secure, "carla", "--project=shop"), f"https://{HOST}:{ingress.https_port}"
 

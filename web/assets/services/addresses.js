@@ -38,7 +38,7 @@ function PublishedPort({ task, port }) {
 }
 
 /** @param {{apps: {ingressState?: Route[], tasks: Task[]}[], reload: () => void}} props */
-export function Addresses({ apps, reload }) {
+export function AppAddresses({ apps, reload }) {
   const routes = apps.flatMap((app) => app.ingressState ?? []);
   const running = apps.flatMap((app) => app.tasks).filter((task) => task.state === 'TASK_RUNNING');
   const ports = running.flatMap((task) => (task.published ?? []).map((port) => ({ task, port })));
@@ -55,8 +55,8 @@ export function Addresses({ apps, reload }) {
   </ul>`;
 }
 
-/** @param {{group: string, ids: string[]}} props `ids` are those of its services */
-export function StackAddresses({ group, ids }) {
+/** @param {{group: string, ids: string[]}} props `ids` are those of its apps with an address */
+export function GroupAddresses({ group, ids }) {
   const { data, reload } = useLive('/v2/apps', { id: group, embed: 'apps.tasks' }, { topics: [...ids, 'link'] });
-  return data && html`<${Addresses} apps=${data.apps.filter((/** @type {{id: string}} */ app) => ids.includes(app.id))} reload=${reload} />`;
+  return data && html`<${AppAddresses} apps=${data.apps.filter((/** @type {{id: string}} */ app) => ids.includes(app.id))} reload=${reload} />`;
 }

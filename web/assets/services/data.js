@@ -79,6 +79,7 @@ export const pathOf = (id) => `/v2/apps${id.split('/').map(encodeURIComponent).j
 const rowOf = (app) => ({
   id: app.id, user: app.user, instances: app.instances, running: app.tasksRunning, staged: app.tasksStaged, healthy: app.tasksHealthy,
   unhealthy: app.tasksUnhealthy, cpus: app.cpus, mem: app.mem, once: app.runOnceState?.state, isChanging: app.deployments.length > 0,
+  hasAddress: app.ingress?.length > 0 || app.container?.portMappings?.some((one) => one.publishedPort !== undefined),
   labels: Object.entries(app.labels ?? {}).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
 });
 

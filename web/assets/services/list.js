@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { useMay } from '../parts/ask.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
-import { StackAddresses } from './addresses.js';
+import { GroupAddresses } from './addresses.js';
 import { reload, store } from './data.js';
 import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, seconds, stateOf, stateText, trailOf, volumesOf } from './bits.js';
 import { OwnProjects } from './projects.js';
@@ -169,14 +169,14 @@ export default function List({ params, query }) {
   const trail = group === '/' ? [] : trailOf(group);
   if (!apps) return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${6} />`}`;
   const isNothing = apps.length === 0 && group === '/';
-  const services = apps.filter((app) => parentOf(app.id) === group && app.labels.includes(`MESOS_STACK=${nameOf(group)}`)).map((app) => app.id);
+  const served = apps.filter((app) => parentOf(app.id) === group && app.hasAddress).map((app) => app.id);
   return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail}>
       <div class="agent-actions beside">${mayChange && html`<a class="button primary" href=${href('/new', { group: group === '/' ? '' : group })}>${t('New app')}</a>`}
         <${GroupActions} group=${group} apps=${apps} /></div>
     <//>
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     ${group === '/' && html`<${OwnProjects} />`}
-    ${services.length > 0 && html`<${StackAddresses} key=${group} group=${group} ids=${services} />`}
+    ${group !== '/' && served.length > 0 && html`<${GroupAddresses} key=${group} group=${group} ids=${served} />`}
     <${Notes} deployments=${deployments} />
     <div id="apps">
       <${DataTable} label=${t('Apps')} rows=${rows} columns=${columns(group, isFlat)} sort="id" tall search=${!isNothing}

@@ -9,7 +9,7 @@ import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
-import { Addresses } from './addresses.js';
+import { AppAddresses } from './addresses.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
@@ -83,7 +83,7 @@ function App({ app, warnings, reload }) {
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
     : html`<span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span>`}</p>
-      <${Addresses} apps=${[app]} reload=${reload} />
+      <${AppAddresses} apps=${[app]} reload=${reload} />
       <${AppActions} app=${app} />
     <//>
     <${Warnings} of=${warnings} />
