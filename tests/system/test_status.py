@@ -91,7 +91,7 @@ def test_troubles_of_work_end_with_their_remedies(cluster, master, agent):
     assert [one["kind"] for one in status.last["troubles"]].count("app_down_crashes") == 1  # though master and service both have it
     assert status.last["troubles"][0]["subject"] == "/bad" and "exit status 4" in found["app_down_crashes"]["text"]
     assert "mem" not in found["app_down_crashes"]["remedy"]  # it has not run out of memory
-    assert "Run %d" % large in found["run_never_fits"]["text"] and "64 CPUs" in found["run_never_fits"]["text"]
+    assert "Job %d" % large in found["run_never_fits"]["text"] and "64 CPUs" in found["run_never_fits"]["text"]
     text = status.cli(["status", PATIENT], FAILED)
     assert "1 critical, " in text and all(found[kind]["remedy"] in text and found[kind]["command"] in text for kind in kinds)
     wait_for(lambda: all(found[kind]["subject"] in status.cli("state") for kind in kinds), what="the master's list")
