@@ -142,6 +142,12 @@ static int replace_masters(struct contents *c, const struct join_request *reques
     next.key = made.key;
     next.fingerprint = made.fingerprint;
     next.expires = made.expires;
+    // The tasks that still run keep their permits (masterd/access/permits.h).
+    const Meseta__Access__Authority *former = access_signer(c->access);
+    char hash[PKI_FINGERPRINT_SIZE];
+    pki_hash_secret(former->key, hash);
+    AUTO_FREE char *permit_key = mem_strdup(former->permit_key != NULL ? former->permit_key : hash);
+    next.permit_key = permit_key;
     r = access_replace_masters(c->access, &self, roster_message(c->roster), &next, now, err);
     pki_authority_free(&made);
     return r;
