@@ -381,6 +381,15 @@ void master_overlay_take(struct agent *a, const Meseta__Overlay__Announcement *a
     map_free(&due);
 }
 
+const char *master_overlay_find_any_task(const struct master_overlay *overlay)
+{
+    size_t position = 0;
+    const struct map_entry *entry =
+        overlay != NULL ? map_next(&overlay->addresses, &position) : NULL;
+    const struct overlay_node *node = entry != NULL ? entry->value : NULL;
+    return node != NULL ? node->info->endpoints[0]->task_id : NULL;
+}
+
 void master_overlay_free(struct master_overlay *overlay)
 {
     if (overlay == NULL)

@@ -21,4 +21,6 @@ struct master_overlay;
 void master_overlay_add_permit(const struct framework *f, const struct agent *a,
                                Mesos__V1__TaskInfo *task);
 void master_overlay_take(struct agent *a, const Meseta__Overlay__Announcement *announcement);
+// Returns the id of any task that has an endpoint, or NULL. `overlay` may be NULL.
+const char *master_overlay_find_any_task(const struct master_overlay *overlay);
 void master_overlay_free(struct master_overlay *overlay); // after the timers; NULL is fine

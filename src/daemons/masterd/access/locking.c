@@ -6,6 +6,7 @@
 #include "api/locking.h"
 
 #include "base/base64.h"
+#include "master/overlay.h"
 #include "masterd/access/shell.h"
 #include "masterd/move/move.h"
 #include "model/framework.h"
@@ -85,6 +86,18 @@ static void check_launches(const struct master *m, struct buf *out)
     }
 }
 
+// An open cluster has no key with which it could sign their permits.
+static void check_private_networks(const struct master *m, struct buf *out)
+{
+    const char *task_id = master_overlay_find_any_task(m->overlay);
+    if (task_id != NULL)
+        buf_printf(out,
+                   "The lock would kill the tasks of the ingress and of private networks, such as "
+                   "'%s'. Let such jobs finish, and stop such apps until after the lock: "
+                   "`mesos app scale APP 0`\n",
+                   task_id);
+}
+
 static void put_obstacles(void *ctx, struct buf *out)
 {
     const struct master_server *server = ctx;
@@ -97,6 +110,7 @@ static void put_obstacles(void *ctx, struct buf *out)
     check_masters(server, out);
     check_services(server->core, out);
     check_launches(server->core, out);
+    check_private_networks(server->core, out);
 }
 
 // The role of a static reservation that the principal may not provide, or NULL.
