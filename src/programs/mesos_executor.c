@@ -194,6 +194,8 @@ static void on_task_exit(void *ctx, pid_t pid, int status)
     e->one.phase = TASK_SWEEPS;
     task_checks_stop(e->one.checks);
     oci_task_end_checks(&e->oci);
+    if (e->oci.pid > 0 && !e->one.task->container->oci->as_owner)
+        e->kill_deadline = 0; // Only the program got the stop signal, so nothing else is ending.
     env_timer_cancel(e->one.env, &e->kill_timer);
     env_timer_cancel(e->one.env, &e->release_timer);
     env_timer_cancel(e->one.env, &e->one.completion_timer);
