@@ -220,8 +220,7 @@ def test_logs_and_shells(day, agent):
     reader, writer = os.pipe()  # input that never ends holds up no command
     with open(reader, "rb") as unread, open(writer, "wb"):
         subprocess.run(cli.command("app exec shop/web true"), env=cli.environment, stdin=unread, timeout=60, check=True)
-    assert cli.terminal("app exec -T shop/web sh").wait("give -it").wait_end() == 0
-    assert cli.terminal("app exec shop/web sh").wait("one of 2").keys("tty; exit 5\n").wait("/dev/pts/").wait_end() == 5
+    assert cli.terminal("app exec shop/web sh").wait("give -it").wait_end() == 0
     cli.fails("app exec -u root shop/web true", NOT_RUN, "runtime oci")
     assert "would replace its 2 instances with 2 new" in day.deploy(WEB.replace("1.10", "2"), "--dry-run")
     assert "and stop its 2 instances" in day.deploy(WEB.replace("1.10", "2").replace("instances: 2", "instances: 0"), "--dry-run")

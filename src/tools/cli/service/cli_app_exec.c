@@ -10,6 +10,7 @@
 #include "cli/cli_commands.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
+#include "cli/stack/cli_stack.h"
 
 enum { RANK_BEST = 3 };
 
@@ -67,7 +68,7 @@ static bool has_input(void)
     return fstat(STDIN_FILENO, &status) == 0 && !S_ISCHR(status.st_mode);
 }
 
-// As with `docker compose exec`, a command that is typed at a terminal gets that terminal.
+// As with `docker compose exec`, a command in a stack's service then gets that terminal.
 static bool is_at_terminal(const struct cli *cli)
 {
     return tcgetpgrp(STDIN_FILENO) == getpgrp() && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
@@ -141,7 +142,7 @@ int cli_app_exec(struct cli *cli, struct error *err)
     int r = cli_app_read_command(cli, &exec, &view, err);
     if (r != 0)
         return r;
-    if (is_at_terminal(cli))
+    if (cli_stack_has_app(view.shown) && is_at_terminal(cli))
         exec.is_interactive = exec.is_terminal = true;
     const struct app_task *task = NULL;
     r = choose(cli, &view, &places, &task, &place, err);

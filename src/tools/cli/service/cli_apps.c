@@ -527,7 +527,7 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app exec",
      .summary = "Run a command or a shell in an instance of an app.",
      .help =
-         "At a terminal, -it is the default. "
+         "For a stack's service, -it is the default at a terminal. "
          "Without COMMAND, you get the shell sh. The command takes an instance with the newest "
          "definition, and a healthy one if it can. If the master does not show that instance, "
          "the command takes another and says so. That one may be older. Put flags before APP. The "
@@ -542,7 +542,8 @@ const struct cli_command cli_app_commands[] = {
                OF_INSTANCE,
                OF_CONTAINER},
      .examples = {{"app exec shop/web", "a shell"},
-                  {"app exec -u postgres shop/db psql", "a program that prompts, as another user"},
+                  {"app exec -it -u postgres shop/db psql",
+                   "a program that prompts, as another user"},
                   {"app exec --instance=3f2a91c0 shop/web env", "one command, in one instance"}},
      .passes_rest = true,
      .has_output = true,
