@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import cli
 import harness
 import imaged
 import netns
@@ -28,9 +29,11 @@ services:
   web:
     image: shop
     scale: 0
+    stop_grace_period: 1h  # more than a member's job may have
     environment: {MODE: live}
     secrets: [key]
     volumes: [data:/data]
+  worker: {image: shop, init: true, stop_grace_period: 10m, command: [sh, -c, "sleep 1000 & wait"]}
 volumes: {data: {x-size: 10M}}
 secrets: {key: {file: ./key}}
 """
@@ -79,6 +82,11 @@ def test_dockers_flags(lab, command):
     assert "another user's" in app(lab, command + " -u root /ann/shop/db", "true", who="bob").stderr
 
 
+def test_a_service_gets_the_terminal(lab):
+    command = lab.command("ann", "mesos", "app", "exec", "shop/db", "sh", "-c", "test -t 0 && exit 5")
+    assert cli.Terminal(command["args"], command["env"]).wait_end(60) == 5
+
+
 def test_a_user_is_among_the_owners_ids(lab):
     inside, outside = app(lab, "exec -u root shop/db", "cat /proc/self/uid_map").stdout.split()[:2]
     assert (int(inside), int(outside)) == (0, pathlib.Path(lab.home("ann")).stat().st_uid)
@@ -108,3 +116,8 @@ def test_a_signal_cancels_the_job(lab):
         process.send_signal(signal.SIGINT)
     assert process.returncode == 130
     wait_until_no_job_is_left(lab)
+
+
+def test_a_stop_with_an_init_waits_for_no_orphan(lab):
+    lab.mesos("ann", "app", "scale", "shop/worker", "0")
+    harness.wait_for(lambda: not lab.service.tasks("ann/shop/worker"), 60, "the worker's end")

@@ -110,8 +110,7 @@ static int submit(struct cli *cli, const struct json_tree *app, const struct cli
     set_text(cli, body, "name", json_tree_text(app, "id"));
     json_tree_set(body, "requeue", json_tree_new_bool(cli->arena, false));
     JSON_TREE_FOREACH (app, field)
-        if (words_have("user env secrets networks container disk gpus taskKillGracePeriodSeconds",
-                       field->key))
+        if (words_have("user env secrets networks container disk gpus", field->key))
             json_tree_set(run, field->key, json_tree_copy(cli->arena, field));
         else if (strcmp(field->key, "fetch") == 0)
             json_tree_set(run, "artifacts", json_tree_copy(cli->arena, field));
