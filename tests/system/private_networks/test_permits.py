@@ -5,13 +5,13 @@ import pytest
 
 import imaged
 import netns
-from backup.test_cluster_backup import Target, lose
-from harness import wait_for
+from harness import find_port, wait_for
 from lib import new_cluster
 from lib.oci_tasks import OWNER, save_images
 from lib.private_networks import NEEDS, SERVE, is_possible
+from lib.restore import Target, lose
 from marathon_service import Marathon
-from test_locking import Operator
+from secure import Machine
 
 pytestmark = pytest.mark.skipif(not is_possible(), reason=NEEDS)
 
@@ -59,10 +59,21 @@ def test_a_permit_outlasts_restarts_and_a_restore(hub, cluster, secure):
 
 def test_a_task_without_a_permit_blocks_the_lock(hub, cluster, secure):
     master = cluster.start_master(registry="replicated_log")
-    operator = Operator(secure)
-    operator.enter("m1", master)
+    m1 = Machine(secure, "m1")
+    secure.machines.append(m1)
+    secure.mesos("admin", "cluster", "init", "--in-place", "--no-start", "--name=m1", "--address=127.0.0.1",
+                 f"--port={master.flags['port']}", f"--locksmith-port={find_port()}")
+    m1.start_door()
+    master.stop()
+    master.flags["membership"] = m1.folder
+    master.restart()
+
+    def list_obstacles():
+        return secure.run("admin", "mesos", "cluster", "lock", "--check", "-o", "json").stdout
+
     imaged.start_agent(cluster, master, save_images(cluster.path("images"), plain={}), ip=IP, node_features="bridge")
     service = Marathon(cluster, master).start()
-    operator.wait_obstacle(f"private networks, such as '{deploy(service, 'db')}'")
+    db = deploy(service, "db")
+    wait_for(lambda: f"private networks, such as '{db}'" in list_obstacles(), 60, list_obstacles)
     service.change("PUT", "/v2/apps/db?force=true", {"instances": 0}, 200)
-    wait_for(lambda: "private networks" not in operator.fail("cluster", "lock", "--check"), 60, "the end of the obstacle")
+    wait_for(lambda: "private networks" not in list_obstacles(), 60, list_obstacles)
