@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "container/network/cni_config.h"
 #include "container/network/cni_result.h"
+#include "container/network/firewall.h"
 #include "wire/json.h"
 #include "wire/wire.h"
 
@@ -73,8 +74,18 @@ static void check_result(const char *text, size_t size)
     CHECK(wire_is_equal(&info.base, &same.base));
 }
 
+// No text from a plugin gets into a rule of the firewall.
+static void check_address(const char *text, size_t size)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_BUF struct buf bridge = BUF_INIT;
+    firewall_put_bridge_address(arena_strndup(arena, text, size), &bridge);
+    CHECK(bridge.size > 0 && strspn(bridge.data, "0123456789.") == bridge.size);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    check_address((const char *)data, size);
     check_config((const char *)data, size);
     check_result((const char *)data, size);
     return 0;

@@ -1,13 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Any text as the query of a deletion, and as the id of an inherited task. A request that is
-// refused, or that asks for a preview, deletes nothing.
+// Any text as the query of a deletion, as the id of an inherited task, and as a balancer's report.
+// A request that is refused, or that asks for a preview, deletes nothing.
 
 #include "base/arena.h"
+#include "marathon/ingress/parts.h"
 #include "marathon/runs/run.h"
 #include "service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+// After any report, the host's state is JSON, and what was stored loads.
+static void check_report(struct arena *arena, const char *text)
+{
+    static const char app[] = "{\"id\":\"/a\",\"cmd\":\"x\",\"ingress\":[{\"host\":\"a.test\"}]}";
+    AUTO_BUF struct buf shown = BUF_INIT;
+    struct json_writer w;
+    struct json_tree *json;
+    if (json_tree_read(arena, text, strlen(text), &json, NULL) < 0)
+        return;
+    struct map stored = MAP_INIT;
+    struct marathon *core = start(&stored);
+    CHECK(ask(core, "POST", "/v2/apps", app, strlen(app), NULL) == 201);
+    const struct host *host = map_get(&core->ingress->hosts, "a.test");
+    balancers_take_report(core, "task", "n1", json);
+    const struct host *due = orders_find_next(core);
+    CHECK(host != NULL && (due == NULL || due == host));
+    json_begin(&w, &shown);
+    status_show_host(core, host, &w);
+    CHECK(json_tree_read(arena, shown.data, shown.size, &json, NULL) == 0);
+    marathon_step(core, now);
+    marathon_free(core);
+    stop(start(&stored), &stored);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -32,5 +57,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(!run_has_launched(core, task_id));
     runs_skip_numbers(core, task_id);
     stop(core, &stored);
+    check_report(arena, text);
     return 0;
 }

@@ -44,12 +44,12 @@ void balancers_prune(struct marathon *m)
     }
 }
 
-static struct balancer *take_report(struct marathon *m, const char *task_id,
-                                    const struct instance *i, const struct json_tree *report)
+struct balancer *balancers_take_report(struct marathon *m, const char *task_id, const char *node,
+                                       const struct json_tree *report)
 {
     struct arena *arena = arena_new(0, 0);
     struct balancer *b = arena_zalloc(arena, sizeof(*b));
-    *b = (struct balancer){.node = arena_strdup(arena, instance_node_name(i)),
+    *b = (struct balancer){.node = arena_strdup(arena, node),
                            .heard_at = m->now.mono,
                            .arena = arena,
                            .ordering = arena_strdup(arena, json_tree_text(report, "ordering")),
@@ -139,7 +139,8 @@ void ingress_exchange(struct marathon *m, const char *task_id, const char *prefi
     m->now = now;
     balancers_prune(m);
     const struct instance *i = find_instance(m, task_id);
-    struct balancer *b = i != NULL ? take_report(m, task_id, i, report) : NULL;
+    struct balancer *b =
+        i != NULL ? balancers_take_report(m, task_id, instance_node_name(i), report) : NULL;
     answer_open(answer, 200, &w);
     endpoints_put_labelled(m, prefix, &w);
     DOC_OPEN_ARRAY(&w, "hosts");

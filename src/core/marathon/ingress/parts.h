@@ -75,6 +75,8 @@ struct host_route {
 struct host_route *host_list_routes(const struct host *host, struct arena *arena);
 
 // ---- balancers.c ----
+struct balancer *balancers_take_report(struct marathon *m, const char *task_id, const char *node,
+                                       const struct json_tree *report);
 void balancers_prune(struct marathon *m); // forgets those that have ended or fallen silent
 void balancers_free(struct marathon *m);
 

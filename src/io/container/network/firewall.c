@@ -97,8 +97,7 @@ int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct
 
 // ---- inside a container's namespace ----
 
-// Connections to the node's 127.0.0.1 come from the bridge, which has its subnet's first address.
-static void put_bridge_as_source(const char *address, struct buf *out)
+void firewall_put_bridge_address(const char *address, struct buf *out)
 {
     char text[INET_ADDRSTRLEN];
     struct in_addr ip = {0};
@@ -107,7 +106,7 @@ static void put_bridge_as_source(const char *address, struct buf *out)
     text_format(text, sizeof(text), "%.*s", size, address);
     if (inet_pton(AF_INET, text, &ip) == 1 && prefix > 0 && prefix < 32)
         ip.s_addr = htonl((ntohl(ip.s_addr) & UINT32_MAX << (32 - prefix)) + 1);
-    buf_printf(out, " -s %s", inet_ntop(AF_INET, &ip, text, sizeof(text)));
+    buf_puts(out, inet_ntop(AF_INET, &ip, text, sizeof(text)));
 }
 
 static int put_closing_rules(const char *interface, const char *address,
@@ -122,8 +121,10 @@ static int put_closing_rules(const char *interface, const char *address,
         if (protocol[strspn(protocol, "abcdefghijklmnopqrstuvwxyz")] != '\0')
             return error_set(err, -EINVAL, "'%.20s' is no protocol", protocol);
         buf_printf(out, "INPUT -i %s -p %s --dport %u", interface, protocol, one->container_port);
-        if (published_is_local(info, one->host_port))
-            put_bridge_as_source(address, out);
+        if (published_is_local(info, one->host_port)) {
+            buf_puts(out, " -s "); // connections to the node's 127.0.0.1 come from the bridge
+            firewall_put_bridge_address(address, out);
+        }
         buf_puts(out, " -j ACCEPT\n");
     }
     buf_printf(out, "INPUT -i %s -p tcp -j REJECT --reject-with tcp-reset\n", interface);

@@ -22,6 +22,9 @@ void firewall_put_rules(const Meseta__NetworkOrder *order, const char *address, 
 int firewall_add(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
 int firewall_delete(const Meseta__NetworkOrder *order, const char *rules, struct error *err);
 
+// Appends the first address of the subnet of `address`, such as 10.0.0.1 for "10.0.0.7/22".
+void firewall_put_bridge_address(const char *address, struct buf *out);
+
 // Admits on `interface` of the namespace `ns` only replies, and connections to the ports that
 // `info` maps. `address` is the interface's, with its prefix length. It blocks.
 int firewall_close(const Meseta__NetworkOrder *order, const char *ns, const char *interface,
