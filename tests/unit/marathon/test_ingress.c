@@ -113,6 +113,9 @@ static void test_an_admin_gives_a_used_name_to_another_owner(void **state)
     as(&w, "bob", "PUT", "/v2/ingress/shop.test/owner/bob", "", 403, "");
     as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/project:typo", "", 422, "no project");
     as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/(dashboard)", "", 422, "a user");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/www", "", 422, "mesos user list");
+    put(&w, "zoe", "site", "'user':'www','instances':0", 201, "");
+    as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/www", "", 204, "");
     as(&w, "zoe", "PUT", "/v2/ingress/shop_test/owner/bob", "", 422, "DNS name");
     as(&w, "zoe", "PUT", "/v2/ingress/shop.test/owner/bob", "", 204, "");
     world_store(&w);

@@ -2,6 +2,8 @@
 //
 // /v2/ingress: lists the host names, frees or gives a name, and asks for a new certificate.
 
+#include "auth/roster.h"
+#include "marathon/definition/maker.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/state/asker.h"
 #include "model/id_range.h"
@@ -50,6 +52,16 @@ static void free_name(struct rest_call *c, struct host *host)
     c->answer->status = 204;
 }
 
+// An admin's apps may run as a user who has no account.
+static bool is_known_user(const struct marathon *m, const char *user)
+{
+    MAP_FOREACH (m->ingress->apps, entry)
+        if (text_is_equal(definition_user(((struct app *)entry->value)->current.definition), user))
+            return true;
+    return m->options.roster == NULL || roster_is_members_owner(m->options.roster, user) ||
+           text_is_equal(m->options.user, user);
+}
+
 // The former owner's apps keep running, without that route.
 static void give_name(struct rest_call *c, const char *name, const char *owner)
 {
@@ -65,6 +77,11 @@ static void give_name(struct rest_call *c, const char *name, const char *owner)
     } else if (host != NULL && host_is_dashboard(host)) {
         marathon_answer_error(
             c->answer, 409, "'%s' belongs to the dashboard. Run `mesos ingress free` first", name);
+    } else if (!is_known_user(c->marathon, owner)) {
+        marathon_answer_error(c->answer, 422,
+                              "'%s' is no member or admin, and has no app. `mesos user list` shows "
+                              "the users. For a project, give --project",
+                              owner);
     } else if (asker_check_project(c, owner)) {
         host_give(c->marathon, name, owner);
         c->answer->status = 204;
