@@ -110,6 +110,17 @@ def test_run_with_input(lab):
     wait_until_no_job_is_left(lab)
 
 
+def test_a_pipeline_gets_binary_output_unchanged(lab):
+    lab.mesos("admin", "project", "create", "team", "ann")
+    token = lab.mesos("admin", "logins", "add", "ci", "--project=team", "-q").strip()
+    lab.wait_for_roster()
+    lab.mesos("ann", "app", "deploy", "--project=team", "-p", "tools", "-", stdin="services: {db: {image: shop, scale: 0}}")
+    command = lab.command("bob", "mesos", "app", "run", "tools/db", "sh", "-c", r"busybox seq 20000; printf '\377\0\200'",
+                          environment={"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""})
+    done = subprocess.run(**{**command, "text": False}, capture_output=True, timeout=120, check=True)
+    assert done.stdout.split() == [b"%d" % n for n in range(1, 20001)] + [b"\377\0\200"]
+
+
 def test_a_signal_cancels_the_job(lab):
     with lab.popen("ann", "mesos", "app", "run", "shop/db", "sh", "-c", "echo up; exec sleep 1000", stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == "up\n"

@@ -85,6 +85,6 @@ int cli_agent_check(const struct cli *cli, const struct cli_answer *answer, stru
         return error_set(err, CLI_ERROR_DENIED,
                          "Nodes do not accept $" CLI_TOKEN_VARIABLE
                          ", so `exec` and file transfers need a person's account. A pipeline can "
-                         "run a command as a one-time step of its stack, or by `mesos job submit`");
+                         "use `mesos app run` without -i and -t");
     return cli_http_check(answer, "The agent", CLI_AGENT_LOGIN, err);
 }

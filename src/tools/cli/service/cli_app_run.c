@@ -5,6 +5,7 @@
 // The command is the job's program, and its output is read from the sandbox. But a job has no
 // input. So with -i or -t the job only keeps the container up, and the command is a session in it.
 
+#include <errno.h>
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,6 +27,7 @@
 #define MEM_MB_MIN 512.0
 // It exits once it is alone in the container, so a client that was killed leaves no job behind.
 #define IDLE_SCRIPT "sleep 60; while kill -0 -1; do sleep 5; done"
+#define REPLACEMENT_CHARACTER "\xef\xbf\xbd"
 
 enum { SIGNAL_BASE = 128 };
 
@@ -141,6 +143,7 @@ struct one_off {
     struct cli_log logs[2]; // stdout, stderr
     struct cli_lines lines[2];
     bool has_ended;
+    bool is_binary; // the rest of stdout is downloaded at the end
 };
 
 static volatile sig_atomic_t interruption; // the signal's number
@@ -150,17 +153,59 @@ static void on_signal(int number)
     interruption = number;
 }
 
-static int print_new_output(struct cli *cli, struct cli_log *log, struct cli_lines *lines,
-                            struct error *err)
+struct download {
+    struct cli_log *log;
+    uint64_t received;
+};
+
+static int on_download(void *ctx, const void *data, size_t size)
 {
+    struct download *download = ctx;
+    download->received += size;
+    if (download->received > download->log->at) {
+        size_t unprinted = (size_t)(download->received - download->log->at);
+        cli_write((const char *)data + size - unprinted, unprinted);
+        download->log->at = download->received;
+    }
+    return interruption != 0 ? -EINTR : 0;
+}
+
+static int download_rest(struct cli_log *log, struct error *err)
+{
+    struct cli_sandbox sandbox = *log->sandbox;
+    struct cli_answer answer;
+    sandbox.timeout_ms = 0;
+    return cli_sandbox_get(&sandbox, "download", log->file, "", on_download,
+                           &(struct download){.log = log}, &answer, err);
+}
+
+// Through the master, pieces arrive as text. Only a download keeps bytes that are not UTF-8.
+static bool may_be_altered(const struct cli_log *log, const struct buf *piece)
+{
+    return log->sandbox->is_by_master && piece->size > 0 &&
+           memmem(piece->data, piece->size, REPLACEMENT_CHARACTER, strlen(REPLACEMENT_CHARACTER)) !=
+               NULL;
+}
+
+static int print_new_output(struct cli *cli, struct one_off *job, size_t index, struct error *err)
+{
+    struct cli_log *log = &job->logs[index];
+    bool is_exact = !log->hides_notes && cli->output != CLI_JSON;
+    if (is_exact && job->is_binary)
+        return 0;
     for (uint64_t end = UINT64_MAX; log->at < end && interruption == 0; end = MIN(end, log->size)) {
         AUTO_BUF struct buf piece = BUF_INIT;
         uint64_t before = log->at;
         int r = cli_log_read(log, &piece, err);
         if (r != 0 || log->at == before)
             return r;
+        if (is_exact && may_be_altered(log, &piece)) {
+            job->is_binary = true;
+            log->at = before;
+            return 0;
+        }
         if (!log->hides_notes || cli->output == CLI_JSON)
-            cli_lines_print(cli, lines, piece.data, piece.size);
+            cli_lines_print(cli, &job->lines[index], piece.data, piece.size);
         else if (piece.size > 0)
             fwrite(piece.data, 1, piece.size, stderr);
         cli_flush();
@@ -188,9 +233,9 @@ static int visit_task(struct cli *cli, struct one_off *job, const struct json_tr
     sandbox->path = place.path;
     for (size_t i = 0; r == 0 && i < ARRAY_COUNT(job->logs); i++) {
         job->logs[i].sandbox = sandbox;
-        r = print_new_output(cli, &job->logs[i], &job->lines[i], err);
+        r = print_new_output(cli, job, i, err);
     }
-    return r;
+    return r == 0 && job->is_binary && job->has_ended ? download_rest(&job->logs[0], err) : r;
 }
 
 // At the end, returns the command's exit status.
