@@ -3,6 +3,7 @@
 #include "cli/cli_drain.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -10,11 +11,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "base/words.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
 
 #define WAY_OUT "--now ends all tasks at once"
 #define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long
+#define LOOKUPS_NS (20 * NS_PER_S)  // for all host names of the ingress
 
 // ---- which frameworks are services ----
 
@@ -198,6 +201,60 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
     return r;
 }
 
+// ---- the ingress' host names ----
+
+// Adds the host's IPv4 addresses to the keys of `ips`.
+static void resolve(const char *host, struct map *ips)
+{
+    char ip[NI_MAXHOST];
+    struct addrinfo *all;
+    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_family = AF_INET}, &all) != 0)
+        return;
+    for (const struct addrinfo *one = all; one != NULL; one = one->ai_next)
+        if (getnameinfo(one->ai_addr, one->ai_addrlen, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) ==
+            0)
+            map_put(ips, ip, ips);
+    freeaddrinfo(all);
+}
+
+static bool resolves_only_to(const char *host, const struct map *nodes)
+{
+    struct map ips = MAP_INIT;
+    resolve(host, &ips);
+    bool is_within = ips.count > 0;
+    MAP_FOREACH (&ips, entry)
+        is_within = is_within && map_has(nodes, entry->key);
+    map_free(&ips);
+    return is_within;
+}
+
+// A balancer can move, but a DNS record does not follow it. Returns NULL if no such name is found.
+static const char *find_bound_host(struct cli *cli, const struct cli_drain *drain)
+{
+    struct json_tree *json;
+    struct error ignored;
+    if (cli_app_ask(cli, "GET", "/v2/ingress", NULL, &json, &ignored) != 0 ||
+        json_tree_get(json, "hosts")->count == 0)
+        return NULL;
+    struct map nodes = MAP_INIT;
+    for (size_t at = 0; at < drain->count; at++) {
+        Mesos__V1__Master__Response__GetAgents__Agent *agent;
+        struct address address;
+        if (cli_agent_of(cli, drain->agents[at], &agent, &ignored) == 0 &&
+            agent->drain_info == NULL && cli_agent_address(agent, &address, &ignored) == 0)
+            resolve(address.host, &nodes);
+    }
+    const char *found = NULL;
+    int64_t deadline = read_clock() + LOOKUPS_NS;
+    JSON_TREE_FOREACH (json_tree_get(json, "hosts"), host)
+        if (found == NULL && read_clock() < deadline &&
+            words_have("ready pending", json_tree_text(host, "state")) &&
+            resolves_only_to(json_tree_text(host, "host"), &nodes))
+            found = json_tree_text(host, "host");
+    map_free(&nodes);
+    return found;
+}
+
 // ---- the whole ----
 
 // The service could not be asked, with the error `code`. That matters only if it has tasks there.
@@ -235,6 +292,15 @@ static int move(struct cli *cli, struct cli_drain *drain, struct waiting *w, str
 {
     const Mesos__V1__FrameworkInfo *other;
     bool is_over = false;
+    bool accepts_downtime = drain->abandons_volumes || cli_has_flag(cli, "allow-downtime");
+    const char *host = accepts_downtime ? NULL : find_bound_host(cli, drain);
+    if (host != NULL)
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "Not drained, since %s resolves to no other node, so its site would be "
+            "down; --allow-downtime accepts that. First point the name at another node "
+            "of the ingress",
+            cli_clean(cli->arena, host));
     int r = look(cli, w, &is_over, err);
     drain->is_begun = w->framework_id != NULL;
     if (r != 0 && !drain->is_begun)
