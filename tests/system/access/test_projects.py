@@ -72,6 +72,7 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("admin", "user remove ann")
     assert "hello" in mesos("bob", "app logs /shop/web")
     assert mesos("bob", "job logs 1") == "0\n"
+    assert "Submitter: ann" in " ".join(mesos("bob", "job info 1").split())
     mesos("bob", "job fetch 1")
     assert list(pathlib.Path(secure.home("bob")).rglob("result"))
     mesos("bob", "volume export shop.data out.tar --live")

@@ -126,6 +126,19 @@ static void test_a_guests_image_gets_the_runtime_oci(void **state)
     close_cluster(&w);
 }
 
+static void test_a_pending_job_stops_with_its_submitters_access(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
+    set_project(&w, "'accounts':['bob']");
+    world_pass(&w, 5);
+    as(&w, "bob", "GET", "/v1/runs/1?embed=elements", "", 200, "InvalidAccount");
+    assert_int_equal(w.task_count, 0);
+    assert_false(app_is_barred(app_find(w.core, "/site/web")));
+    close_cluster(&w);
+}
+
 static void test_nothing_starts_for_a_removed_guest(void **state)
 {
     struct world w;
@@ -148,6 +161,7 @@ int main(void)
         cmocka_unit_test(test_only_a_projects_namespace_is_reserved),
         cmocka_unit_test(test_personal_groups_keep_a_users_namespace),
         cmocka_unit_test(test_a_guests_image_gets_the_runtime_oci),
+        cmocka_unit_test(test_a_pending_job_stops_with_its_submitters_access),
         cmocka_unit_test(test_nothing_starts_for_a_removed_guest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -72,6 +72,7 @@ void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***
         return;
     if (doc_filled(*user) == NULL)
         *user = arena_strdup(c->arena, c->request->user);
+    // The apps and cron jobs of a project outlast the person who has defined them.
     bool is_shared = owner_is_project(*user) && !user_is_guest(*user);
     maker_set(c->arena, labels, label_count, is_shared ? NULL : c->request->login);
 }

@@ -123,11 +123,7 @@ void asker_trim(struct rest_call *c, const char *user, size_t start)
 bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
 {
     struct standing standing = roster_find_standing(m->options.roster, principal);
-    if (owner_is_project(user) && !user_is_guest(user)) // its work outlasts its people
-        return false;
     if (standing.user == NULL) // a machine, or a login of a file
         return false;
-    if (standing.rank == RANK_MEMBER) // a named login can get another user
-        return !text_is_equal(standing.user, user);
-    return standing.rank != RANK_ADMIN;
+    return !standing_acts_for(standing, user);
 }

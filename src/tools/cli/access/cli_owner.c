@@ -55,8 +55,9 @@ int cli_owner(struct cli *cli, const char **ret_owner, struct error *err)
 void cli_project_warn_of_secrets(const char *project, const char *account)
 {
     fprintf(stderr,
-            "Warning: %s could read the variables and secrets of the project %s. Replace its "
-            "passwords and tokens.\n",
+            "Warning: %s could read the variables and secrets of the project %s. Its apps, "
+            "cron jobs and running jobs go on, so check `mesos app list` and `mesos job list`. "
+            "Then replace its passwords and tokens.\n",
             account, project);
 }
 

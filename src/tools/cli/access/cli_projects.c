@@ -210,7 +210,8 @@ const struct cli_command cli_project_commands[] = {
      .run = run_add},
     {.name = "project remove",
      .summary = "Remove users or service accounts from a project.",
-     .help = "Their open sessions are closed, and the project's work keeps running. A service "
+     .help = "Their open sessions are closed, and their pending jobs do not start. The project's "
+             "other work keeps running. A service "
              "account that was created with --project is revoked.",
      .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, false)},
      .examples = {{"project remove shop bob", "bob leaves the team"}},

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_app.h"
+#include "model/project.h"
 
 enum { MEASURED_MAX = 1000 }; // tasks, as at the service
 
@@ -342,6 +343,8 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
     cli_fieldf(cli, "Run", "%s (%s)", cli_run_text(cli, run, "number"),
                cli_run_text(cli, run, "name"));
     cli_field(cli, "User", cli_run_text(cli, run, "user"));
+    if (owner_is_project(json_tree_text(run, "user")))
+        cli_field(cli, "Submitter", cli_run_text(cli, run, "owner"));
     put_command(cli, run);
     cli_field(cli, "Directory", cli_run_text(cli, run, "workDir"));
     cli_fieldf(cli, "Each task", "%s cpus, %s",
