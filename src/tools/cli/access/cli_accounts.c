@@ -239,9 +239,11 @@ static int print_token(struct cli *cli, struct json_tree *account, struct error 
     else if (cli->ids_only)
         cli_print("%s\n", json_tree_text(account, "token"));
     else
-        cli_print(CLI_TOKEN_VARIABLE "=%s\n\nKeep this variable secret. It is not shown again, and "
-                                     "replaces any earlier token.\n",
-                  json_tree_text(account, "token"));
+        cli_print(CLI_TOKEN_VARIABLE "=%s\n", json_tree_text(account, "token"));
+    cli_flush();
+    if (cli->output != CLI_JSON && !cli->ids_only)
+        fputs("Keep this variable secret. It is not shown again, and replaces any earlier token.\n",
+              stderr);
     return 0;
 }
 
