@@ -164,7 +164,6 @@ static const char *find_flag_hint(const char *command, const char *flag)
         {"mesos app logs", "--since --until -t --timestamps",
          "lines are stored without their times, so use --tail"},
         {"mesos app exec", "--index", "--instance chooses an instance"},
-        {"mesos app run", "--entrypoint", "with -i, the command runs without the entry point"},
         {"mesos app run", "-d --detach -v --volume", "use `mesos job submit --image`"},
         {"mesos app deploy", "-d --detach", "without --wait, it returns at once"},
         {"mesos app deploy", "--build", "run `docker compose build --push` first"},

@@ -104,6 +104,10 @@ def test_run_needs_no_instance(lab):
     assert done.stderr.endswith("wrong\n")
 
 
+def test_another_entry_point(lab):
+    assert lab.mesos("ann", "app", "run", "--entrypoint", "sh", "shop/web", "-c", "echo ${ENTERED:-no}") == "no\n"
+
+
 def test_run_with_input(lab):
     done = app(lab, "run -i shop/web", "cat - /run/secrets/key; exit 4", stdin="typed\n")
     assert (done.returncode, done.stdout) == (4, "typed\nhush\n"), done.stderr
@@ -112,7 +116,7 @@ def test_run_with_input(lab):
 
 def test_a_pipeline_gets_binary_output_unchanged(lab):
     lab.mesos("admin", "project", "create", "team", "ann")
-    token = lab.mesos("admin", "logins", "add", "ci", "--project=team", "-q").strip()
+    token = lab.mesos("admin", "logins", "add", "ci", "--project=team").strip().removeprefix("MESOS_TOKEN=")
     lab.wait_for_roster()
     lab.mesos("ann", "app", "deploy", "--project=team", "-p", "tools", "-", stdin="services: {db: {image: shop, scale: 0}}")
     command = lab.command("bob", "mesos", "app", "run", "tools/db", "sh", "-c", r"busybox seq 20000; printf '\377\0\200'",

@@ -96,7 +96,7 @@ static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct
         return error_set(err, CLI_ERROR_USAGE, "--workdir must be an absolute path");
     if (exec.words[0] != NULL && strcmp(exec.words[0], "--") == 0)
         exec.words++;
-    else if (exec.words[0] != NULL && exec.words[0][0] == '-')
+    else if (exec.words[0] != NULL && exec.words[0][0] == '-' && !cli_has_flag(cli, "entrypoint"))
         return error_set(err, CLI_ERROR_USAGE, "Put flags such as '%s' before the app's name",
                          exec.words[0]);
     if (exec.words[0] == NULL) {

@@ -86,6 +86,8 @@ static void fit_container(struct cli *cli, const struct json_tree *app, const st
     set_text(cli, container, "workingDir", exec->directory);
     if (exec->is_interactive)
         json_tree_remove(container, "entrypoint");
+    else if (cli_has_flag(cli, "entrypoint")) // it is the first of the words
+        json_tree_set(container, "entrypoint", json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL));
 }
 
 static int set_resources(struct cli *cli, const struct json_tree *app, struct json_tree *run,
@@ -302,13 +304,31 @@ static int follow(struct cli *cli, const char *id, const struct cli_exec *exec, 
     return interruption != 0 ? SIGNAL_BASE + interruption : r;
 }
 
+static int prepend_entrypoint(struct cli *cli, const struct app_view *view, struct cli_exec *exec,
+                              struct error *err)
+{
+    const char *program = cli_flag_value(cli, "entrypoint");
+    if (program != NULL && !cli_app_is_oci(view->definition))
+        return error_set(err, CLI_ERROR_USAGE, "--entrypoint needs an app with the runtime oci");
+    if (program == NULL)
+        return 0;
+    size_t count = 0;
+    while (exec->words[count] != NULL)
+        count++;
+    char **words = arena_calloc(cli->arena, count + 2, sizeof(*words));
+    words[0] = arena_strdup(cli->arena, program);
+    memcpy(words + 1, exec->words, count * sizeof(*words));
+    exec->words = words;
+    return 0;
+}
+
 int cli_app_run(struct cli *cli, struct error *err)
 {
     struct cli_exec exec;
     struct app_view view;
     struct json_tree *job = NULL;
     int r = cli_app_read_command(cli, &exec, &view, err);
-    if (r != 0)
+    if (r != 0 || (r = prepend_entrypoint(cli, &view, &exec, err)) != 0)
         return r;
     bool has_input = exec.is_interactive;
     exec.is_interactive = cli_has_flag(cli, "interactive") || exec.is_terminal;

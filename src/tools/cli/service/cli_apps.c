@@ -561,6 +561,7 @@ const struct cli_command cli_app_commands[] = {
                COMMAND_FLAGS,
                {0, "cpus", "NUMBER", "Its CPUs. Default: the app's, and at least 0.5.", NULL, 0},
                {0, "mem", "SIZE", "Its memory. Default: the app's, and at least 512MB.", NULL, 0},
+               {0, "entrypoint", "PROGRAM", "Replace the image's entry point.", NULL, 0},
                {0, "rm", NULL, "Remove the container afterwards. This is the default.", NULL, 0},
                {0, "no-deps", NULL, "Start no other app. This is the default.", NULL, 0}},
      .examples = {{"app run shop/web ./manage.py migrate", "a database migration"},
