@@ -123,6 +123,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_seen_user,   // seen-user/ID: of earlier releases; the user of a stray without labels
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
+    &stored_stack_past,  // stack-past/ID/MILLISECONDS: the same, within that stack
     &stored_newest,      // newest: no new version is this one, or an earlier one
     &stored_closing,     // closing/AGENT: its drain, or its maintenance window
     &stored_subscribers, // subscribers: the URLs that events are sent to

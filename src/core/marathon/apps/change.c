@@ -323,12 +323,31 @@ static void define(struct marathon *m, const struct deployment *d, struct change
     group_add(m, id_parent(arena, change->id));
 }
 
+static bool is_service(const Marathon__App *definition)
+{
+    return definition != NULL && definition_is_of_stack(definition);
+}
+
+static bool removes_service(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct app *app = app_find(m, set->changes[i].id);
+        if (app != NULL && is_service(app->current.definition) &&
+            !is_service(set->changes[i].definition))
+            return true;
+    }
+    return false;
+}
+
 static void make_change(struct marathon *m, struct deployment *d, struct change *change)
 {
     struct app *app = deployed_find(m, change->id);
     bool was_there = app != NULL && !app->is_removed;
     AUTO_FREE char *before = was_there ? app_store(app) : NULL;
-    history_note(m, change->id, before, false);
+    bool is_scaling = was_there && change->definition != NULL && !change->sets_definition;
+    if (is_service(change->definition) && !is_scaling)
+        history_open_stack(m, change->id);
+    history_note(m, change->id, before, is_scaling ? HISTORY_SCALING : HISTORY_APP);
     d->changed[d->changed_count++] = (struct changed_app){
         .id = mem_strdup(change->id),
         .deployment = d,
@@ -412,9 +431,12 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     d->is_restore = !d->is_return && is_restore(m, set);
     if (d->is_return)
         deployment_cancel(m, TAKE_PTR(set->undone));
+    bool may_end_stack = removes_service(m, set);
     for (size_t i = 0; i < set->count; i++)
         if (set->changes[i].type != PLAN_NONE)
             make_change(m, d, &set->changes[i]);
+    if (may_end_stack)
+        history_prune_stacks(m);
     if (has_hosts)
         ingress_follow_apps(m);
     if (set->replaces_groups)

@@ -24,14 +24,14 @@ struct app_group *group_add(struct marathon *m, const char *id)
     group->dependencies = mem_strdup("[]");
     group->version = m->last_version != 0 ? m->last_version : marathon_now_ms(m);
     map_put(&m->apps->groups, id, group);
-    history_note(m, id, NULL, true);
+    history_note(m, id, NULL, HISTORY_GROUP);
     marathon_keep(m, &stored_group, id);
     return group;
 }
 
 void group_drop(struct marathon *m, struct app_group *group)
 {
-    history_note(m, group->id, group->dependencies, true);
+    history_note(m, group->id, group->dependencies, HISTORY_GROUP);
     marathon_keep(m, &stored_group, group->id);
     map_remove(&m->apps->enforcing, group->id);
     map_remove(&m->apps->groups, group->id);
@@ -63,7 +63,7 @@ void group_set_dependencies(struct marathon *m, struct app_group *group, const c
 {
     if (strcmp(dependencies, group->dependencies) == 0)
         return;
-    history_note(m, group->id, group->dependencies, true);
+    history_note(m, group->id, group->dependencies, HISTORY_GROUP);
     mem_free(group->dependencies);
     group->dependencies = mem_strdup(dependencies);
     marathon_keep(m, &stored_group, group->id);

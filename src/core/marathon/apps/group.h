@@ -30,8 +30,13 @@ void group_take_back(struct marathon *m, const struct group_changes *changes);
 bool group_exists(const struct marathon *m, const char *id);
 
 // ---- history.c ----
+enum history_change { HISTORY_GROUP, HISTORY_APP, HISTORY_SCALING };
 // Records what an app or a group was before the newest change.
-void history_note(struct marathon *m, const char *id, const char *before, bool is_group);
+void history_note(struct marathon *m, const char *id, const char *before,
+                  enum history_change change);
+// Gives the group of that service its own history, unless it has that already.
+void history_open_stack(struct marathon *m, const char *service_id);
+void history_prune_stacks(struct marathon *m); // drops the history of each stack without services
 void history_begin(struct marathon *m);
 void history_free(struct marathon *m);
 void show_versions(const struct marathon *m, const char *group, int64_t present,

@@ -2,6 +2,9 @@
 //
 // The history of apps and groups. Each change is stored with what it replaced. An earlier state is
 // rebuilt from the current one by undoing the later changes, newest first.
+//
+// The cluster's journal has the last changes to any app. Each stack also has its own journal, for
+// as long as it has a service. That journal omits scaling, which a rollback does not undo.
 
 #include <stdlib.h>
 #include <string.h>
@@ -23,10 +26,16 @@ struct past {
     struct past_item *items;
 };
 
-struct history {
+struct journal {
+    char *stack; // the id of its group; NULL: the cluster's journal
     size_t count;
     struct past *past; // the oldest first
     struct map groups; // those that the newest entry has recorded
+};
+
+struct history {
+    struct journal cluster;
+    struct map stacks; // the id of a group -> struct journal
 };
 
 void history_begin(struct marathon *m)
@@ -43,33 +52,52 @@ static void free_past(struct past *past)
     mem_free(past->items);
 }
 
-void history_free(struct marathon *m)
+static void clear_journal(struct journal *h)
 {
-    struct history *h = m->history;
     for (size_t i = 0; i < h->count; i++)
         free_past(&h->past[i]);
     mem_free(h->past);
+    mem_free(h->stack);
     map_free(&h->groups);
+}
+
+void history_free(struct marathon *m)
+{
+    clear_journal(&m->history->cluster);
+    MAP_FOREACH (&m->history->stacks, entry) {
+        clear_journal(entry->value);
+        mem_free(entry->value);
+    }
+    map_free(&m->history->stacks);
+}
+
+// Returns NULL if the journal, which may be NULL, lacks that change.
+static const struct past *find_past(const struct journal *h, int64_t version)
+{
+    for (size_t i = 0; h != NULL && i < h->count; i++)
+        if (h->past[i].version == version)
+            return &h->past[i];
+    return NULL;
 }
 
 // ---- recording ----
 
-static void keep(struct marathon *m, int64_t version)
+static void keep(struct marathon *m, const struct journal *h, int64_t version)
 {
-    AUTO_FREE char *key = mem_printf("%lld", (long long)version);
-    marathon_keep(m, &stored_past, key);
+    AUTO_FREE char *key = h->stack != NULL ? mem_printf("%s/%lld", h->stack, (long long)version)
+                                           : mem_printf("%lld", (long long)version);
+    marathon_keep(m, h->stack != NULL ? &stored_stack_past : &stored_past, key);
 }
 
-static struct past *add(struct marathon *m, int64_t version)
+static struct past *add(struct marathon *m, struct journal *h, int64_t version)
 {
-    struct history *h = m->history;
     if (h->count > 0 && h->past[h->count - 1].version == version)
         return &h->past[h->count - 1];
     map_clear(&h->groups);
     h->past = mem_realloc_array(h->past, h->count + 1, sizeof(*h->past));
     h->past[h->count++] = (struct past){.version = version};
     while (h->count > m->options.versions_max) {
-        keep(m, h->past[0].version);
+        keep(m, h, h->past[0].version);
         free_past(&h->past[0]);
         memmove(h->past, h->past + 1, --h->count * sizeof(*h->past));
     }
@@ -89,24 +117,75 @@ static void add_item(struct past *past, const char *id, const char *before, bool
     };
 }
 
-void history_note(struct marathon *m, const char *id, const char *before, bool is_group)
+static void record_in(struct marathon *m, struct journal *h, const char *id, const char *before,
+                      enum history_change change)
 {
-    struct history *h = m->history;
+    struct past *past = add(m, h, m->last_version);
+    if (change == HISTORY_GROUP && map_put(&h->groups, id, m) != NULL)
+        return; // this change has recorded the group already
+    add_item(past, id, before, change == HISTORY_GROUP);
+    keep(m, h, past->version);
+}
+
+void history_note(struct marathon *m, const char *id, const char *before,
+                  enum history_change change)
+{
     if (!m->is_recovered)
         return; // loading the state is not a change
-    struct past *past = add(m, m->last_version);
-    if (is_group && map_put(&h->groups, id, m) != NULL)
-        return; // this change has recorded the group already
-    add_item(past, id, before, is_group);
-    keep(m, past->version);
+    record_in(m, &m->history->cluster, id, before, change);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (const char *at = id; strcmp(at, "/") != 0; at = id_parent(arena, at)) {
+        struct journal *own = map_get(&m->history->stacks, at);
+        if (own != NULL && change != HISTORY_SCALING)
+            record_in(m, own, id, before, change);
         struct app_group *group = map_get(&m->apps->groups, at);
         if (group == NULL || group->version == m->last_version)
             continue;
         group->version = m->last_version;
         marathon_keep(m, &stored_group, at);
     }
+}
+
+// ---- the journals of stacks ----
+
+// `path` is the stack's id, a slash, and a service's name or a version.
+static struct journal *open_journal(struct marathon *m, const char *path)
+{
+    AUTO_FREE char *stack = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
+    struct journal *h = map_get(&m->history->stacks, stack);
+    if (h == NULL) {
+        h = mem_zalloc(sizeof(*h));
+        h->stack = TAKE_PTR(stack);
+        map_put(&m->history->stacks, h->stack, h);
+    }
+    return h;
+}
+
+void history_open_stack(struct marathon *m, const char *service_id)
+{
+    open_journal(m, service_id);
+}
+
+void history_prune_stacks(struct marathon *m)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map used = MAP_INIT;
+    MAP_FOREACH (&m->apps->by_id, entry) {
+        const struct app *app = entry->value;
+        if (!app->is_removed && definition_is_of_stack(app->current.definition))
+            map_put(&used, id_parent(arena, app->id), m);
+    }
+    MAP_FOREACH (&m->history->stacks, entry) {
+        if (map_has(&used, entry->key))
+            continue;
+        struct journal *h = entry->value;
+        map_remove(&m->history->stacks, h->stack);
+        for (size_t i = 0; i < h->count; i++)
+            keep(m, h, h->past[i].version);
+        clear_journal(h);
+        mem_free(h);
+    }
+    map_free(&used);
 }
 
 // ---- storage ----
@@ -127,22 +206,18 @@ static void put_items(const struct past *past, bool is_group, struct json_writer
     json_array_close(w);
 }
 
-static char *write_past(const struct marathon *m, const char *id)
+static char *write_entry(const struct journal *h, const char *version)
 {
-    const struct history *h = m->history;
-    int64_t version = strtoll(id, NULL, 10);
+    const struct past *past = find_past(h, strtoll(version, NULL, 10));
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    size_t at = 0;
-    while (at < h->count && h->past[at].version != version)
-        at++;
-    if (at == h->count)
+    if (past == NULL)
         return NULL;
     doc_begin(&w, &text);
     JSON_KEY(&w, "apps");
-    put_items(&h->past[at], false, &w);
+    put_items(past, false, &w);
     JSON_KEY(&w, "groups");
-    put_items(&h->past[at], true, &w);
+    put_items(past, true, &w);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -155,19 +230,27 @@ static void read_items(struct past *past, const struct json_tree *list, bool is_
     }
 }
 
-static int read_past(struct marathon *m, const struct stored_record *record, struct error *err)
+static void read_entry(struct marathon *m, struct journal *h, const char *version,
+                       const struct json_tree *json)
 {
-    (void)err;
-    struct history *h = m->history;
-    const struct json_tree *json = record->json;
-    int64_t version = strtoll(record->id, NULL, 10);
-    marathon_note_version(m, version);
-    struct past *past = add(m, version);
+    struct past *past = add(m, h, strtoll(version, NULL, 10));
+    marathon_note_version(m, past->version);
     read_items(past, json_tree_get(json, "apps"), false);
     read_items(past, json_tree_get(json, "groups"), true);
     for (size_t i = 0; i < past->count; i++)
         if (past->items[i].is_group)
             map_put(&h->groups, past->items[i].id, m);
+}
+
+static char *write_past(const struct marathon *m, const char *id)
+{
+    return write_entry(&m->history->cluster, id);
+}
+
+static int read_past(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    read_entry(m, &m->history->cluster, record->id, record->json);
     return 0;
 }
 
@@ -176,6 +259,28 @@ const struct stored_kind stored_past = {
     .id = STORED_BY_NAME,
     .write = write_past,
     .read = read_past,
+};
+
+static char *write_stack_past(const struct marathon *m, const char *id)
+{
+    const char *slash = strrchr(id, '/');
+    AUTO_FREE char *stack = mem_strndup(id, (size_t)(slash - id));
+    return write_entry(map_get(&m->history->stacks, stack), slash + 1);
+}
+
+static int read_stack_past(struct marathon *m, const struct stored_record *record,
+                           struct error *err)
+{
+    (void)err;
+    read_entry(m, open_journal(m, record->id), strrchr(record->id, '/') + 1, record->json);
+    return 0;
+}
+
+const struct stored_kind stored_stack_past = {
+    .prefix = "stack-past",
+    .id = STORED_BY_PATH,
+    .write = write_stack_past,
+    .read = read_stack_past,
 };
 
 // A request that changes nothing gets a version too, which no other key holds. After a restart with
@@ -213,7 +318,8 @@ static bool touches(const struct past *past, const char *group)
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w)
 {
-    const struct history *h = m->history;
+    const struct journal *own = map_get(&m->history->stacks, group);
+    const struct journal *h = own != NULL ? own : &m->history->cluster;
     bool has_some = false;
     json_array_open(w);
     for (size_t i = h->count; i > 0; i--)
@@ -244,11 +350,10 @@ static void take_back(const struct past *past, const char *group, struct arena *
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,
                   struct former_state *ret_state)
 {
-    const struct history *h = m->history;
-    size_t at = h->count;
-    while (at > 0 && h->past[at - 1].version != version)
-        at--;
-    if (at == 0 || !touches(&h->past[at - 1], group))
+    const struct journal *own = map_get(&m->history->stacks, group);
+    const struct journal *h = find_past(own, version) != NULL ? own : &m->history->cluster;
+    const struct past *found = find_past(h, version);
+    if (found == NULL || !touches(found, group))
         return false;
     *ret_state = (struct former_state){0};
     MAP_FOREACH (&m->apps->by_id, entry) {
@@ -262,8 +367,8 @@ bool history_find(const struct marathon *m, const char *group, int64_t version, 
         if (id_is_in(entry->key, group))
             map_put(&ret_state->groups, entry->key,
                     arena_strdup(arena, ((struct app_group *)entry->value)->dependencies));
-    for (size_t i = h->count; i > at; i--)
-        take_back(&h->past[i - 1], group, arena, ret_state);
+    for (const struct past *past = &h->past[h->count - 1]; past > found; past--)
+        take_back(past, group, arena, ret_state);
     return true;
 }
 
@@ -278,7 +383,7 @@ static bool is_displaced(const struct map *apps, const char *id, struct arena *a
 void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
                          struct group_changes *changes)
 {
-    const struct history *h = m->history;
+    const struct journal *h = &m->history->cluster;
     struct map apps = MAP_INIT, groups = MAP_INIT; // that later changes have touched
     for (size_t at = h->count; at > 0 && h->past[at - 1].version >= version; at--) {
         const struct past *past = &h->past[at - 1];

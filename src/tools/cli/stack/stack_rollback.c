@@ -43,9 +43,13 @@ static bool is_unfinished(struct cli *cli, const struct json_tree *group)
         struct error ignored; // the app was deleted since
         if (cli_app_ask(cli, "GET", path, NULL, &json, &ignored) != 0)
             continue;
+        // A version that only scaled may have expired before the version of its definition.
+        const char *defined =
+            json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
         bool is_listed = false;
         JSON_TREE_FOREACH (json_tree_get(json, "versions"), one)
-            is_listed |= text_is_equal(one->text, json_tree_text(app, "version"));
+            is_listed |= text_is_equal(one->text, json_tree_text(app, "version")) ||
+                         text_is_equal(one->text, defined);
         if (!is_listed)
             return true;
     }
@@ -145,8 +149,7 @@ static int find_former(struct cli *cli, const struct cli_stack *stack, struct js
         return 0;
     }
     return error_set(err, CLI_ERROR_NOT_FOUND,
-                     "The cluster's last changes have no earlier deploy of %s that has succeeded. "
-                     "Deploy an earlier "
+                     "%s has no earlier deploy that has succeeded. Deploy an earlier "
                      "file, or roll back single services",
                      stack->id);
 }
