@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import re
 import subprocess
 import tarfile
 
@@ -63,11 +64,19 @@ def test_a_team_shares_its_work(secure, cluster):
 
     # A colleague takes over, and the app outlasts the person who has deployed it.
     mesos("admin", "project add shop bob")
+    mesos("ann", "job submit --project=shop --image=plain --begin=1days -- true")
+    mesos("bob", "job submit --project=shop --image=plain --begin=1days -- true")
+    cron = {"id": "nightly", "run": {"cmd": "true", "user": "project:shop", "container": {"docker": {"image": "plain"}}}}
+    mesos("ann", "job add -", stdin=json.dumps(cron))
     session = secure.popen("ann", "mesos", "app", "exec", "/shop/web", "sh", "-c", "echo in; sleep 1000", stdout=subprocess.PIPE)
     with session.stdout:
         assert session.stdout.readline() == "in\n"
-        mesos("admin", "project remove shop ann")
+        removal = secure.run("admin", "mesos", "project", "remove", "shop", "ann")
         wait_for(lambda: session.poll() is not None, what="the end of her session")
+    assert removal.returncode == 0
+    assert re.findall(r"(?:Check the|The) (.*?)(?::| of ann)", removal.stderr) == ["app /shop/web", "cron job nightly", "job 2"]
+    mesos("bob", "job cancel 2 3")
+    assert secure.request("bob", "DELETE", "/v1/jobs/nightly", to=secure.service).status == 200
     refusal(secure, "ann", "app logs /shop/web")
     mesos("admin", "user remove ann")
     assert "hello" in mesos("bob", "app logs /shop/web")

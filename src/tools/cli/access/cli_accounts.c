@@ -303,12 +303,12 @@ static void warn_of_logins(struct cli *cli, const struct json_tree *accounts, co
 }
 
 // `roster` is from before the removal.
-static void warn_of_secrets(const struct json_tree *roster, const char *name)
+static void warn_of_projects(struct cli *cli, const struct json_tree *roster, const char *name)
 {
     JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
         JSON_TREE_FOREACH (json_tree_get(project, "accounts"), account)
             if (text_is_equal(account->text, name))
-                cli_project_warn_of_secrets(json_tree_text(project, "name"), name);
+                cli_project_warn_of_removal(cli, json_tree_text(project, "name"), name);
 }
 
 static int run_user_remove(struct cli *cli, struct error *err)
@@ -339,7 +339,7 @@ static int run_user_remove(struct cli *cli, struct error *err)
     if (has_list)
         warn_of_logins(cli, accounts, name);
     if (has_roster)
-        warn_of_secrets(roster, name);
+        warn_of_projects(cli, roster, name);
     return 0;
 }
 
@@ -417,7 +417,8 @@ const struct cli_command cli_user_commands[] = {
              "work goes on until an "
              "admin stops it. @NAME removes a group, with the users who have only that group.",
      .words = {ONE("NAME", CLI_TEXT)},
-     .flags = {{0, "laptop", "ID", "Remove only this laptop; `mesos user list` shows its id.", NULL,
+     .flags = {AT_SERVICE,
+               {0, "laptop", "ID", "Remove only this laptop; `mesos user list` shows its id.", NULL,
                 0},
                {0, "browsers", NULL, "End only her browser sessions and her invitation.", NULL, 0}},
      .examples = {{"user remove ann", "remove her"},

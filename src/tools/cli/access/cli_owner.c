@@ -2,7 +2,6 @@
 
 #include "cli/access/cli_owner.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,15 +49,6 @@ int cli_owner(struct cli *cli, const char **ret_owner, struct error *err)
     if (json_tree_text(who, "user")[0] != '\0')
         *ret_owner = json_tree_text(who, "user");
     return 0;
-}
-
-void cli_project_warn_of_secrets(const char *project, const char *account)
-{
-    fprintf(stderr,
-            "Warning: %s could read the variables and secrets of the project %s. Its apps, "
-            "cron jobs and running jobs go on, so check `mesos app list` and `mesos job list`. "
-            "Then replace its passwords and tokens.\n",
-            account, project);
 }
 
 int cli_project_assign(struct cli *cli, struct json_tree *definition, const char *key,

@@ -2,6 +2,7 @@
 //
 // `mesos project`.
 
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -114,44 +115,96 @@ static int run_remove(struct cli *cli, struct error *err)
     change.n_remove = cli->word_count - 1;
     int r = send_change(cli, path, &change.base, "changed", err);
     for (size_t i = 0; r == 0 && i < change.n_remove; i++)
-        cli_project_warn_of_secrets(change.name, change.remove[i]);
+        cli_project_warn_of_removal(cli, change.name, change.remove[i]);
     return r;
 }
 
-// ---- deleting ----
+// ---- a project's work ----
 
 // What mesos-marathon keeps for an owner.
 static const struct kind {
     const char *target;
     const char *list_key; // NULL: the response is the list
     const char *id_key, *noun, *removal;
+    bool runs_commands;
 } kinds[] = {
-    {"/v2/apps", "apps", "id", "app", "app delete"},
-    {"/v1/jobs", NULL, "id", "cron job", "job remove"},
-    {"/v1/runs?state=active", "runs", "number", "job", "job cancel"},
-    {"/v2/volumes", "volumes", "name", "volume", "volume remove"},
+    {"/v2/apps", "apps", "id", "app", "app delete", true},
+    {"/v1/jobs", NULL, "id", "cron job", "job remove", true},
+    {"/v1/runs?state=active", "runs", "number", "job", "job cancel", true},
+    {"/v2/volumes", "volumes", "name", "volume", "volume remove", false},
 };
 
-static int check_has_none(struct cli *cli, const struct kind *kind, struct error *err)
+static int list_work(struct cli *cli, const char *project, const struct kind *kind,
+                     struct json_tree **ret_items, struct error *err)
 {
-    const char *owner = project_to_owner(cli->arena, cli->words[0]), *target = kind->target;
+    const char *owner = project_to_owner(cli->arena, project), *target = kind->target;
     struct json_tree *answer;
     if (text_is_equal(kind->list_key, "runs")) // they come in pages
         target = cli_access_query(cli, target, "user", owner);
     int r = cli_app_ask(cli, "GET", target, NULL, &answer, err);
     if (r != 0)
-        return cli_wrap(err, r, "Cannot check that the project is empty (--force skips that)");
+        return r;
+    *ret_items = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     const struct json_tree *list =
         kind->list_key != NULL ? json_tree_get(answer, kind->list_key) : answer;
     JSON_TREE_FOREACH (list, item) {
         const struct json_tree *work =
             json_tree_has(item, "user") ? item : json_tree_get(item, "run");
         if (strcmp(json_tree_text(work, "user"), owner) == 0)
-            return error_set(err, CLI_ERROR_FAILED,
-                             "The project still has the %s %s. Run `mesos %s` first", kind->noun,
-                             json_tree_text(item, kind->id_key), kind->removal);
+            json_tree_add(*ret_items, json_tree_copy(cli->arena, item));
     }
     return 0;
+}
+
+// Only a job has a submitter. Any member may have changed an app or a cron job.
+static int name_work(struct cli *cli, const char *project, const char *account,
+                     const struct kind *kind, struct error *err)
+{
+    struct json_tree *items = NULL;
+    int r = list_work(cli, project, kind, &items, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (items, item) {
+        const char *id = cli_clean(cli->arena, json_tree_text(item, kind->id_key));
+        if (!json_tree_has(item, "owner"))
+            fprintf(stderr, "  Check the %s %s: it keeps running, and %s could change it.\n",
+                    kind->noun, id, account);
+        else if (strcmp(json_tree_text(item, "owner"), account) == 0)
+            fprintf(stderr, "  The %s %s of %s has not ended: mesos %s %s\n", kind->noun, id,
+                    account, kind->removal, id);
+    }
+    return 0;
+}
+
+void cli_project_warn_of_removal(struct cli *cli, const char *project, const char *account)
+{
+    struct error err;
+    int r = 0;
+    fprintf(stderr,
+            "Warning: %s could read the variables and secrets of the project %s. Check its work, "
+            "and then replace its passwords and tokens.\n",
+            account, project);
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(kinds); i++)
+        if (kinds[i].runs_commands)
+            r = name_work(cli, project, account, &kinds[i], &err);
+    if (r != 0)
+        fprintf(stderr,
+                "  Cannot list that work, so see `mesos app list` and `mesos job list`: %s\n",
+                err.text);
+}
+
+// ---- deleting ----
+
+static int check_has_none(struct cli *cli, const struct kind *kind, struct error *err)
+{
+    struct json_tree *items = NULL;
+    int r = list_work(cli, cli->words[0], kind, &items, err);
+    if (r != 0)
+        return cli_wrap(err, r, "Cannot check that the project is empty (--force skips that)");
+    if (items->first == NULL)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED, "The project still has the %s %s. Run `mesos %s` first",
+                     kind->noun, json_tree_text(items->first, kind->id_key), kind->removal);
 }
 
 static int check_is_empty(struct cli *cli, struct error *err)
@@ -211,9 +264,10 @@ const struct cli_command cli_project_commands[] = {
     {.name = "project remove",
      .summary = "Remove users or service accounts from a project.",
      .help = "Their open sessions are closed, and their pending jobs do not start. The project's "
-             "other work keeps running. A service "
+             "other work keeps running, and is listed for you to check. A service "
              "account that was created with --project is revoked.",
      .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, false)},
+     .flags = {AT_SERVICE},
      .examples = {{"project remove shop bob", "bob leaves the team"}},
      .has_output = true,
      .has_ids = true,
