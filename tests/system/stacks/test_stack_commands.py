@@ -102,7 +102,7 @@ def test_a_task_that_its_node_refuses_fails_the_wait(cluster, more):
     master = cluster.start_master()
     cluster.start_agent(master)  # without cgroups
     service = Marathon(cluster, master).start()
-    app = {"id": "a", "cmd": "true", "resourceLimits": {"cpus": "unlimited"}, "labels": {"MESOS_STACK": "s"}, **more}
+    app = {"id": "a", "cmd": "true", "resourceLimits": {"cpus": 2}, "labels": {"MESOS_STACK": "s"}, **more}
     done = Cli(cluster, master).run(f"app deploy - --wait --watch=1 --service={service.address}", json.dumps(app).encode())
     assert (done.returncode, b"cgroups/cpu" in done.stderr) == (1, True), done.stderr
 
@@ -224,6 +224,10 @@ def test_a_projects_service_that_exits_fails_the_wait(lab):
     write(lab, "ann", {"compose.yaml": "services: {web: {image: plain, init: true, command: sleep 1000}}"})
     assert "lacks /team/staging/db" in deploy(lab, "ann", *flags, status=2)
     deploy(lab, "ann", *flags, "--yes")
+    for words in ["info", "staging"], ["logs", "staging/web"]:
+        assert "add --project=team" in lab.run("ann", "mesos", "app", *words).stderr
+    lab.mesos("ann", "app", "deploy", "-", stdin=json.dumps({"id": "staging", "cmd": "true", "instances": 0}))
+    assert "/team" not in lab.mesos("ann", "app", "info", "staging")
     lab.mesos("ann", "app", "delete", "staging", "--project=team", "--yes", "--wait")
 
 

@@ -7,6 +7,7 @@
 #include "model/project.h"
 
 #define SHOP "'user':'project:shop'"
+#define ROUTE "'ingress':[{'host':'shop.test'}]"
 #define IMAGE "'cpus':0.1,'container':{'docker':{'image':'web'}}"
 
 static void set_project(struct world *w, const char *fields)
@@ -83,6 +84,9 @@ static void test_a_forgotten_project_takes_nothing_from_it(void **state)
     as(&w, "ann", "PUT", "/v2/groups", "{'id':'/site','apps':[{'id':'db','cmd':'x'}]}", 409,
        "--project");
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/web-site','cmd':'x'}", 409, "DNS");
+    as(&w, "ann", "PUT", "/v2/apps/site/web", "{" ROUTE "}", 200, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/own','cmd':'x'," ROUTE "}", 409,
+       "add --project=shop");
     as(&w, "ann", "POST", "/v1/jobs", "{'id':'x','run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
     as(&w, "ann", "PUT", "/v1/jobs/x", "{'id':'x','run':{'cmd':'x'}}", 409, "--project");
     close_cluster(&w);
@@ -133,6 +137,11 @@ static void test_a_pending_job_stops_with_its_submitters_access(void **state)
     as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
     set_project(&w, "'accounts':['bob']");
     world_pass(&w, 5);
+    as(&w, "bob", "GET", "/v1/runs/1?embed=elements", "", 200, "InvalidAccount");
+    as(&w, "bob", "POST", "/v1/runs/1/actions/cancel", "{}", 200, "");
+    world_pass(&w, 5);
+    as(&w, "bob", "POST", "/v1/runs/1/actions/requeue", "{}", 200, "");
+    world_pass(&w, 200);
     as(&w, "bob", "GET", "/v1/runs/1?embed=elements", "", 200, "InvalidAccount");
     assert_int_equal(w.task_count, 0);
     assert_false(app_is_barred(app_find(w.core, "/site/web")));

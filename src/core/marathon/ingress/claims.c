@@ -2,7 +2,9 @@
 //
 // Checks the host names of a change against the records, the unchanged apps, and each other.
 
+#include "auth/guest.h"
 #include "marathon/ingress/parts.h"
+#include "model/project.h"
 
 enum { HOSTS_PER_OWNER_MAX = 1000 };
 
@@ -41,10 +43,16 @@ static void note_unchanged(struct review *r, const struct host *host, const stru
 
 static bool refuse_owner(struct review *r, const char *id, const char *host, const char *owner)
 {
-    marathon_answer_error(r->answer, 409,
-                          "%s: the host name '%s' belongs to '%s'. Choose another name, or ask an "
-                          "admin for: mesos ingress give %s",
-                          id, host, owner, host);
+    const char *advice =
+        owner_is_project(owner) && !user_is_guest(owner)
+            ? arena_printf(
+                  r->arena,
+                  "To deploy for that project, add --project=%s. Otherwise choose another name",
+                  project_from_owner(owner))
+            : arena_printf(r->arena,
+                           "Choose another name, or ask an admin for: mesos ingress give %s", host);
+    marathon_answer_error(r->answer, 409, "%s: the host name '%s' belongs to '%s'. %s", id, host,
+                          owner, advice);
     return false;
 }
 

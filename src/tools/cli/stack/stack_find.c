@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/guest.h"
 #include "base/text.h"
 #include "cli/access/cli_owner.h"
 #include "cli/stack/cli_stack.h"
@@ -60,6 +61,34 @@ static int choose_path(struct cli *cli, const struct json_tree *apps, char **ret
     return 0;
 }
 
+static bool is_unused(struct cli *cli, const char *id)
+{
+    static const char *const roots[] = {"/v2/apps", "/v2/pods", "/v2/groups"};
+    struct error ignored; // the command's own request will report it
+    for (size_t i = 0; i < ARRAY_COUNT(roots); i++)
+        if (cli_app_ask(cli, "GET", cli_app_path(cli, roots[i], id, ""), NULL, NULL, &ignored) !=
+            CLI_ERROR_NOT_FOUND)
+            return false;
+    return true;
+}
+
+// Fails if the first word names nothing, but would with --project.
+static int suggest_project(struct cli *cli, const struct json_tree *apps, struct error *err)
+{
+    const char *word = cli->words[0];
+    JSON_TREE_FOREACH (apps, app) {
+        const char *owner = json_tree_text(app, "user"), *project = project_from_owner(owner);
+        if (project == NULL || user_is_guest(owner))
+            continue;
+        const char *path =
+            arena_printf(cli->arena, "/%s/%s", owner_namespace(cli->arena, owner), word);
+        if (find_at(apps, path) == app && is_unused(cli, word))
+            return error_set(err, CLI_ERROR_NOT_FOUND,
+                             "'%s' does not exist. For %s, add --project=%s", word, path, project);
+    }
+    return 0;
+}
+
 int cli_stack_resolve(struct cli *cli, struct cli_stack *ret_stack, struct error *err)
 {
     AUTO_BUF struct buf target = BUF_INIT;
@@ -75,7 +104,7 @@ int cli_stack_resolve(struct cli *cli, struct cli_stack *ret_stack, struct error
     r = choose_path(cli, json_tree_get(json, "apps"), &path, err);
     const struct json_tree *app = find_at(json_tree_get(json, "apps"), path);
     if (r != 0 || app == NULL)
-        return r;
+        return r != 0 ? r : suggest_project(cli, json_tree_get(json, "apps"), err);
     const char *id = json_tree_text(app, "id");
     if (strcmp(id, path) == 0) {
         cli->words[0] = path;
