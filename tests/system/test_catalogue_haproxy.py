@@ -104,6 +104,22 @@ def world(cluster, master):
     print(one.read("stderr"))  # pytest shows it beside a failure
 
 
+def test_only_a_new_installation_reserves_little(cluster, master):
+    marathon, mesos = Marathon(cluster, master).start(), cli.Cli(cluster, master)
+
+    def update():
+        mesos("package update haproxy --set=timeout=30")
+        app = marathon.get("/v2/apps/haproxy/balancer")["app"]
+        return app["cpus"], app.get("resourceLimits")
+
+    mesos("package install haproxy --set=instances=0")
+    assert update() == (0.1, {"cpus": "unlimited"})
+    labels = marathon.get("/v2/apps/haproxy/balancer")["app"]["labels"]
+    earlier = {"cpus": 1, "labels": {**labels, "MESOS_PACKAGE_OPTIONS": '{"instances":0}'}}
+    marathon.change("PUT", "/v2/apps/haproxy/balancer", earlier, 200)
+    assert update() == (1, None)
+
+
 def test_labels(cluster, world):
     """Each app gets what its labels ask for, whatever the labels of the others say."""
     pem = make_certificate(cluster.path("both.pem"), "shop.test")

@@ -264,7 +264,8 @@ static const char *find_loose_limit(const struct run *run)
         if (container != NULL && container->oci != NULL)
             continue;
         struct hard_limits limits = hard_limits_of_task(run->tasks[i]);
-        if (limits.cpus != HARD_LIMIT_UNSET && !options->limits_cpus) {
+        if (limits.cpus != HARD_LIMIT_UNSET && limits.cpus != HARD_LIMIT_INFINITE &&
+            !options->limits_cpus) {
             return "CPU limits can only be set on tasks launched in Mesos containers when the "
                    "agent has loaded the 'cgroups/cpu' isolator";
         }

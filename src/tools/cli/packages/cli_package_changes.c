@@ -365,12 +365,24 @@ static int check_secure(struct cli *cli, const struct package *package,
                      package->name, lacks.data);
 }
 
+// They are stored like the user's options, so an update changes no earlier installation.
+static void add_new_defaults(struct cli *cli, const struct package *package,
+                             struct json_tree *given)
+{
+    JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option)
+        if (json_tree_has(option, "newDefault") && !json_tree_has(given, option->key))
+            json_tree_set(given, option->key,
+                          json_tree_copy(cli->arena, json_tree_get(option, "newDefault")));
+}
+
 int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
                            enum cli_package_past past, struct json_tree **ret_group,
                            struct error *err)
 {
-    if (past == CLI_PACKAGE_NEW)
+    if (past == CLI_PACKAGE_NEW) {
+        add_new_defaults(cli, package, given);
         cli_package_add_secure_defaults(cli, package, given);
+    }
     int r = check_secure(cli, package, given, past, err);
     if (r != 0)
         return r;

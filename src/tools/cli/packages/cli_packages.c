@@ -282,7 +282,8 @@ static int run_package_describe(struct cli *cli, struct error *err)
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (json_tree_get(package.json, "options"), option) {
         cli_table_add(table, option->key);
-        cli_table_add(table, cli_package_value_text(cli, json_tree_get(option, "default")));
+        const char *key = json_tree_has(option, "newDefault") ? "newDefault" : "default";
+        cli_table_add(table, cli_package_value_text(cli, json_tree_get(option, key)));
         cli_table_add(table, meaning_of(cli, option));
     }
     cli_table_print(table);

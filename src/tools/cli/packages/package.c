@@ -110,8 +110,9 @@ int package_check_value(const struct json_tree *option, const struct json_tree *
 
 static int check_option(const struct json_tree *option, struct error *err)
 {
-    const char *const known[] = {"default", "help", "type",   "choices",       "fixed",   "random",
-                                 "min",     "max",  "secure", "secureDefault", "loginFor"};
+    const char *const known[] = {"default", "help",          "type",     "choices",
+                                 "fixed",   "random",        "min",      "max",
+                                 "secure",  "secureDefault", "loginFor", "newDefault"};
     if (!is_name(option->key))
         return error_set(err, -EINVAL, "a name has small letters, digits, '-' and '_' only");
     if (option->type != JSON_TREE_OBJECT)
@@ -144,6 +145,9 @@ static int check_option(const struct json_tree *option, struct error *err)
     if (json_tree_is_true(option, "random") &&
         (strcmp(type, "text") != 0 || value->type != JSON_TREE_NULL))
         return error_set(err, -EINVAL, "'random' is for a text without a default");
+    if (json_tree_has(option, "newDefault") &&
+        package_check_value(option, json_tree_get(option, "newDefault"), err) < 0)
+        return error_wrap(err, -EINVAL, "'newDefault'");
     return value->type == JSON_TREE_NULL ? 0 : package_check_value(option, value, err);
 }
 
