@@ -118,6 +118,9 @@ def test_only_a_new_installation_reserves_little(cluster, master):
     earlier = {"cpus": 1, "labels": {**labels, "MESOS_PACKAGE_OPTIONS": '{"instances":0}'}}
     marathon.change("PUT", "/v2/apps/haproxy/balancer", earlier, 200)
     assert update() == (1, None)
+    mesos("package uninstall haproxy --yes")
+    mesos("package install haproxy --set=instances=0 --set=cpus=2")
+    assert update() == (2, None)
 
 
 def test_labels(cluster, world):

@@ -370,7 +370,10 @@ static void add_new_defaults(struct cli *cli, const struct package *package,
                              struct json_tree *given)
 {
     JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option)
-        if (json_tree_has(option, "newDefault") && !json_tree_has(given, option->key))
+        if (json_tree_has(option, "newDefault") && json_tree_has(given, option->key))
+            return; // The option keeps its released meaning, which the others would change.
+    JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option)
+        if (json_tree_has(option, "newDefault"))
             json_tree_set(given, option->key,
                           json_tree_copy(cli->arena, json_tree_get(option, "newDefault")));
 }
