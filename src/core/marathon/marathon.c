@@ -441,6 +441,7 @@ void marathon_step(struct marathon *m, struct instant now)
     runs_settle(m);
     if (offers_place_queue(m)) {
         reclaim_launch(m);
+        withhold_for_apps(m);
         runs_place(m);
         reclaim_lend(m);
         offers_end_round(m);

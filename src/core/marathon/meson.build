@@ -157,6 +157,7 @@ marathon_sources = files(
   'queue/site.c',
   'queue/troubles.c',
   'queue/turn.c',
+  'queue/withhold.c',
   'recovery/inherit.c',
   'recovery/loss.c',
   'recovery/orphans.c',

@@ -150,6 +150,11 @@ struct amounts node_others(const struct marathon *m, const struct node *node, co
     return amounts_least(others, node_most(node, role));
 }
 
+struct amounts node_by_apps(const struct marathon *m, const struct node *node)
+{
+    return tenancy_held(m, node->id, TENANT_APP);
+}
+
 struct amounts node_by_runs(const struct marathon *m, const struct node *node)
 {
     return tenancy_held(m, node->id, TENANT_RUN);

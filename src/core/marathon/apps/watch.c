@@ -18,6 +18,7 @@
 #include "marathon/scheduler/spread.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/sticky.h"
+#include "marathon/scheduler/vacancy.h"
 #include "marathon/state/findings.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -267,6 +268,17 @@ static const char *tell_lacking_runtime(const struct app *app)
     return NULL;
 }
 
+// A node that is full in all respects makes no offer.
+static bool awaits_runs(const struct app *app)
+{
+    const uint64_t *offers = app->offers;
+    bool lacks_amounts = offers[WHY_CPUS] + offers[WHY_MEMORY] + offers[WHY_GPUS] > 0;
+    if ((!lacks_amounts && app->last_unused_at != 0) || app->last_offers[WHY_PORTS] > 0)
+        return false;
+    return !volumes_hinder(app->marathon, &app->current) &&
+           vacancy_awaits_runs(app->marathon, &app->current.spec);
+}
+
 static const char *tell_lack(const struct app *app)
 {
     static const char *const texts[WHY_COUNT] = {
@@ -290,6 +302,9 @@ static const char *tell_lack(const struct app *app)
         return "it is sticky, and waits for its former agent";
     if (tell_lacking_runtime(app) != NULL)
         return tell_lacking_runtime(app);
+    if (awaits_runs(app))
+        return "batch jobs hold the room until they end. An admin can free it with `mesos job "
+               "requeue`, and limit them with `mesos queue user --max-cpus`";
     if (app->current.spec.mount_count > 0 && !app->lacks_part) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)
@@ -314,8 +329,8 @@ static const char *tell_lack(const struct app *app)
 
 const char *watch_tell_wait(const struct app *app)
 {
-    if (definition_is_of_stack(app->current.definition) && finds_no_room(app) &&
-        !app_is_delayed(app))
+    if (finds_no_room(app) && !app_is_delayed(app) &&
+        (definition_is_of_stack(app->current.definition) || awaits_runs(app)))
         return tell_lack(app);
     return app_tell_limit(app) != NULL ? app_tell_limit(app) : tell_lacking_runtime(app);
 }

@@ -17,6 +17,7 @@ struct reclaim {
     struct map work_pauses; // pause key -> struct pause: it has not started in room freed for it
     struct map node_pauses; // agent id -> struct pause: no scavenger starts there
     int64_t next_pass_at;   // monotonic: the earliest
+    uint64_t settled_nodes; // the last nodes_version without unreachable apps on active nodes
     bool has_passed;        // in this step
     struct timer timer;     // only makes a step due
 };

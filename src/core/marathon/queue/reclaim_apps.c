@@ -238,14 +238,14 @@ void pass_serve(struct pass *pass)
     }
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
         promise(pass, app, (int64_t)count_at(&claimed, app->id));
-    // An app in its back-off comes last, because others would take its free room anyway.
+    // An app in its back-off comes later, because other apps would take its free room anyway.
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
         if (!app_is_delayed(app) && count_at(&wanted, app->id) > 0)
             serve(pass, app, count_at(&wanted, app->id));
-    pass_serve_runs(pass);
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
         if (app_is_delayed(app) && count_at(&wanted, app->id) > 0)
             serve(pass, app, count_at(&wanted, app->id));
+    pass_serve_runs(pass);
     map_free(&wanted);
     map_free(&claimed);
     map_free(&pass->promised_to_apps);

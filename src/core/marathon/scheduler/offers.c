@@ -50,6 +50,7 @@ static void free_offer(struct offer *o)
 {
     list_remove(&o->link);
     resources_free(o->left);
+    resources_free(o->withheld);
     resources_free(o->published);
     offer_text_drop(o->text);
     mem_free(o->ranges);
@@ -211,6 +212,9 @@ static void answer(struct marathon *m)
             accept(m, o, &filters);
         } else if (o->is_kept) {
             o->is_kept = o->is_claimed = false;
+            if (o->withheld != NULL)
+                resources_add(o->left, o->withheld);
+            resources_free(TAKE_PTR(o->withheld));
             list_remove(&o->link);
             list_append(&m->offers->kept, &o->link);
         } else {

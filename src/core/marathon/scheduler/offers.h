@@ -21,7 +21,8 @@ struct offer {
     struct list link;
     struct arena *arena;
     Mesos__V1__Offer *offer;
-    struct resources *left; // what no instance has taken yet
+    struct resources *left;     // what no instance has taken yet
+    struct resources *withheld; // from `left`, until the round ends; or NULL
     size_t range_count, range_capacity;
     struct port_range *ranges;   // the ports that are left
     struct resources *published; // those that are reserved for apps (published.h); or NULL
@@ -56,8 +57,9 @@ bool offers_need_step(const struct marathon *m);
 // Begins or continues a round, for the apps in the queue. Returns true once they have all seen the
 // offers. The caller may then place more, and must call offers_end_round.
 bool offers_place_queue(struct marathon *m);
-struct list *offers_of_round(const struct marathon *m); // struct offer
-bool offers_allow_launch(const struct marathon *m);     // false: this round has launched enough
+struct list *offers_of_round(const struct marathon *m);    // struct offer
+bool offers_allow_launch(const struct marathon *m);        // false: this round has launched enough
+void offer_withhold(struct offer *o, struct amounts size); // from the rest of the round
 void offers_count_launches(struct marathon *m, size_t count);
 void offers_end_round(struct marathon *m);    // answers the offers
 void offers_release_kept(struct marathon *m); // they join the next round

@@ -122,6 +122,22 @@ static struct resources *take_resources(const struct spec *spec, struct offer *o
     return found;
 }
 
+void offer_withhold(struct offer *o, struct amounts size)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    AUTO_RESOURCES struct resources *wanted = NULL, *found = NULL;
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        put_amount(&text, room_names[kind], scalar_to_double(size.of[kind]));
+    if (text.size == 0 || resources_parse(text.data, "*", &wanted, NULL) != 0 ||
+        resources_find(o->left, wanted, &found) != 0)
+        return;
+    if (o->withheld == NULL)
+        o->withheld = resources_new();
+    resources_add(o->withheld, found);
+    resources_subtract(o->left, found);
+    o->is_measured = false;
+}
+
 static void fill(struct placing *p, struct instance *i, const struct offer *o, int32_t *ports)
 {
     const struct spec *spec = &p->version->spec;

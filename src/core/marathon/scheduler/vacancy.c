@@ -7,6 +7,7 @@
 #include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/shared_gpus.h"
+#include "marathon/volumes/volume.h"
 
 #define LOOK_AGAIN_NS (250 * NS_PER_MS) // the list of nodes touches no app when it comes
 
@@ -47,6 +48,21 @@ size_t vacancy_count(const struct marathon *m, const struct node *node, const st
         if (size.of[kind] > 0 && (size_t)(usable.of[kind] / size.of[kind]) < most)
             most = (size_t)(usable.of[kind] / size.of[kind]);
     return most;
+}
+
+bool vacancy_awaits_runs(const struct marathon *m, const struct spec *spec)
+{
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct node *node = entry->value;
+        const struct amounts lack = amounts_rest(amounts_of_spec(spec), find_unused(m, node, spec));
+        if (amounts_are_zero(amounts_rest(lack, tenancy_lent(m, node->id))) ||
+            !amounts_are_zero(amounts_rest(lack, node_by_runs(m, node))))
+            continue;
+        if (node_state_of(m, node) == NODE_ACTIVE && !node_is_only_for_runs(m, node) &&
+            node_suits(m, node, spec) && volumes_allow_agent(m, spec, node->id))
+            return true;
+    }
+    return false;
 }
 
 static bool has_room(const struct node *node, const struct instance *i)

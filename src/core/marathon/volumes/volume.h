@@ -58,6 +58,8 @@ double volumes_lacking_disk(const struct marathon *m, const struct spec *spec); 
 const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
                                   struct arena *arena);
 bool volumes_hinder(const struct marathon *m, const struct version *version); // there is a reason
+// Whether that reason lasts until a person acts, or a move ends.
+bool volumes_hinder_for_long(const struct marathon *m, const struct version *version);
 // Returns whether the master's list of agents is new enough to conclude that a volume is absent.
 bool volumes_are_known(struct marathon *m);
 // Creates the version's volumes that do not exist, on the offer's agent. The rest is as above.

@@ -236,6 +236,17 @@ bool volumes_hinder(const struct marathon *m, const struct version *version)
     return volumes_find_obstacle(m, version, arena) != NULL;
 }
 
+bool volumes_hinder_for_long(const struct marathon *m, const struct version *version)
+{
+    for (size_t at = 0; at < version->spec.mount_count; at++) {
+        const struct volume *v = find(m, version->spec.mounts[at].name);
+        if (v != NULL && (v->is_undecided || v->target != NULL || v->current->is_missing ||
+                          !volume_allows_user(m, v, definition_user(version->definition))))
+            return true;
+    }
+    return false;
+}
+
 bool volumes_are_known(struct marathon *m)
 {
     if (nodes_are_answered(m) && m->volumes->list_count == nodes_count_lists(m))
