@@ -146,6 +146,35 @@ static void an_app_that_cannot_run_blocks_nothing(void **state)
     finish(&c);
 }
 
+static void a_crashing_app_keeps_the_room_of_one_instance(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_app(&c, "/typo", "'cpus':1,'instances':12,'backoffSeconds':300");
+    add_backlog(&c);
+    for (size_t i = 0; i < 12; i++)
+        world_end_task(w, &w->tasks[i], TASK(FAILED));
+    pass(&c, 700);
+    assert_int_equal(count_jobs(w), 11);
+    finish(&c);
+}
+
+static void an_app_behind_endless_jobs_keeps_one_node(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_backlog(&c);
+    add_app(&c, "/large", "'cpus':4");
+    for (unsigned agent = 0; agent < 3; agent++)
+        end_job(&c, agent);
+    assert_int_equal(count_jobs(w), 9);
+    pass(&c, 6100);
+    assert_int_equal(count_jobs(w), 11);
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +183,8 @@ int main(void)
         cmocka_unit_test(a_returning_node_keeps_room_beside_a_volume),
         cmocka_unit_test(an_app_collects_the_room_of_small_jobs),
         cmocka_unit_test(an_app_that_cannot_run_blocks_nothing),
+        cmocka_unit_test(a_crashing_app_keeps_the_room_of_one_instance),
+        cmocka_unit_test(an_app_behind_endless_jobs_keeps_one_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

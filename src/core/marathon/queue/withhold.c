@@ -13,6 +13,7 @@
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/queue/reclaim.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/scheduler/vacancy.h"
 #include "marathon/volumes/volume.h"
@@ -20,8 +21,10 @@
 #define ASK_AGAIN_NS (5 * NS_PER_S)
 
 enum {
-    EXTRA_NODES = 2,   // that collect room for an app, since the jobs on one node may never end
-    LOOKS_MAX = 20000, // at offers, in a round
+    EXTRA_NODES = 2, // that collect room for an app, since the jobs on one node may never end
+    EXTRA_NODES_MS = 10 * 60 * 1000, // for so long
+    BACK_OFF_MS = 60 * 1000, // After so long a back-off, an app keeps the room of one instance.
+    LOOKS_MAX = 20000,       // at offers, in a round
 };
 
 // An offer with free CPUs.
@@ -128,6 +131,16 @@ static void serve_untold(struct withholding *w)
 
 // ---- instances that wait ----
 
+static bool has_waited(const struct app *app, int64_t ms)
+{
+    return marathon_now_ms(app->marathon) - app->waiting_since > ms;
+}
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
 // An instance with a reservation has its room.
 static size_t count_missing(const struct withholding *w, struct app *app)
 {
@@ -140,6 +153,8 @@ static size_t count_missing(const struct withholding *w, struct app *app)
     }
     if (app->current.spec.volume_count == 0)
         return app->scheduled_count;
+    if (!inherit_allows_volumes(app, NULL))
+        return 0;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
         count += i->state == INSTANCE_SCHEDULED && i->reservation == NULL;
     return count;
@@ -211,7 +226,8 @@ static size_t find_room(struct withholding *w, struct app *app, const struct amo
             placing_count(&p, (*at)->offer);
         }
     }
-    size_t most = whole < count ? count - whole + EXTRA_NODES : 0;
+    size_t extra = has_waited(app, EXTRA_NODES_MS) ? 0 : EXTRA_NODES;
+    size_t most = whole < count ? count - whole + extra : 0;
     for (struct gap **at = w->usable; at < w->usable + w->usable_count && partial < most; at++) {
         if (!amounts_hold(&(*at)->later, size) || !suits(&p, *at))
             continue;
@@ -220,21 +236,23 @@ static size_t find_room(struct withholding *w, struct app *app, const struct amo
     }
     w->looks -= (int64_t)(w->gap_count + whole);
     placing_end(&p);
-    return whole + partial < count ? whole + partial : count;
+    return least(whole + partial, count);
 }
 
 static void serve(struct withholding *w, struct app *app)
 {
     const struct spec *spec = &app->current.spec;
-    size_t count = w->looks > 0 ? count_missing(w, app) : 0;
+    size_t count = w->looks > 0 ? least(count_missing(w, app), (size_t)w->looks) : 0;
+    if (app_is_delayed(app) && has_waited(app, BACK_OFF_MS))
+        count = least(count, 1);
     if (count == 0)
         return;
     const struct amounts size = amounts_of_spec(spec);
     struct amounts *promised = get_sum(w, &w->promised, spec->user != NULL ? spec->user : "");
-    size_t allowed = app_count_allowed_beside(app, *promised);
+    size_t allowed = least(app_count_allowed_beside(app, *promised), inherit_room(app));
     if (allowed == 0)
         return;
-    count = find_room(w, app, &size, allowed < count ? allowed : count);
+    count = find_room(w, app, &size, least(allowed, count));
     amounts_change(promised, &size, (int64_t)count);
 }
 
