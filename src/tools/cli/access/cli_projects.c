@@ -182,8 +182,10 @@ void cli_project_warn_of_removal(struct cli *cli, const char *project, const cha
     int r = 0;
     fprintf(stderr,
             "Warning: %s could read the variables and secrets of the project %s. Check its work, "
-            "and then replace its passwords and tokens.\n",
-            account, project);
+            "and then replace its passwords and tokens. A database keeps its password until you "
+            "also change it there, as with ALTER USER. A rollback can bring back what %s has "
+            "deployed, so check it with --dry-run.\n",
+            account, project, account);
     for (size_t i = 0; r == 0 && i < ARRAY_COUNT(kinds); i++)
         if (kinds[i].runs_commands)
             r = name_work(cli, project, account, &kinds[i], &err);
