@@ -439,7 +439,7 @@ void marathon_step(struct marathon *m, struct instant now)
         deployments_advance(m);
     }
     runs_settle(m);
-    if (offers_place_queue(m)) {
+    if (offers_place_queue(m, withhold_for_restarts)) {
         reclaim_launch(m);
         withhold_for_apps(m);
         runs_place(m);

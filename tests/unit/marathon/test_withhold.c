@@ -175,6 +175,23 @@ static void an_app_behind_endless_jobs_keeps_one_node(void **state)
     finish(&c);
 }
 
+static void a_new_app_leaves_the_room_of_a_crashed_instance(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_app(&c, "/db", "'cpus':1,'backoffSeconds':10");
+    add_backlog(&c);
+    add_app(&c, "/new", "'cpus':1");
+    end_untold(&c, world_task(w, "/db", 0));
+    pass(&c, 200);
+    assert_int_equal(world_count(w, "/db"), 1);
+    assert_int_equal(world_count(w, "/new"), 0);
+    end_job(&c, 0);
+    assert_int_equal(world_count(w, "/new"), 1);
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +202,7 @@ int main(void)
         cmocka_unit_test(an_app_that_cannot_run_blocks_nothing),
         cmocka_unit_test(a_crashing_app_keeps_the_room_of_one_instance),
         cmocka_unit_test(an_app_behind_endless_jobs_keeps_one_node),
+        cmocka_unit_test(a_new_app_leaves_the_room_of_a_crashed_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -263,7 +263,7 @@ static bool is_bound(const struct spec *spec)
            spec->constraint_count > 0;
 }
 
-void withhold_for_apps(struct marathon *m)
+static void serve_all(struct marathon *m, bool is_for_restarts)
 {
     if (!ordinary_runs_wait(m))
         return;
@@ -274,10 +274,20 @@ void withhold_for_apps(struct marathon *m)
         return;
     serve_untold(&w);
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (is_bound(&app->current.spec))
+        if (is_bound(&app->current.spec) && (!is_for_restarts || offers_go_first_to(app)))
             serve(&w, app);
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (!is_bound(&app->current.spec))
+        if (!is_bound(&app->current.spec) && (!is_for_restarts || offers_go_first_to(app)))
             serve(&w, app);
     map_free(&w.promised);
+}
+
+void withhold_for_restarts(struct marathon *m)
+{
+    serve_all(m, true);
+}
+
+void withhold_for_apps(struct marathon *m)
+{
+    serve_all(m, false);
 }

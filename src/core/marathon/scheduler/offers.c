@@ -194,6 +194,15 @@ void offers_rescind(struct marathon *m, const char *offer_id)
     }
 }
 
+static void return_withheld(struct offer *o)
+{
+    if (o->withheld == NULL)
+        return;
+    resources_add(o->left, o->withheld);
+    resources_free(TAKE_PTR(o->withheld));
+    o->is_measured = false;
+}
+
 static void answer(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -212,9 +221,7 @@ static void answer(struct marathon *m)
             accept(m, o, &filters);
         } else if (o->is_kept) {
             o->is_kept = o->is_claimed = false;
-            if (o->withheld != NULL)
-                resources_add(o->left, o->withheld);
-            resources_free(TAKE_PTR(o->withheld));
+            return_withheld(o);
             list_remove(&o->link);
             list_append(&m->offers->kept, &o->link);
         } else {
@@ -298,7 +305,37 @@ static void begin_round(struct marathon *m)
     }
 }
 
-bool offers_place_queue(struct marathon *m)
+bool offers_go_first_to(const struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (i->state != INSTANCE_SCHEDULED)
+            break;
+        if (i->incarnation > 0)
+            return app->owner->has_replicas;
+    }
+    return false;
+}
+
+static bool awaits_turn(const struct offers *all, struct app *app)
+{
+    return app->round != all->round && !app_is_delayed(app) && all->launch_room > 0 &&
+           !app_is_barred(app);
+}
+
+// Returns false if this step has looked at enough offers.
+static bool take_turn(struct offers *all, struct app *app, size_t *looks)
+{
+    if (*looks >= LOOKS_MAX)
+        return false;
+    app->round = all->round;
+    size_t most = inherit_room(app);
+    size_t allowed = most < all->launch_room ? most : all->launch_room, room = allowed;
+    *looks += app->owner->place(app, &room);
+    offers_count_launches(app->marathon, allowed - room);
+    return true;
+}
+
+bool offers_place_queue(struct marathon *m, void (*withhold)(struct marathon *m))
 {
     struct offers *all = m->offers;
     size_t looks = 0;
@@ -308,21 +345,23 @@ bool offers_place_queue(struct marathon *m)
         begin_round(m);
     all->is_in_round = false;
     LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
-        if (app->round == all->round || app_is_delayed(app) || all->launch_room == 0)
-            continue;
-        if (app_is_barred(app))
-            continue;
-        if (looks >= LOOKS_MAX) {
+        if (awaits_turn(all, app) && offers_go_first_to(app) && !take_turn(all, app, &looks)) {
             all->is_in_round = true;
             return false;
         }
-        app->round = all->round;
-        size_t most = inherit_room(app);
-        size_t allowed = most < all->launch_room ? most : all->launch_room, room = allowed;
-        looks += app->owner->place(app, &room);
-        offers_count_launches(m, allowed - room);
     }
-    return true;
+    if (list_is_empty(queue_apps(m)))
+        return true;
+    withhold(m);
+    LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
+        if (awaits_turn(all, app) && !take_turn(all, app, &looks)) {
+            all->is_in_round = true;
+            break;
+        }
+    }
+    LIST_FOREACH (&all->current, struct offer, link, o)
+        return_withheld(o);
+    return !all->is_in_round;
 }
 
 void offers_end_round(struct marathon *m)
