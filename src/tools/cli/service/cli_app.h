@@ -203,8 +203,9 @@ void cli_app_add_condition(struct cli_table *table, const struct app_task *task)
 
 bool cli_app_is_oci(const struct json_tree *app);
 // Reads the words and flags that `app exec` and `app run` share, and finds the app.
-int cli_app_read_command(struct cli *cli, struct cli_exec *ret_exec, struct app_view *ret_view,
-                         struct error *err);
+// With `has_program`, the words are only arguments.
+int cli_app_read_command(struct cli *cli, bool has_program, struct cli_exec *ret_exec,
+                         struct app_view *ret_view, struct error *err);
 
 // ---- commands ----
 

@@ -76,7 +76,8 @@ static bool is_at_terminal(const struct cli *cli)
            !cli_has_flag(cli, "interactive");
 }
 
-static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct error *err)
+static int read_command(const struct cli *cli, bool has_program, struct cli_exec *ret_exec,
+                        struct error *err)
 {
     static char shell[] = "sh";
     static char *default_words[] = {shell, NULL};
@@ -96,7 +97,7 @@ static int read_command(const struct cli *cli, struct cli_exec *ret_exec, struct
         return error_set(err, CLI_ERROR_USAGE, "--workdir must be an absolute path");
     if (exec.words[0] != NULL && strcmp(exec.words[0], "--") == 0)
         exec.words++;
-    else if (exec.words[0] != NULL && exec.words[0][0] == '-' && !cli_has_flag(cli, "entrypoint"))
+    else if (exec.words[0] != NULL && exec.words[0][0] == '-' && !has_program)
         return error_set(err, CLI_ERROR_USAGE, "Put flags such as '%s' before the app's name",
                          exec.words[0]);
     if (exec.words[0] == NULL) {
@@ -114,10 +115,10 @@ bool cli_app_is_oci(const struct json_tree *app)
     return strcmp(json_tree_text(json_tree_get(app, "container"), "runtime"), "oci") == 0;
 }
 
-int cli_app_read_command(struct cli *cli, struct cli_exec *ret_exec, struct app_view *ret_view,
-                         struct error *err)
+int cli_app_read_command(struct cli *cli, bool has_program, struct cli_exec *ret_exec,
+                         struct app_view *ret_view, struct error *err)
 {
-    int r = read_command(cli, ret_exec, err);
+    int r = read_command(cli, has_program, ret_exec, err);
     if (r == 0)
         r = cli_app_view_named(cli, ret_view, err);
     if (r != 0)
@@ -139,7 +140,7 @@ int cli_app_exec(struct cli *cli, struct error *err)
     struct app_view view;
     struct app_places places = {0};
     struct app_place place;
-    int r = cli_app_read_command(cli, &exec, &view, err);
+    int r = cli_app_read_command(cli, false, &exec, &view, err);
     if (r != 0)
         return r;
     if (cli_stack_has_app(view.shown) && is_at_terminal(cli))

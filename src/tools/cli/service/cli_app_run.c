@@ -327,7 +327,7 @@ int cli_app_run(struct cli *cli, struct error *err)
     struct cli_exec exec;
     struct app_view view;
     struct json_tree *job = NULL;
-    int r = cli_app_read_command(cli, &exec, &view, err);
+    int r = cli_app_read_command(cli, cli_has_flag(cli, "entrypoint"), &exec, &view, err);
     if (r != 0 || (r = prepend_entrypoint(cli, &view, &exec, err)) != 0)
         return r;
     bool has_input = exec.is_interactive;
