@@ -192,6 +192,21 @@ static void a_new_app_leaves_the_room_of_a_crashed_instance(void **state)
     finish(&c);
 }
 
+static void a_new_app_leaves_the_room_of_a_restart(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    add_backlog(&c);
+    add_app(&c, "/new", "'cpus':1");
+    send(&c, "POST", "/v2/apps/db/restart", "", 200, "");
+    pass(&c, 200);
+    assert_true(w->tasks[0].is_over);
+    assert_int_equal(world_count(w, "/db"), 1);
+    assert_int_equal(world_count(w, "/new"), 0);
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +218,7 @@ int main(void)
         cmocka_unit_test(a_crashing_app_keeps_the_room_of_one_instance),
         cmocka_unit_test(an_app_behind_endless_jobs_keeps_one_node),
         cmocka_unit_test(a_new_app_leaves_the_room_of_a_crashed_instance),
+        cmocka_unit_test(a_new_app_leaves_the_room_of_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -132,6 +132,13 @@ void holding_free(struct app *app)
 
 // ---- what may start ----
 
+bool app_is_below_grant(const struct app *app)
+{
+    const struct holding *h = app->holding;
+    return h != NULL && app->owner->has_replicas &&
+           !amounts_are_zero(amounts_rest(h->grant, h->held));
+}
+
 // What an app's user's limits leave for one version.
 struct headroom {
     size_t count;    // of instances; SIZE_MAX: any number

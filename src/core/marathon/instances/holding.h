@@ -24,6 +24,7 @@ void holding_keep_place(struct app *app); // for a stored instance that has lost
 void holding_follow(struct app *app);     // call when its definition has changed
 void holding_free(struct app *app);
 
+bool app_is_below_grant(const struct app *app); // It has lost or stopped an instance that it needs.
 // Returns how many more instances of that version its user's limits allow. SIZE_MAX: any number.
 size_t app_count_allowed(const struct app *app, const struct version *version);
 // The same for its current version, once the user's other apps have got `promised` more.

@@ -18,7 +18,7 @@ extern const struct stored_kind stored_share, stored_account, stored_booking;
 // ---- a step ----
 bool runs_wait(const struct marathon *m);       // whether an element waits for offers
 void withhold_for_apps(struct marathon *m);     // before runs_place: the room that apps need
-void withhold_for_restarts(struct marathon *m); // only that of instances that have run before
+void withhold_for_restarts(struct marathon *m); // only that of apps below their grant
 void runs_place(struct marathon *m);            // on what the apps have left of the round's offers
 void runs_follow_queue(struct marathon *m);     // in each step, after any round
 bool runs_find_troubles(struct findings *f);    // a findings_fn

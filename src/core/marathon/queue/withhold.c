@@ -274,10 +274,10 @@ static void serve_all(struct marathon *m, bool is_for_restarts)
         return;
     serve_untold(&w);
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (is_bound(&app->current.spec) && (!is_for_restarts || offers_go_first_to(app)))
+        if (is_bound(&app->current.spec) && (!is_for_restarts || app_is_below_grant(app)))
             serve(&w, app);
     LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (!is_bound(&app->current.spec) && (!is_for_restarts || offers_go_first_to(app)))
+        if (!is_bound(&app->current.spec) && (!is_for_restarts || app_is_below_grant(app)))
             serve(&w, app);
     map_free(&w.promised);
 }

@@ -8,6 +8,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/offer_parts.h"
@@ -305,17 +306,6 @@ static void begin_round(struct marathon *m)
     }
 }
 
-bool offers_go_first_to(const struct app *app)
-{
-    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
-        if (i->state != INSTANCE_SCHEDULED)
-            break;
-        if (i->incarnation > 0)
-            return app->owner->has_replicas;
-    }
-    return false;
-}
-
 static bool awaits_turn(const struct offers *all, struct app *app)
 {
     return app->round != all->round && !app_is_delayed(app) && all->launch_room > 0 &&
@@ -345,7 +335,7 @@ bool offers_place_queue(struct marathon *m, void (*withhold)(struct marathon *m)
         begin_round(m);
     all->is_in_round = false;
     LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
-        if (awaits_turn(all, app) && offers_go_first_to(app) && !take_turn(all, app, &looks)) {
+        if (awaits_turn(all, app) && app_is_below_grant(app) && !take_turn(all, app, &looks)) {
             all->is_in_round = true;
             return false;
         }

@@ -56,9 +56,8 @@ void offers_drop(struct marathon *m); // all of them, without an answer
 bool offers_need_step(const struct marathon *m);
 // Begins or continues a round, for the apps in the queue. Returns true once they have all seen the
 // offers. The caller may then place more, and must call offers_end_round.
-// Apps that restart an instance go first. What `withhold` then takes is hidden from the other apps.
+// Apps below their grant go first. What `withhold` then takes is hidden from the other apps.
 bool offers_place_queue(struct marathon *m, void (*withhold)(struct marathon *m));
-bool offers_go_first_to(const struct app *app);
 struct list *offers_of_round(const struct marathon *m);    // struct offer
 bool offers_allow_launch(const struct marathon *m);        // false: this round has launched enough
 void offer_withhold(struct offer *o, struct amounts size); // from the rest of the round
