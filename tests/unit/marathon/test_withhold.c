@@ -207,6 +207,104 @@ static void a_new_app_leaves_the_room_of_a_restart(void **state)
     finish(&c);
 }
 
+static void a_smaller_new_app_leaves_the_room_of_a_crashed_instance(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_app(&c, "/db", "'cpus':4,'backoffSeconds':10");
+    add_backlog(&c);
+    add_app(&c, "/new", "'cpus':1");
+    world_end_task(w, world_task(w, "/db", 0), TASK(FAILED));
+    pass(&c, 200);
+    assert_int_equal(world_count(w, "/db"), 1);
+    assert_int_equal(count_jobs(w), 8);
+    finish(&c);
+}
+
+static void an_old_daemon_keeps_its_room_on_all_nodes(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_app(&c, "/proxy", "'cpus':1,'scheduler':'daemon','backoffSeconds':5");
+    add_backlog(&c);
+    pass(&c, 700);
+    for (size_t i = 0; i < 3; i++)
+        world_end_task(w, &w->tasks[i], TASK(FAILED));
+    pass(&c, 200);
+    assert_int_equal(world_count(w, "/proxy"), 3);
+    finish(&c);
+}
+
+static void many_instances_behind_endless_jobs_keep_one_node(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_backlog(&c);
+    add_app(&c, "/large", "'cpus':4,'instances':3");
+    for (unsigned agent = 0; agent < 3; agent++)
+        end_job(&c, agent);
+    pass(&c, 6100);
+    assert_int_equal(count_jobs(w), 11);
+    finish(&c);
+}
+
+static struct world_task *find_running(struct world *w, unsigned agent)
+{
+    for (size_t i = 0; i < w->task_count; i++)
+        if (!w->tasks[i].is_over && w->tasks[i].agent == agent)
+            return &w->tasks[i];
+    return NULL;
+}
+
+static void a_quarantined_node_is_no_room(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    add_app(&c, "/web", "'cpus':1,'instances':3,'backoffSeconds':10,'backoffFactor':1");
+    send(&c, "POST", "/v1/runs",
+         "{'array':'1-99','run':{'cmd':'x','cpus':1,'user':'bob','placement':{'constraints':["
+         "{'attribute':'@hostname','operator':'UNLIKE','value':'a0'}]}}}",
+         201, "");
+    pass(&c, 20);
+    for (size_t i = 0; i < 12; i++) {
+        for (size_t turn = 0; turn < 200 && find_running(w, 0) == NULL; turn++)
+            pass(&c, 1);
+        assert_non_null(find_running(w, 0));
+        world_end_task(w, find_running(w, 0), TASK(FAILED));
+        pass(&c, 10);
+    }
+    send(&c, "GET", "/v2/rests", "", 200, "/web");
+    end_job(&c, 2);
+    pass(&c, 200);
+    assert_int_equal(world_count(w, "/web"), 3);
+    assert_null(find_running(w, 0));
+    finish(&c);
+}
+
+// The app's node has free room, which the job may not take.
+static void a_job_preempts_beside_withheld_room(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    send(&c, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':2,'user':'eve'}}", 201, "");
+    pass(&c, 20);
+    send(&c, "POST", "/v1/runs",
+         "{'array':'1-2','qos':'scavenger','run':{'cmd':'x','cpus':4,'user':'sam'}}", 201, "");
+    pass(&c, 20);
+    add_app(&c, "/web",
+            FORMAT(w, "'cpus':3,'constraints':[['hostname','IS','a%u']]", w->tasks[0].agent));
+    send(&c, "POST", "/v1/runs", "{'run':{'cmd':'x','cpus':2,'user':'bob'}}", 201, "");
+    pass(&c, 100);
+    assert_int_equal(count_jobs(w), 1);
+    assert_true(w->tasks[1].is_killed || w->tasks[2].is_killed);
+    finish(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +317,11 @@ int main(void)
         cmocka_unit_test(an_app_behind_endless_jobs_keeps_one_node),
         cmocka_unit_test(a_new_app_leaves_the_room_of_a_crashed_instance),
         cmocka_unit_test(a_new_app_leaves_the_room_of_a_restart),
+        cmocka_unit_test(a_smaller_new_app_leaves_the_room_of_a_crashed_instance),
+        cmocka_unit_test(an_old_daemon_keeps_its_room_on_all_nodes),
+        cmocka_unit_test(many_instances_behind_endless_jobs_keep_one_node),
+        cmocka_unit_test(a_quarantined_node_is_no_room),
+        cmocka_unit_test(a_job_preempts_beside_withheld_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,7 @@ void reclaim_free(struct marathon *m)
     struct reclaim *all = m->reclaim;
     timer_cancel(&m->timers, &all->timer);
     claims_free(m);
+    withheld_forget(m);
     pauses_expire(&all->work_pauses, INT64_MAX);
     pauses_expire(&all->node_pauses, INT64_MAX);
     map_free(&all->work_pauses);

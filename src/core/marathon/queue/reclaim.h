@@ -16,6 +16,7 @@
 struct reclaim {
     struct map work_pauses; // pause key -> struct pause: it has not started in room freed for it
     struct map node_pauses; // agent id -> struct pause: no scavenger starts there
+    struct map withheld;    // agent id -> struct amounts: kept from runs in its last offers
     int64_t next_pass_at;   // monotonic: the earliest
     uint64_t settled_nodes; // the last nodes_version without unreachable apps on active nodes
     bool has_passed;        // in this step
@@ -64,6 +65,10 @@ void pauses_expire(struct map *pauses, int64_t now);
 // ---- reclaim_apps.c, reclaim_runs.c ----
 void pass_serve(struct pass *pass); // apps, and runs by the next function
 void pass_serve_runs(struct pass *pass);
+
+// ---- withhold.c ----
+void withheld_promise(struct ledger *l); // counts the room that runs must leave to apps
+void withheld_forget(struct marathon *m);
 
 // ---- scavenge.c ----
 bool scavengers_may_fit(const struct marathon *m); // into what is left of some offer

@@ -138,6 +138,7 @@ void pass_serve_runs(struct pass *pass)
     struct round r;
     if (!ordinary_runs_wait(m) || pass->lacks_facts)
         return;
+    withheld_promise(&pass->ledger);
     round_begin(&r, m, false);
     r.pass = pass;
     r.place = claim_room;

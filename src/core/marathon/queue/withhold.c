@@ -4,8 +4,9 @@
 // to use that room yet: it backs off, its volume is not ready, the room is still too small, or the
 // master has yet to tell that its task has ended.
 //
-// Nothing is stored, and each round decides by its own offers alone. Withheld room is declined. A
-// round with few offers may withhold too much, so all offers are asked for again.
+// Each round decides by its own offers alone. Withheld room is declined. A round with few offers
+// may withhold too much, so all offers are asked for again. What was last withheld on each node is
+// recorded for the ledger, which would otherwise take that room for free.
 
 #include <stdlib.h>
 
@@ -14,17 +15,18 @@
 #include "marathon/instances/queue.h"
 #include "marathon/queue/reclaim.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/scheduler/blame_place.h"
 #include "marathon/scheduler/sticky.h"
 #include "marathon/scheduler/vacancy.h"
 #include "marathon/volumes/volume.h"
 
 #define ASK_AGAIN_NS (5 * NS_PER_S)
+#define BACK_OFF_NS (60 * NS_PER_S) // In a longer back-off, an app keeps the room of one instance.
 
 enum {
     EXTRA_NODES = 2, // that collect room for an app, since the jobs on one node may never end
-    EXTRA_NODES_MS = 10 * 60 * 1000, // for so long
-    BACK_OFF_MS = 60 * 1000, // After so long a back-off, an app keeps the room of one instance.
-    LOOKS_MAX = 20000,       // at offers, in a round
+    PATIENCE_MS = 10 * 60 * 1000, // After so long, an app collects new room on only one node.
+    LOOKS_MAX = 20000,            // at offers, in a round
 };
 
 // An offer with free CPUs.
@@ -33,7 +35,10 @@ struct gap {
     const struct node *node;
     struct amounts free;  // and not withheld
     struct amounts later; // the same, once the node's runs have ended
-    double lack;          // the largest fraction that `free` lacks of the app being served
+    struct amounts withheld;
+    // The rest is for the app being served.
+    double lack; // the largest fraction that `free` lacks
+    bool is_quarantined;
 };
 
 struct withholding {
@@ -54,6 +59,7 @@ static void withhold(struct withholding *w, struct gap *gap, struct amounts size
     if (amounts_are_zero(part))
         return;
     gap->free = amounts_rest(gap->free, part);
+    gap->withheld = amounts_sum(gap->withheld, part);
     offer_withhold(gap->offer, part);
     order_of(w->marathon)->is_holding = true;
     order_wake(order_of(w->marathon), w->marathon->now.mono + ASK_AGAIN_NS);
@@ -131,11 +137,6 @@ static void serve_untold(struct withholding *w)
 
 // ---- instances that wait ----
 
-static bool has_waited(const struct app *app, int64_t ms)
-{
-    return marathon_now_ms(app->marathon) - app->waiting_since > ms;
-}
-
 static size_t least(size_t a, size_t b)
 {
     return a < b ? a : b;
@@ -174,14 +175,18 @@ static bool may_go_to(struct app *app, const struct node *node)
 static int compare_gaps(const void *left, const void *right)
 {
     const struct gap *a = *(struct gap *const *)left, *b = *(struct gap *const *)right;
+    if (a->is_quarantined != b->is_quarantined)
+        return a->is_quarantined ? 1 : -1;
     if (a->lack != b->lack)
         return a->lack < b->lack ? -1 : 1;
     return strcmp(a->node->id, b->node->id);
 }
 
-// Lists the gaps that are or may become large enough, those that lack least first.
+// Lists the gaps that are or may become large enough, the best first.
 static void find_usable(struct withholding *w, struct app *app, const struct amounts *size)
 {
+    const struct placing p = {.marathon = w->marathon, .app = app, .version = &app->current};
+    w->looks -= (int64_t)w->gap_count;
     w->usable_count = 0;
     for (struct gap *gap = w->gaps; gap < w->gaps + w->gap_count; gap++) {
         if (!amounts_hold(&gap->later, size) || !may_go_to(app, gap->node))
@@ -190,6 +195,7 @@ static void find_usable(struct withholding *w, struct app *app, const struct amo
         if (!amounts_hold(&accepted, size))
             continue;
         const struct amounts lack = amounts_rest(*size, gap->free);
+        gap->is_quarantined = blame_rests(&p, gap->node->id);
         gap->lack = 0;
         for (size_t kind = 0; kind < ROOM_KINDS; kind++)
             if ((double)lack.of[kind] > gap->lack * (double)size->of[kind])
@@ -208,6 +214,17 @@ static bool suits(struct placing *p, const struct gap *gap)
     return placing_look(p, gap->offer) == WHY_NOT;
 }
 
+// Returns on how many nodes the app may collect room for `count` instances. Such room is idle and
+// counts in nobody's share, so only an app that has held it before keeps many nodes for long.
+static size_t count_collecting(const struct app *app, size_t count)
+{
+    if (count == 0)
+        return 0;
+    if (marathon_now_ms(app->marathon) - app->waiting_since <= PATIENCE_MS)
+        return count + EXTRA_NODES;
+    return app->current.spec.is_daemon || app_is_below_grant(app) ? count : 1;
+}
+
 // Returns how many of `count` instances have got room, or a part of it.
 static size_t find_room(struct withholding *w, struct app *app, const struct amounts *size,
                         size_t count)
@@ -221,20 +238,21 @@ static size_t find_room(struct withholding *w, struct app *app, const struct amo
     struct placing p;
     placing_begin(&p, app, &sizeless);
     for (struct gap **at = w->usable; at < w->usable + w->usable_count; at++) {
+        if ((*at)->is_quarantined)
+            break;
         for (; whole < count && amounts_hold(&(*at)->free, size) && suits(&p, *at); whole++) {
             withhold(w, *at, *size);
             placing_count(&p, (*at)->offer);
         }
     }
-    size_t extra = has_waited(app, EXTRA_NODES_MS) ? 0 : EXTRA_NODES;
-    size_t most = whole < count ? count - whole + extra : 0;
+    size_t most = count_collecting(app, count - whole);
     for (struct gap **at = w->usable; at < w->usable + w->usable_count && partial < most; at++) {
         if (!amounts_hold(&(*at)->later, size) || !suits(&p, *at))
             continue;
         withhold(w, *at, *size);
         partial++;
     }
-    w->looks -= (int64_t)(w->gap_count + whole);
+    w->looks -= (int64_t)whole;
     placing_end(&p);
     return least(whole + partial, count);
 }
@@ -243,7 +261,7 @@ static void serve(struct withholding *w, struct app *app)
 {
     const struct spec *spec = &app->current.spec;
     size_t count = w->looks > 0 ? least(count_missing(w, app), (size_t)w->looks) : 0;
-    if (app_is_delayed(app) && has_waited(app, BACK_OFF_MS))
+    if (app_is_delayed(app) && app->delay_ns > BACK_OFF_NS)
         count = least(count, 1);
     if (count == 0)
         return;
@@ -263,22 +281,69 @@ static bool is_bound(const struct spec *spec)
            spec->constraint_count > 0;
 }
 
+static void serve_apps(struct withholding *w, bool are_below_grant)
+{
+    LIST_FOREACH (queue_apps(w->marathon), struct app, waiting, app)
+        if (app_is_below_grant(app) == are_below_grant && is_bound(&app->current.spec))
+            serve(w, app);
+    LIST_FOREACH (queue_apps(w->marathon), struct app, waiting, app)
+        if (app_is_below_grant(app) == are_below_grant && !is_bound(&app->current.spec))
+            serve(w, app);
+}
+
+// ---- the record for the ledger ----
+
+static void record(struct withholding *w)
+{
+    struct map *all = &w->marathon->reclaim->withheld;
+    if (all->count > 0)
+        LIST_FOREACH (offers_of_round(w->marathon), struct offer, link, o)
+            mem_free(map_remove(all, o->offer->agent_id->value));
+    for (const struct gap *gap = w->gaps; gap < w->gaps + w->gap_count; gap++) {
+        if (amounts_are_zero(gap->withheld))
+            continue;
+        if (!map_has(all, gap->node->id))
+            map_put(all, gap->node->id, mem_zalloc(sizeof(struct amounts)));
+        amounts_change(map_get(all, gap->node->id), &gap->withheld, 1);
+    }
+}
+
+void withheld_forget(struct marathon *m)
+{
+    MAP_FOREACH (&m->reclaim->withheld, entry)
+        mem_free(entry->value);
+    map_free(&m->reclaim->withheld);
+}
+
+// The ledger may have promised the same room to the same app, so the two do not add up.
+void withheld_promise(struct ledger *l)
+{
+    MAP_FOREACH (&l->marathon->reclaim->withheld, entry) {
+        struct lot *lot = ledger_lot(l, entry->key);
+        if (lot != NULL)
+            amounts_raise(&lot->promised, entry->value);
+    }
+}
+
+// ---- rounds ----
+
 static void serve_all(struct marathon *m, bool is_for_restarts)
 {
-    if (!ordinary_runs_wait(m))
+    if (!ordinary_runs_wait(m)) {
+        withheld_forget(m);
         return;
+    }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct withholding w = {.marathon = m, .arena = arena, .looks = LOOKS_MAX};
     find_gaps(&w);
-    if (w.gap_count == 0)
-        return;
-    serve_untold(&w);
-    LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (is_bound(&app->current.spec) && (!is_for_restarts || app_is_below_grant(app)))
-            serve(&w, app);
-    LIST_FOREACH (queue_apps(m), struct app, waiting, app)
-        if (!is_bound(&app->current.spec) && (!is_for_restarts || app_is_below_grant(app)))
-            serve(&w, app);
+    if (w.gap_count > 0) {
+        serve_untold(&w);
+        serve_apps(&w, true);
+        if (!is_for_restarts)
+            serve_apps(&w, false);
+    }
+    if (!is_for_restarts)
+        record(&w);
     map_free(&w.promised);
 }
 
