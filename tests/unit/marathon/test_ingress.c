@@ -105,6 +105,17 @@ static void test_a_host_name_has_one_owner(void **state)
     close_cluster(&w);
 }
 
+static void test_a_name_goes_with_its_www(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    put(&w, "bob", "b", "'ingress':[{'host':'www.shop.test'}]", 409, "'shop.test', which belongs");
+    put(&w, "ann", "www", "'ingress':[{'host':'www.shop.test'},{'host':'www.a.test'}]", 201, "");
+    put(&w, "bob", "b", "'ingress':[{'host':'a.test'}]", 409, "mesos ingress give a.test");
+    put(&w, "bob", "b", "'ingress':[{'host':'blog.shop.test'}]", 201, "");
+    close_cluster(&w);
+}
+
 static void test_an_admin_gives_a_used_name_to_another_owner(void **state)
 {
     struct world w;
@@ -215,6 +226,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_a_host_name_has_one_owner),
+        cmocka_unit_test(test_a_name_goes_with_its_www),
         cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),
         cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),
         cmocka_unit_test(test_one_balancer_orders_with_backoff),
