@@ -46,6 +46,7 @@ if [ "$1" = 1 ] && [ ! -e /etc/mesos/zk ] && [ ! -e /var/lib/mesos/meta ]; then
 fi
 /usr/libexec/mesos/package-users
 [ -e /etc/mesos/zk ] || install -m 644 /dev/null /etc/mesos/zk
+[ -e /var/log/mesos ] || install -d /var/log/mesos
 ldconfig || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 [ ! -d /run/systemd/system ] || systemctl kill --kill-who=main -s HUP systemd-logind.service 2>/dev/null || :
@@ -91,4 +92,5 @@ ldconfig || :
 /usr/share/mesos
 %doc /usr/share/doc/meseta
 %dir /var/lib/mesos
-%dir /var/log/mesos
+# An upgrade must keep the mode that `mesos cluster init` has set.
+%ghost %dir /var/log/mesos

@@ -107,6 +107,8 @@ def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_
     for place in "5050/state", "5051/state", "8080/v2/apps":
         assert " 401 " in host.check(f"curl -sSi --cacert /var/lib/mesos-member/ca.pem https://{host.address}:{place}").splitlines()[0]
     host.check("for name in door master marathon; do pgrep -u mesos -x mesos-$name; done")
+    host.check("test -s /var/log/mesos/mesos-slave.INFO; runuser -u mesos -- test -r /var/log/mesos/mesos-master.INFO")
+    assert "Permission denied" in host.run("cat /var/log/mesos/mesos-slave.INFO", "bob")[1]
     for machine in machines:  # for the catalogue
         machine.check("id mesos-hadoop; id mesos-spark")
 
