@@ -3,7 +3,9 @@
 // How many nodes a job takes, and how much of each. All its nodes get the same resources.
 
 #include <errno.h>
+#include <stdlib.h>
 
+#include "base/mem.h"
 #include "slurm/submit.h"
 
 enum {
@@ -240,6 +242,68 @@ static bool fit(const struct fitting *f)
     return true;
 }
 
+// ---- beside apps, which never finish ----
+
+static struct slurm_node without_apps(const struct slurm_node *node)
+{
+    struct slurm_node rest = *node;
+    rest.cpus -= node->app_cpus;
+    rest.memory -= node->app_memory;
+    rest.gpus -= node->app_gpus;
+    return rest;
+}
+
+static int compare_sizes(const void *left, const void *right)
+{
+    const struct slurm_node *a = left, *b = right;
+    if (a->gpus != b->gpus)
+        return a->gpus > b->gpus ? -1 : 1;
+    if (a->cpus != b->cpus)
+        return a->cpus > b->cpus ? -1 : 1;
+    return (a->memory < b->memory) - (a->memory > b->memory);
+}
+
+static int64_t smaller(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+// `asked` is the size by the options alone. What the nodes have added to it shrinks to what apps
+// leave on the emptiest nodes, unless enough nodes have it all.
+static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size asked)
+{
+    struct slurm_size *size = f->size;
+    AUTO_FREE struct slurm_node *rests =
+        mem_calloc((size_t)(f->end - f->nodes) + 1, sizeof(*rests));
+    int64_t whole = 0, count = 0;
+    if (asked.nodes != size->nodes) {
+        asked.nodes = size->nodes;
+        size_nodes(f->needs, &asked);
+    }
+    if (!names_memory(f->needs)) // It rather waits than start with a scrap.
+        asked.memory = f->needs->is_exclusive || f->needs->takes_all_memory
+                           ? smaller(size->memory / 2, SLURM_MEM_PER_CPU_MB)
+                           : size->memory;
+    for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
+        if (!counts(f, node) || !slurm_size_fits(size, node))
+            continue;
+        rests[count] = without_apps(node);
+        whole += slurm_size_fits(size, &rests[count]);
+        count += slurm_size_fits(&asked, &rests[count]);
+    }
+    if (whole >= size->nodes)
+        return SLURM_FITS;
+    if (count < size->nodes)
+        return SLURM_FITS_WITHOUT_APPS;
+    qsort(rests, (size_t)count, sizeof(*rests), compare_sizes);
+    for (const struct slurm_node *rest = rests; rest < rests + size->nodes; rest++) {
+        size->cpus = smaller(size->cpus, rest->cpus);
+        size->memory = smaller(size->memory, rest->memory);
+        size->gpus = smaller(size->gpus, rest->gpus);
+    }
+    return SLURM_FITS_SHRUNK;
+}
+
 // Nobody knows the size of a node that is down for maintenance. It counts only if the job may use
 // no node of a known size. --mem=0 and --exclusive need the size.
 static bool may_fit_after_maintenance(const struct fitting *f)
@@ -261,7 +325,7 @@ enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slur
     const struct fitting present = {needs, nodes, nodes + count, size, .takes_absent = false};
     const struct fitting all = {needs, nodes, nodes + count, &later, .takes_absent = true};
     if (fit(&present))
-        return SLURM_FITS;
+        return fit_beside_apps(&present, later);
     if (fit(&all)) {
         *size = later;
         return SLURM_FITS_LATER;

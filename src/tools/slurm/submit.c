@@ -296,6 +296,16 @@ static int fit_to_agents(struct job *job, struct error *err)
     enum slurm_fit fit = slurm_size_fit(job->needs, job->nodes, job->node_count, &job->size);
     if (fit == SLURM_MISFITS)
         return judge_misfit(job, has_agents, err);
+    if (fit == SLURM_FITS_SHRUNK && job->needs->is_exclusive)
+        slurm_say(job->s,
+                  "warning: apps run on the nodes, so the job takes the %" PRId64
+                  " CPUs that they leave on each",
+                  job->size.cpus);
+    if (fit == SLURM_FITS_WITHOUT_APPS) {
+        slurm_say(job->s, "warning: the job waits, since apps leave it too few nodes of that size. "
+                          "Ask for less, or for --exclusive, which takes what they leave");
+        job->has_warned = true;
+    }
     if (fit == SLURM_FITS_LATER) {
         slurm_say(job->s, "warning: the job waits for nodes that are down or drained");
         job->has_warned = true;

@@ -55,8 +55,10 @@ int slurm_size_make(struct arena *arena, const struct slurm_needs *needs,
                     struct slurm_size *ret_size, struct error *err);
 enum slurm_fit {
     SLURM_FITS,
-    SLURM_FITS_LATER, // only with nodes that are down or closed
-    SLURM_MISFITS,    // too few nodes are large enough
+    SLURM_FITS_SHRUNK,       // it asked for whole nodes, and takes what apps leave
+    SLURM_FITS_WITHOUT_APPS, // apps keep it off too many nodes
+    SLURM_FITS_LATER,        // only with nodes that are down or closed
+    SLURM_MISFITS,           // too few nodes are large enough
 };
 // Adapts it to the nodes that the job may use. Those that are down or closed count only if the
 // others are not enough, since they may never return and a job's size cannot change.

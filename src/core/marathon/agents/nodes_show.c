@@ -7,6 +7,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
 #include "marathon/definition/doc.h"
+#include "marathon/instances/fleet.h"
 #include "model/value.h"
 
 #define PATH "/v1/queue/nodes"
@@ -64,8 +65,26 @@ static void show_window(const struct node *node, struct json_writer *w)
     json_object_close(w);
 }
 
+// Sums up, by agent, the room that no wait would free.
+static struct map sum_services(const struct marathon *m, struct arena *arena)
+{
+    struct map sums = MAP_INIT;
+    MAP_FOREACH (instances_all(m), entry) {
+        const struct instance *i = entry->value;
+        if (i->tenancy == NULL || i->agent_id == NULL || !i->app->owner->has_replicas ||
+            i->app->current.definition->autoscale != NULL)
+            continue;
+        if (!map_has(&sums, i->agent_id))
+            map_put(&sums, i->agent_id, arena_zalloc(arena, sizeof(struct amounts)));
+        struct amounts *sum = map_get(&sums, i->agent_id);
+        *sum = amounts_sum(*sum, i->held);
+    }
+    return sums;
+}
+
 static void show_node(const struct marathon *m, const struct node *node, const char *rest,
-                      const char **partitions, struct json_writer *w)
+                      const struct amounts *services, const char **partitions,
+                      struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "id", node->id);
@@ -76,6 +95,8 @@ static void show_node(const struct marathon *m, const struct node *node, const c
     show_amounts(w, "total", node->total);
     show_amounts(w, "allocated", node_allocated(m, node));
     show_amounts(w, "byRuns", node_by_runs(m, node));
+    if (services != NULL)
+        show_amounts(w, "byServices", *services);
     DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));
     show_window(node, w);
     json_object_close(w);
@@ -112,15 +133,17 @@ void rest_nodes(struct rest_call *c)
         return;
     }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map rests = MAP_INIT;
+    struct map rests = MAP_INIT, services = sum_services(m, arena);
     const char **partitions = partitions_list(m, arena);
     blame_describe_rests(c, arena, &rests);
     rest_open_object(c, &w);
     JSON_KEY_BOOL(&w, "complete", nodes_are_current(m));
     DOC_OPEN_ARRAY(&w, "nodes");
     MAP_FOREACH (nodes_all(m), entry)
-        show_node(m, entry->value, map_get(&rests, entry->key), partitions, &w);
+        show_node(m, entry->value, map_get(&rests, entry->key), map_get(&services, entry->key),
+                  partitions, &w);
     map_free(&rests);
+    map_free(&services);
     json_array_close(&w);
     show_down(m, partitions, &w);
     DOC_OPEN_ARRAY(&w, "partitions");
