@@ -315,13 +315,18 @@ void withheld_forget(struct marathon *m)
     map_free(&m->reclaim->withheld);
 }
 
-// The ledger may have promised the same room to the same app, so the two do not add up.
+// The ledger may have promised the same room to the same app, so the two do not add up. Another
+// framework may have taken the room since.
 void withheld_promise(struct ledger *l)
 {
     MAP_FOREACH (&l->marathon->reclaim->withheld, entry) {
         struct lot *lot = ledger_lot(l, entry->key);
-        if (lot != NULL)
-            amounts_raise(&lot->promised, entry->value);
+        if (lot == NULL)
+            continue;
+        const struct amounts unused =
+            amounts_rest(lot->node->total, node_allocated(l->marathon, lot->node));
+        const struct amounts kept = amounts_least(*(struct amounts *)entry->value, unused);
+        amounts_raise(&lot->promised, &kept);
     }
 }
 
