@@ -93,4 +93,4 @@ ldconfig || :
 %doc /usr/share/doc/meseta
 %dir /var/lib/mesos
 # An upgrade must keep the mode that `mesos cluster init` has set.
-%ghost %dir /var/log/mesos
+%ghost %verify(not mode group) %dir /var/log/mesos
