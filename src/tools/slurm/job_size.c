@@ -244,64 +244,52 @@ static bool fit(const struct fitting *f)
 
 // ---- beside apps, which never finish ----
 
-static struct slurm_node without_apps(const struct slurm_node *node)
+// A job that names no memory rather waits than start with a scrap of it.
+static struct slurm_node without_apps(const struct slurm_needs *n, const struct slurm_node *node)
 {
     struct slurm_node rest = *node;
     rest.cpus -= node->app_cpus;
     rest.memory -= node->app_memory;
     rest.gpus -= node->app_gpus;
+    if (!names_memory(n) && rest.memory < SLURM_MEM_PER_CPU_MB && rest.memory < node->memory / 2)
+        rest.cpus = 0;
     return rest;
 }
 
-static int compare_sizes(const void *left, const void *right)
+// Returns the most CPUs that each of the job's nodes could give.
+static int64_t find_common_cpus(const struct fitting *f)
 {
-    const struct slurm_node *a = left, *b = right;
-    if (a->gpus != b->gpus)
-        return a->gpus > b->gpus ? -1 : 1;
-    if (a->cpus != b->cpus)
-        return a->cpus > b->cpus ? -1 : 1;
-    return (a->memory < b->memory) - (a->memory > b->memory);
+    struct slurm_size size = *f->size;
+    struct fitting trial = *f;
+    trial.size = &size;
+    while (count_fitting(&trial) >= size.nodes)
+        size.cpus++;
+    return size.cpus - 1;
 }
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-// `asked` is the size by the options alone. What the nodes have added to it shrinks to what apps
-// leave on the emptiest nodes, unless enough nodes have it all.
+// Fits the job again if apps keep it off too many nodes. `asked` is its size by the options alone.
 static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size asked)
 {
-    struct slurm_size *size = f->size;
-    AUTO_FREE struct slurm_node *rests =
-        mem_calloc((size_t)(f->end - f->nodes) + 1, sizeof(*rests));
-    int64_t whole = 0, count = 0;
-    if (asked.nodes != size->nodes) {
-        asked.nodes = size->nodes;
-        size_nodes(f->needs, &asked);
+    size_t count = (size_t)(f->end - f->nodes);
+    AUTO_FREE struct slurm_node *rests = mem_calloc(count + 1, sizeof(*rests));
+    const struct fitting beside = {f->needs, rests, rests + count, &asked, .takes_absent = false};
+    int64_t whole = 0;
+    for (size_t i = 0; i < count; i++) {
+        rests[i] = without_apps(f->needs, &f->nodes[i]);
+        whole += counts(f, &rests[i]) && slurm_size_fits(f->size, &rests[i]);
     }
-    if (!names_memory(f->needs)) // It rather waits than start with a scrap.
-        asked.memory = f->needs->is_exclusive || f->needs->takes_all_memory
-                           ? smaller(size->memory / 2, SLURM_MEM_PER_CPU_MB)
-                           : size->memory;
-    for (const struct slurm_node *node = f->nodes; node < f->end; node++) {
-        if (!counts(f, node) || !slurm_size_fits(size, node))
-            continue;
-        rests[count] = without_apps(node);
-        whole += slurm_size_fits(size, &rests[count]);
-        count += slurm_size_fits(&asked, &rests[count]);
-    }
-    if (whole >= size->nodes)
+    if (whole >= f->size->nodes)
         return SLURM_FITS;
-    if (count < size->nodes)
+    spread(&beside);
+    // An exclusive job needs nodes of one size, and apps leave each node another.
+    int64_t most =
+        f->needs->is_exclusive && asked.nodes > 1 ? find_common_cpus(&beside) : INT64_MAX;
+    for (size_t i = 0; i < count; i++)
+        rests[i].cpus = rests[i].cpus < most ? rests[i].cpus : most;
+    if (!fit(&beside))
         return SLURM_FITS_WITHOUT_APPS;
-    qsort(rests, (size_t)count, sizeof(*rests), compare_sizes);
-    for (const struct slurm_node *rest = rests; rest < rests + size->nodes; rest++) {
-        size->cpus = smaller(size->cpus, rest->cpus);
-        size->memory = smaller(size->memory, rest->memory);
-        size->gpus = smaller(size->gpus, rest->gpus);
-    }
-    return SLURM_FITS_SHRUNK;
+    *f->size = asked;
+    return SLURM_FITS_BESIDE_APPS;
 }
 
 // Nobody knows the size of a node that is down for maintenance. It counts only if the job may use

@@ -296,14 +296,14 @@ static int fit_to_agents(struct job *job, struct error *err)
     enum slurm_fit fit = slurm_size_fit(job->needs, job->nodes, job->node_count, &job->size);
     if (fit == SLURM_MISFITS)
         return judge_misfit(job, has_agents, err);
-    if (fit == SLURM_FITS_SHRUNK && job->needs->is_exclusive)
+    if (fit == SLURM_FITS_BESIDE_APPS && job->needs->is_exclusive)
         slurm_say(job->s,
-                  "warning: apps run on the nodes, so the job takes the %" PRId64
-                  " CPUs that they leave on each",
+                  "warning: apps hold a part of the cluster, so the job takes %" PRId64
+                  " CPUs on each node",
                   job->size.cpus);
     if (fit == SLURM_FITS_WITHOUT_APPS) {
         slurm_say(job->s, "warning: the job waits, since apps leave it too few nodes of that size. "
-                          "Ask for less, or for --exclusive, which takes what they leave");
+                          "`mesos node list` shows what is in use");
         job->has_warned = true;
     }
     if (fit == SLURM_FITS_LATER) {

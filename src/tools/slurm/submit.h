@@ -55,7 +55,7 @@ int slurm_size_make(struct arena *arena, const struct slurm_needs *needs,
                     struct slurm_size *ret_size, struct error *err);
 enum slurm_fit {
     SLURM_FITS,
-    SLURM_FITS_SHRUNK,       // it asked for whole nodes, and takes what apps leave
+    SLURM_FITS_BESIDE_APPS,  // with a size that follows from what apps leave
     SLURM_FITS_WITHOUT_APPS, // apps keep it off too many nodes
     SLURM_FITS_LATER,        // only with nodes that are down or closed
     SLURM_MISFITS,           // too few nodes are large enough

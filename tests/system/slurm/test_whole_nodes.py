@@ -20,9 +20,16 @@ def test_they_take_what_apps_leave(cluster):
     said = run(cluster, 2, f"""
         sbatch -Q -W -o out -N2 --exclusive --mem=0 {SHOW} 2>log; cat out
         sbatch -Q -W -o out --mem=0 {SHOW} 2>log; cat out
+        sbatch -Q -W -o out -n4 --wrap='echo $SLURM_JOB_NUM_NODES'; cat out
         submit -c4 --wrap=true >log""")
-    assert said[:2] == [f"3 {MEMORY - 100}", f"1 {MEMORY - 100}"]
-    assert "apps leave it too few" in said[2]
+    assert said[:3] == [f"3 {MEMORY - 100}", f"1 {MEMORY - 100}", "2"]
+    assert "apps leave it too few" in said[3]
+
+
+def test_apps_leave_each_node_another_size(cluster):
+    assert run(cluster, 2, f"""
+        echo '{{"id": "db", "cmd": "exec sleep 1000", "cpus": 1}}' | mesos app deploy - --wait --watch=0 >log 2>&1
+        for nodes in 1 2; do sbatch -Q -W -o out -N$nodes --exclusive {SHOW} 2>log; cut -d' ' -f1 out; done""") == ["3", "2"]
 
 
 def test_a_node_without_apps_is_taken_whole(cluster):

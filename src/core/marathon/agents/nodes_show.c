@@ -65,14 +65,25 @@ static void show_window(const struct node *node, struct json_writer *w)
     json_object_close(w);
 }
 
+static bool stays(const struct instance *i)
+{
+    const struct app *app = i->app;
+    if (i->tenancy == NULL || i->is_stopping || !app->owner->has_replicas)
+        return false;
+    const Marathon__App *definition = app->current.definition;
+    if (definition->run_once != NULL)
+        return false;
+    return definition->autoscale == NULL ||
+           (int64_t)app->instance_count <= (int64_t)definition->autoscale->min_instances;
+}
+
 // Sums up, by agent, the room that no wait would free.
 static struct map sum_services(const struct marathon *m, struct arena *arena)
 {
     struct map sums = MAP_INIT;
     MAP_FOREACH (instances_all(m), entry) {
         const struct instance *i = entry->value;
-        if (i->tenancy == NULL || i->agent_id == NULL || !i->app->owner->has_replicas ||
-            i->app->current.definition->autoscale != NULL)
+        if (i->agent_id == NULL || !stays(i))
             continue;
         if (!map_has(&sums, i->agent_id))
             map_put(&sums, i->agent_id, arena_zalloc(arena, sizeof(struct amounts)));
