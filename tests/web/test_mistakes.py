@@ -93,7 +93,7 @@ def read_addresses(page):
     app = {"ingressState": [{"host": "a.example", "state": "no_ingress"}], "tasks": [{"host": "n1", "state": "TASK_RUNNING", "published": ports}]}
     text, links = page.run("""Promise.all([import('/assets/lib.js'), import('/assets/services/addresses.js')]).then(([lib, part]) => {
         const box = document.createElement('div');
-        lib.render(lib.html`<${part.AppAddresses} apps=${[%s]} />`, box);
+        lib.render(lib.html`<${part.AppAddresses} apps=${[%s]} reload=${() => {}} />`, box);
         return [box.textContent, [...box.querySelectorAll('a')].map((one) => one.href)];
     })""" % json.dumps(app))
     assert links == ["http://n1:31000/"] and all(one in text for one in ("No ingress", "Port 8080 was not available", "127.0.0.1:5432"))
