@@ -19,8 +19,8 @@ import runs
 from cli import DONE, FAILED, UNREACHABLE, Cli
 from group import CALM, Masters, Services
 from harness import BIN, make_task, wait_for
-from test_registry_disk import Disk
-from test_troubles import fill_up_to, make_certificate
+from lib.certificates import make_certificate
+from lib.small_disk import Disk, fill_up_to
 
 DOUBTFUL = 7
 SMALL = {"cpus": 0.1, "mem": 16}

@@ -16,8 +16,8 @@ import pytest
 import tls
 from group import CALM, Services
 from harness import BIN, BUILD, is_running, wait_for, wait_for_text
+from lib.uml import run_in_uml
 from marathon_service import Marathon
-from test_isolation import run_in_uml
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 certificates = pytest.fixture(scope="module")(tls.make_certificates)

@@ -19,7 +19,7 @@ import registry as registries
 import test_docker
 import test_standalone as standalone
 from harness import make_task, wait_for
-from test_images import StandIn, make_answers
+from lib.mock_registry import StandIn, make_answers
 
 pytestmark = pytest.mark.root
 

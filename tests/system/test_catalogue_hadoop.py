@@ -6,8 +6,8 @@ import pytest
 from hadoop_service import MARKS, OPTIONS, TEXT, Hadoop, end_job, read_lost
 from harness import find_task_ports, wait_for
 from lib import new_cluster
+from lib.quotas import config, update_quota
 from marathon_service import Marathon
-from test_operator_quota import config, update_quota
 
 MAPS = 6
 

@@ -15,7 +15,7 @@ import kubernetes_service
 import kubernetes_world
 import secure
 from kubernetes_service import HOME, find_processes, is_ready, wait_slowly
-from test_operator_quota import config, update_quota
+from lib.quotas import config, update_quota
 
 IDLE_S, DRAIN_S = 5, 30
 

@@ -16,8 +16,9 @@ import harness
 import java
 from harness import BUILD, PATIENCE, find_task_ports, wait_for
 from lib import new_cluster
+from lib.spark import HOME, QUICK, warm_up
 from marathon_service import Marathon
-from test_spark import HOME, JOB, JOINED, QUICK, listens, warm_up
+from test_spark import JOB, JOINED, listens
 
 pytestmark = [
     pytest.mark.skipif("asan" in os.path.basename(BUILD), reason="a JVM does not load a library with sanitizers"),

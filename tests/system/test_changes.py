@@ -23,8 +23,8 @@ import pods
 import registry
 import test_operations as operations
 from harness import find_port, make_task, scalar, wait_for
+from lib.executors import make_old_executor
 from test_isolation import run_in_uml
-from test_old_wire import make_old_executor
 
 pytestmark = pytest.mark.root
 

@@ -8,9 +8,9 @@ import subprocess
 
 from cli import DONE, FAILED, Cli
 from harness import wait_for
+from lib.mock_catalogue import write
 from marathon_service import Marathon
 from secure import Laptop, Machine
-from test_packages import write
 
 PACKAGE = {"name": "tiny", "title": "Tiny", "description": "One app.", "options": {"count": {"default": 0, "help": "How many."}},
            "scale": {"app": "one", "option": "count"}, "notes": "Hello"}

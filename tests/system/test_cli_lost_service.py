@@ -11,7 +11,7 @@ import pytest
 
 import cli as command_line
 from harness import wait_for
-from test_secure_lag import list_seats
+from lib.secure_admin import list_seats
 
 
 def field(number, value):

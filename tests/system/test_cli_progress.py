@@ -6,8 +6,8 @@ import signal
 
 from cli import DONE, Cli
 from harness import wait_for_text
+from lib.mock_catalogue import write
 from marathon_service import Marathon
-from test_packages import write
 
 
 def test_a_slow_answer_shows_in_a_terminal(cluster, master):

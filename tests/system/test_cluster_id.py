@@ -10,15 +10,11 @@ import pytest
 import cli as command_line
 from group import CALM, Masters
 from harness import BIN, is_running, wait_for, wait_for_text
+from lib.files import read_pid
+from lib.group_members import PATIENT, Task, insist, list_tasks, read_id, start_again, wipe
 from marathon_service import Marathon
-from test_group_life import Task, insist, read_pid, start_again, wipe
 
 DURABLE = {"registry": "replicated_log"}
-PATIENT = {"executor_reregistration_timeout": "15secs"}
-
-
-def read_id(master):
-    return wait_for(lambda: master.get("/meseta/leader").json().get("cluster"), 20, "the cluster's id")
 
 
 def check_nobody_came(master):
@@ -32,10 +28,6 @@ def deploy(cluster, service):
     service.change("POST", "/v2/apps", {"id": "/long", "cpus": 0.1, "mem": 32, "upgradeStrategy": {"minReadySeconds": 0},
                                         "cmd": "echo $$ >%s; exec sleep 600" % cluster.path("app")}, 201)
     return read_pid(cluster.path("app"))
-
-
-def list_tasks(master):
-    return [task["state"] for framework in master.state()["frameworks"] if framework["connected"] for task in framework["tasks"]]
 
 
 def test_a_reinstalled_standby_that_runs_alone_gets_nobody(cluster):

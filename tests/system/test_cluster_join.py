@@ -1,22 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """`mesos cluster init`, `join` and `leave`, as far as they handle a member's folder. tests/machines has the services."""
 
-import contextlib
 import fcntl
 import glob
-import http.server
-import json
 import os
 import shutil
-import ssl
 import stat
-import threading
 import time
 
 import pytest
 
 import harness
 from harness import wait_for
+from lib.files import read_all
+from lib.joining import refusal, stand_in
 from secure import UIDS, Machine, run_secure
 
 cluster = pytest.fixture(scope="module")(harness.run_cluster)
@@ -26,23 +23,6 @@ unstarted = pytest.fixture(scope="module")(run_secure)
 @pytest.fixture(scope="module")
 def secure(unstarted):
     return unstarted.start(agents=0, people=())
-
-
-def read_all(folder):
-    files = {}
-    for path in glob.glob(folder + "/**", recursive=True):
-        if os.path.isfile(path):
-            with open(path, "rb") as file:
-                files[os.path.relpath(path, folder)] = file.read()
-    return files
-
-
-def refusal(secure, machine, *words):
-    """What `mesos cluster ...` says. It must fail, and leave the folder as it was."""
-    before = os.path.exists(machine.folder), read_all(machine.folder)
-    done = secure.run("admin", "mesos", "cluster", *words, *machine.flags(words[0] == "init"))
-    assert done.returncode != 0 and (os.path.exists(machine.folder), read_all(machine.folder)) == before
-    return done.stderr
 
 
 def test_root_gives_the_files_to_the_folders_owner(secure):
@@ -168,37 +148,6 @@ def test_an_agent_leaves_and_keeps_its_keys(secure):
     assert "no member's folder" in leave(secure, machine, "--yes").stderr
     secure.mesos("admin", "node", "remove", machine.name, "--yes")
     assert machine.name not in secure.mesos("admin", "node", "list", "-q").split()
-
-
-@contextlib.contextmanager
-def stand_in(port, folder, authority, ahead):
-    """A server with the certificate in `folder`. It yields the list of the POSTs that it gets."""
-    posts = []
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            body = json.dumps({"authorities": [authority], "time": int(time.time()) + ahead}).encode()
-            self.send_response(200)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def do_POST(self):
-            posts.append(self.path)
-            self.send_error(403)
-
-        def log_message(self, *_):
-            pass
-
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(os.path.join(folder, "cert.pem"), os.path.join(folder, "key.pem"))
-    with http.server.HTTPServer(("127.0.0.1", port), Handler) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        try:
-            yield posts
-        finally:
-            server.shutdown()
 
 
 def test_the_newcomer_checks_whom_it_joins_and_the_clock(secure):

@@ -12,6 +12,7 @@ import pytest
 import harness
 import pods
 from harness import make_task, wait_for
+from lib.files import output
 from pods import call, id_of
 from test_sessions import Input, Output
 
@@ -28,11 +29,6 @@ def run(scheduler, command, **fields):
     task = make_task(command, **fields)
     scheduler.launch(scheduler.take_offer(), [task])
     return id_of(task), scheduler.wait_end(id_of(task))
-
-
-def output(cluster, agent, scheduler, task_id, name="stdout"):
-    with open(os.path.join(cluster.sandbox(agent, scheduler.framework_id, task_id), name), encoding="utf-8") as file:
-        return file.read()
 
 
 def mesos(**fields):

@@ -12,8 +12,8 @@ import pytest
 import cli as command_line
 import leftovers
 from harness import is_running, make_task, wait_for, wait_for_text
+from lib.files import read_pid
 from marathon_service import Marathon
-from test_group_life import read_pid
 
 
 def flip(path, text):

@@ -19,7 +19,10 @@ import pods
 import registry as registries
 import test_operations as operations
 from harness import PATIENCE, scalar, wait_for
-from test_container_info import host, id_of, make_task, mesos, output, run, start, volume
+from harness import make_task
+from lib.files import output
+from pods import id_of
+from test_container_info import host, mesos, run, start, volume
 
 FUSE = "/dev/fuse"
 MNT_DETACH = 2

@@ -13,7 +13,8 @@ import leftovers
 import test_operations as operations
 from harness import make_task, scalar, wait_for
 from lib.node_faults import list_problems, wait_problem
-from test_operations import apply, create, destroy, offer_with, reserve, reserved
+from lib.operations import create, reserve, reserved
+from test_operations import apply, destroy, offer_with
 
 pytestmark = pytest.mark.root
 

@@ -8,9 +8,9 @@ import time
 import pytest
 
 from harness import make_task, wait_for
+from lib.small_disk import Disk
 from marathon_service import Marathon
 from runs import submit, wait_ended
-from test_registry_disk import Disk
 
 pytestmark = pytest.mark.root
 INODES = 1000

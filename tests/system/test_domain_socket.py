@@ -11,7 +11,8 @@ import pytest
 
 import leftovers
 from harness import make_task
-from test_security import run_pod, write_credentials
+from lib.executors import run_pod
+from test_security import write_credentials
 
 
 class Connection(http.client.HTTPConnection):

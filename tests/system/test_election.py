@@ -14,6 +14,7 @@ import pytest
 import harness
 import zookeeper
 from harness import BIN, PATIENCE, find_port, get, make_task, post, wait_for
+from lib.election import start_master
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
 
@@ -23,11 +24,6 @@ def zk():
     ensemble = zookeeper.ZooKeeper()
     yield ensemble
     ensemble.close()
-
-
-def start_master(cluster, ensemble, **flags):
-    flags = {"registry": "replicated_log", "quorum": 1, "zk": ensemble.url(), "zk_session_timeout": "2secs", **flags}
-    return cluster.start_master(**flags)
 
 
 def is_leader(master):

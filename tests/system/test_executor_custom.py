@@ -1,28 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Custom executors: one for several tasks, its environment, its end; in a real cluster."""
 
-import base64
 import json
 import os
 
-from harness import make_task, scalar, wait_for
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-PROGRAM = os.path.join(HERE, "custom_executor.py")
-
-
-def encode(text):
-    return base64.b64encode(text.encode()).decode()
-
-
-def make_executor(executor_id="shared", **fields):
-    return {"type": "CUSTOM", "executor_id": {"value": executor_id},
-            "command": {"value": "exec /usr/bin/python3 " + PROGRAM},
-            "resources": [scalar("cpus", 0.1), scalar("mem", 32)], **fields}
-
-
-def make(what, executor=None, **fields):
-    return make_task(executor=executor or make_executor(), data=encode(what), **fields)
+from harness import wait_for
+from lib.executors import encode, make, make_executor
 
 
 def launch(scheduler, *whats, executor=None):

@@ -9,7 +9,8 @@ import pytest
 
 import zookeeper
 from harness import make_task, wait_for
-from test_election import scheduler_of, start_agent, start_master, wait_leader
+from lib.election import start_master
+from test_election import scheduler_of, start_agent, wait_leader
 from test_operator import call
 from test_operator_agents import refused
 

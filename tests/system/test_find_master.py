@@ -8,9 +8,10 @@ import pytest
 import harness
 import zookeeper
 from harness import wait_for
+from lib.election import start_master
 from test_avmesos import Framework
 from test_avmesos_cli import Mesos
-from test_election import start_agent, start_master, wait_leader
+from test_election import start_agent, wait_leader
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
 

@@ -11,10 +11,11 @@ import imaged
 import registry as registries
 from harness import make_task, scalar, wait_for
 from lib import mock_gpus
+from lib.files import output
 from lib.node_faults import wait_problem
 from marathon_service import Marathon
 from pods import call, id_of
-from test_container_info import output, start
+from test_container_info import start
 
 pytestmark = [pytest.mark.root, pytest.mark.cgroups]
 

@@ -3,19 +3,19 @@
 and out of it. A task runs through each story, and must be the same process at its end."""
 
 import glob
-import http.client
 import json
 import os
 import shutil
 import signal
-import subprocess
 
 import pytest
 
 import cli as command_line
 import zookeeper
 from group import CALM, Masters, Services
-from harness import BIN, PATIENCE, is_running, wait_for, wait_for_text
+from harness import is_running, wait_for, wait_for_text
+from lib.files import read_pid
+from lib.group_members import Task, insist, refuses, start_again, wipe
 from marathon_service import Marathon
 
 needs_zookeeper = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
@@ -28,46 +28,6 @@ def ensemble():
     servers.close()
 
 
-def read_pid(path):
-    wait_for_text(path, "\n", 30)
-    with open(path, encoding="ascii") as file:
-        return int(file.read())
-
-
-class Task:
-    """An agent, and on it a task of mesos-execute. Both have `master` as their --master."""
-
-    def __init__(self, cluster, master):
-        self.cluster = cluster
-        self.agent = cluster.start_agent(wait=False, master_flag=master, registration_backoff_factor="50ms")
-        self.execute = cluster.popen([os.path.join(BIN, "mesos-execute"), "--master=" + master, "--name=long", "--checkpoint",
-                                      "--command=echo $$ >%s; exec sleep 600" % cluster.path("pid")],
-                                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.pid = read_pid(cluster.path("pid"))
-
-    def check(self, find_leader):
-        """The agent and the framework are at the leader, which knows the task."""
-        def is_back():
-            try:
-                answer = find_leader().get("/state")
-            except (OSError, http.client.HTTPException):
-                return False
-            state = answer.json() if answer.status == 200 else {"slaves": [], "frameworks": []}
-            return [agent["active"] for agent in state["slaves"]] == [True] and \
-                [(f["connected"], [task["state"] for task in f["tasks"]]) for f in state["frameworks"]] == [(True, ["TASK_RUNNING"])]
-        wait_for(is_back, 30, "the agent and the framework")
-        assert is_running(self.pid) and self.execute.poll() is None
-
-
-def insist(cli, words):
-    """On a busy machine, a leader may lack its majority for a moment."""
-    def attempt():
-        done = cli.run(words)
-        assert done.returncode in (command_line.DONE, command_line.UNREACHABLE), done.stderr
-        return done.returncode == command_line.DONE and done.stdout.decode()
-    return wait_for(attempt, 30, "`mesos %s` to succeed" % words)
-
-
 def remove(cli, address, *flags):
     """If an answer is lost in a handover, the next attempt is told that there is no such member."""
     statuses = []
@@ -77,25 +37,6 @@ def remove(cli, address, *flags):
         assert statuses[0] in (command_line.DONE, command_line.UNREACHABLE)
         return statuses[-1] != command_line.UNREACHABLE
     wait_for(attempt, 30, "the removal")
-
-
-def start_again(member, **flags):
-    member.flags.update(flags)
-    member.restart()
-
-
-def wipe(member):
-    member.kill()
-    shutil.rmtree(member.flags["work_dir"])
-
-
-def refuses(member, text, **flags):
-    """With these flags it ends, and says why. Afterwards it has its former flags."""
-    former = member.flags
-    member.flags = {**former, **flags}
-    member.start()
-    assert member.process.wait(30 * PATIENCE) == 1 and text in member.read_log(), member.read_log()
-    member.flags = former
 
 
 def read_weights(master):

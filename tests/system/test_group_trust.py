@@ -14,9 +14,9 @@ import pytest
 import cli as command_line
 from group import CALM, Masters, find_ports
 from harness import PATIENCE, ROOT, wait_for, wait_for_text
+from lib.group_members import refuses, start_again, wipe
 from marathon_service import Marathon
 from proxy import Proxy
-from test_group_life import refuses, start_again, wipe
 
 
 def problem_of(group, member):

@@ -20,11 +20,12 @@ import registry as registries
 from cli import FAILED, Cli
 from harness import make_task, scalar, wait_for
 from imaged import image, make_base, run, start_agent, wait_gone
+from lib.executors import encode
+from lib.mock_registry import StandIn, make_answers
 from pods import call
 from registry import make_layer
-from test_executor_custom import encode, seen
+from test_executor_custom import seen
 from test_flags import try_to_start
-from test_images import StandIn, make_answers
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="images need an agent of root")
 

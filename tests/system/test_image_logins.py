@@ -6,7 +6,8 @@ import os
 
 import pytest
 
-from test_images import BASE, make_answers, stand_in, store  # noqa: F401
+from lib.mock_registry import make_answers
+from test_images import BASE, stand_in, store  # noqa: F401
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="layers keep their files' owners, which takes root")
 

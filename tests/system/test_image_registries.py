@@ -14,8 +14,9 @@ import urllib.parse
 import pytest
 
 import harness
+from lib.mock_registry import Asked, make_answers
 from registry import OCI, OCI_INDEX, digest, make_layer
-from test_images import Asked, make_answers, stand_in, store  # noqa: F401
+from test_images import stand_in, store  # noqa: F401
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="layers keep their files' owners, which takes root")
 

@@ -13,8 +13,9 @@ import imaged
 import pods
 import registry as registries
 from harness import make_task, scalar, wait_for
+from lib.files import output
 from pods import id_of
-from test_container_info import capabilities, mesos, output, run, start, volume
+from test_container_info import capabilities, mesos, run, start, volume
 from test_sessions import session
 
 LINUX = "cgroups/cpu,cgroups/mem,filesystem/linux"

@@ -9,9 +9,9 @@ import subprocess
 import pytest
 
 from harness import BIN, ROOT, wait_for
+from lib.joining import refusal
+from lib.secure_admin import secret_of
 from secure import Machine, run_secure
-from test_cluster_join import refusal
-from test_secure_admin import secret_of
 
 secure = pytest.fixture(run_secure)
 NEEDED = ["mesos-master --acls", "mesos-master --group_credential", "mesos-master --root_submissions=false",

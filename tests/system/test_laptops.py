@@ -12,9 +12,10 @@ import time
 
 from group import CALM
 from harness import PATIENCE, wait_for
+from lib.certificates import openssl
+from lib.files import read_all
+from lib.joining import stand_in
 from secure import Laptop
-from test_cluster_join import read_all, stand_in
-from test_membership import openssl
 
 
 def refusal(laptop, *words):

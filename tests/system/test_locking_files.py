@@ -6,9 +6,9 @@ import os
 import tarfile
 
 from harness import is_running, wait_for
+from lib.files import read_pid
+from lib.locking import QUICK, Operator, restart, sleeper
 from marathon_service import Marathon
-from test_group_life import read_pid
-from test_locking import QUICK, Operator, restart, sleeper
 
 
 def mode_of(path):

@@ -13,6 +13,7 @@ import pytest
 
 import harness
 from harness import wait_for
+from lib.small_disk import fill
 from marathon_service import Marathon
 
 SLEEP = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32}
@@ -58,15 +59,6 @@ def test_a_role_that_rules_refuse(cluster):
     marathon.start()  # it subscribes with all of them
     marathon.change("PUT", "/v2/apps/fine/web", {"instances": 3})
     assert run(marathon, "bad/web") == []
-
-
-def fill(path):
-    with open(path, "wb", buffering=0) as file:
-        try:
-            while True:
-                file.write(bytes(4096))
-        except OSError:
-            return
 
 
 @pytest.mark.root

@@ -9,6 +9,8 @@ import pytest
 
 from cli import FAILED, NOT_FOUND, Cli
 from harness import PATIENCE, find_port, wait_for
+from lib.cron_jobs import make_job, post
+from lib.files import lines
 from marathon_service import FakeService, Marathon
 
 
@@ -18,24 +20,6 @@ def marathon(cluster, master):
     one = Marathon(cluster, master).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure
-
-
-def lines(path):
-    try:
-        with open(path, encoding="utf-8") as file:
-            return file.read().split()
-    except FileNotFoundError:
-        return []
-
-
-def make_job(name, command, **run):
-    return {"id": name, "run": {"cmd": command, "cpus": 0.1, "mem": 32, "disk": 0, **run}}
-
-
-def post(marathon, path, body=None, status=201):
-    answer = marathon.ask("POST", path, body)
-    assert answer.status == status, answer.text
-    return answer.json() if answer.text else None
 
 
 def summary(marathon, job):

@@ -12,9 +12,9 @@ import zookeeper
 from cli import DENIED, DONE, FAILED, NOT_FOUND
 from group import Services
 from harness import ROOT, wait_for
+from lib.status import Status, read_metrics
 from marathon_service import Marathon
 from secure import run_secure
-from test_status import Status, read_metrics
 
 SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
 YEARLY = {"id": "report", "run": SLEEP, "schedules": [{"id": "yearly", "cron": "0 0 1 1 *"}]}

@@ -4,8 +4,8 @@
 import pytest
 
 from harness import find_task_ports, make_task, wait_for
+from lib.quotas import config, update_quota
 from marathon_service import Marathon
-from test_operator_quota import config, update_quota
 
 # Works until the file `over` is there, whatever signal comes.
 WORKER = "trap 'echo asked to end' TERM; while [ ! -e %s/over ]; do sleep 0.2; done"

@@ -18,15 +18,12 @@ import harness
 import netns
 from group import CALM
 from harness import PATIENCE, wait_for
+from lib.files import change_json, read
+from lib.site_authority import make_intermediate, openssl
 from secure import UIDS, Machine, call_as, run_secure
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ANN, BOB = UIDS["ann"], UIDS["bob"]
-
-
-def read(path):
-    with open(path, encoding="utf-8") as file:
-        return file.read()
 
 
 def port_of(address):
@@ -228,22 +225,6 @@ def test_a_stream_ends_when_its_paused_master_is_replaced(secure):
             paused.send_signal(signal.SIGCONT)
 
 
-def openssl(*words, stdin=None):
-    return subprocess.run(["openssl", *words], input=stdin, capture_output=True, text=True, check=True).stdout
-
-
-def make_intermediate(secure, name, *words):
-    """The paths of the certificate and the key of a site's authority, which the site's root.pem has signed."""
-    def make(stem, *more):
-        certificate, key = secure.cluster.path(stem + ".pem"), secure.cluster.path(stem + ".key")
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900", "-subj", "/CN=" + stem,
-                "-addext", "keyUsage=critical,keyCertSign", "-keyout", key, "-out", certificate, *more)
-        return certificate, key
-    if not os.path.exists(secure.cluster.path("root.pem")):
-        make("root")
-    return make(name, "-CA", secure.cluster.path("root.pem"), "-CAkey", secure.cluster.path("root.key"), *words)
-
-
 SIGNER = """[ca]
 default_ca = site
 [site]
@@ -337,13 +318,6 @@ def test_certificates_are_renewed_before_their_end(secure):
     before = list(map(read, paths))
     wait_for(lambda: read(paths[0]) != before[0] and read(paths[1]) != before[1], 40, "both renewals")
     assert list(map(read, paths[2:])) == before[2:]
-
-
-def change_json(path, **changes):
-    changed = {**json.loads(read(path)), **changes}
-    with open(path, "w", encoding="utf-8") as file:
-        json.dump(changed, file)
-    return changed
 
 
 def test_the_door_follows_a_restore_and_a_new_address(secure):

@@ -15,11 +15,8 @@ import pytest
 
 import harness
 from harness import BIN, PATIENCE, find_port, wait_for
+from lib.certificates import openssl
 from marathon_service import Marathon
-
-
-def openssl(*words):
-    return subprocess.run(["openssl", *words], check=True, capture_output=True, timeout=60).stdout
 
 
 class Folders:

@@ -16,9 +16,11 @@ import official
 import old_agent
 import zookeeper
 from harness import PATIENCE, find_port, get, login_headers, post, wait_for, wait_for_text
+from lib.election import ensemble, place, start_master  # noqa: F401
+from lib.move_reports import refusal_of, wait_move
 from old_agent import AGENT_ID
-from test_election import is_leader, start_master, wait_leader
-from test_mesos_masters import ensemble, place, port_of  # noqa: F401 (fixtures)
+from test_election import is_leader, wait_leader
+from test_mesos_masters import port_of
 from test_old_agents import EMPTY, agents, entry_of, operate  # noqa: F401 (a fixture)
 
 REGISTRY = "/registrar(1)/registry"
@@ -48,20 +50,6 @@ def weights(master):
 
 def set_weight(master, role, weight):
     operate(master, "UPDATE_WEIGHTS", weight_infos=[{"role": role, "weight": weight}])
-
-
-def wait_move(master, state, **more):
-    def look():
-        move = master.get("/move").json()
-        return move if {"state": state, **more}.items() <= move.items() else None
-    return wait_for(look, 20, "/move to say '%s' %s" % (state, more))
-
-
-def refusal_of(master):
-    """Starts a master that has stopped, and returns the log with which it ends."""
-    wait_for(master.is_port_free)
-    assert master.start().process.wait(60) == 1
-    return master.read_log()
 
 
 # ---- one master, without ZooKeeper ----

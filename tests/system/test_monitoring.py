@@ -11,8 +11,8 @@ import pytest
 
 from group import CALM, Masters, Services
 from harness import ROOT, wait_for
+from lib.certificates import make_certificate
 from monitoring import FILES, Prometheus, needs_prometheus, promtool, read_dashboard
-from test_troubles import make_certificate
 
 pytestmark = needs_prometheus
 

@@ -15,12 +15,10 @@ import harness
 import raw_protobuf
 import zookeeper
 from harness import find_port, make_task, wait_for
+from lib.election import ensemble, place, start_master  # noqa: F401
+from lib.mock_mesos import NAME, REGISTRY, at, join_as_mesos, make_mesos, serve  # noqa: F401
+from lib.move_reports import found, list_lines, look, refusal_of, subjects, wait_move
 from mesos_agent import FRAMEWORK_ID, read_messages, write
-from test_election import start_master
-from test_mesos_masters import ensemble, place  # noqa: F401
-from test_mesos_registry import refusal_of, wait_move
-from test_move import NAME, REGISTRY, at, found, join_as_mesos, look, serve, subjects  # noqa: F401
-from test_takeover import list_lines, make_mesos  # noqa: F401
 
 # ruff: noqa: F811
 

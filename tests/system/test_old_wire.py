@@ -5,14 +5,12 @@ itself; here the same bytes come from old_wire.py."""
 import base64
 import json
 import os
-import sys
 
 import pytest
 
 import old_wire
-from harness import make_task, scalar, wait_for
-
-HERE = os.path.dirname(os.path.abspath(__file__))
+from harness import make_task, wait_for
+from lib.executors import make_old_executor
 
 
 @pytest.fixture
@@ -31,11 +29,6 @@ def drivers(cluster):
 
 def framework_of(master, driver):
     return next((f for f in master.state()["frameworks"] if f["id"] == driver.framework_id), None)
-
-
-def make_old_executor(**fields):
-    return {"type": "CUSTOM", "executor_id": {"value": "old"}, "resources": [scalar("cpus", 0.1), scalar("mem", 32)],
-            "command": {"value": "exec %s -B %s/old_executor.py" % (sys.executable, HERE)}, **fields}
 
 
 def make_told(what):

@@ -9,7 +9,7 @@ import pytest
 
 import old_wire
 from harness import make_task
-from test_old_wire import make_old_executor
+from lib.executors import make_old_executor
 
 COUNT = 36
 

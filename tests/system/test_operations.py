@@ -16,56 +16,18 @@ import pytest
 import leftovers
 import pods
 import survivor
-from harness import make_task, scalar, wait_for
+from harness import scalar, wait_for
+from lib.operations import FRAMEWORK, ROLE, create, launch, operation, reserve, reserved, run, task_on, volume
 
-ROLE = "storage"
 RESOURCES = "cpus:4;mem:1024;disk:1000;ports:[31000-31009]"
-
-
-def reserved(resource, role=ROLE, principal="p", stack=()):
-    return {**resource, "reservations": [*stack, {"type": "DYNAMIC", "role": role, "principal": principal}]}
-
-
-def volume(name, size, path="data", source=None, shared=False, role=ROLE):
-    resource = reserved(scalar("disk", size), role)
-    resource["disk"] = {"persistence": {"id": name, "principal": "p"}, "volume": {"mode": "RW", "container_path": path}}
-    if source is not None:
-        resource["disk"]["source"] = source
-    if shared:
-        resource["shared"] = {}
-    return resource
-
-
-def operation(kind, named=False, **body):
-    made = {"type": kind, kind.lower(): body}
-    if named:
-        made["id"] = {"value": named if isinstance(named, str) else uuid.uuid4().hex}
-    return made
-
-
-def reserve(*resources, named=False):
-    return operation("RESERVE", named, resources=list(resources))
 
 
 def unreserve(*resources, named=False):
     return operation("UNRESERVE", named, resources=list(resources))
 
 
-def create(*volumes, named=False):
-    return operation("CREATE", named, volumes=list(volumes))
-
-
 def destroy(*volumes, named=False):
     return operation("DESTROY", named, volumes=list(volumes))
-
-
-def launch(*tasks):
-    return {"type": "LAUNCH", "launch": {"task_infos": list(tasks)}}
-
-
-FRAMEWORK = {"principal": "p", "checkpoint": True, "roles": [ROLE], "failover_timeout": 600, "capabilities": [
-    {"type": "MULTI_ROLE"}, {"type": "RESERVATION_REFINEMENT"}, {"type": "SHARED_RESOURCES"},
-    {"type": "PARTITION_AWARE"}]}
 
 
 @pytest.fixture
@@ -92,18 +54,6 @@ def amount(resources, name, role=None, persistence=None):
 def offer_with(scheduler, name, size, role=ROLE, persistence=None, timeout=15):
     """A valid offer that has so much of it, and not more."""
     return scheduler.take_offer(lambda o: amount(o["resources"], name, role, persistence) == size, timeout)
-
-
-def task_on(offer, command, *resources, **fields):
-    return {**make_task(command, **fields), "agent_id": offer["agent_id"],
-            **({"resources": list(resources)} if resources else {})}
-
-
-def run(scheduler, offer, command, *resources, before=(), **fields):
-    """Runs a task behind other operations of one ACCEPT; its final status."""
-    task = task_on(offer, command, *resources, **fields)
-    scheduler.accept([offer], [*before, launch(task)], refuse_seconds=0)
-    return scheduler.wait_end(task["task_id"]["value"])
 
 
 def status_of(scheduler, op, timeout=15.0):

@@ -9,6 +9,7 @@ import pytest
 
 import raw_protobuf as protobuf
 from harness import make_task, scalar, wait_for
+from lib.quotas import config, update_quota
 from test_operator import call, call_protobuf
 
 DURABLE = {"registry": "replicated_log"}
@@ -22,20 +23,6 @@ def quotas(master):
     configs = call(master, "GET_QUOTA")["status"].get("configs", [])
     return {c["role"]: ({k: v["value"] for k, v in c.get("guarantees", {}).items()},
                         {k: v["value"] for k, v in c.get("limits", {}).items()}) for c in configs}
-
-
-def config(role, guarantees=None, limits=None):
-    made = {"role": role}
-    for key, amounts in (("guarantees", guarantees), ("limits", limits)):
-        if amounts:
-            made[key] = {name: {"value": value} for name, value in amounts.items()}
-    return made
-
-
-def update_quota(master, *configs, force=False):
-    response = master.post("/api/v1", {"type": "UPDATE_QUOTA", "update_quota": {"force": force,
-                                                                               "quota_configs": configs}})
-    return response.status, response.text
 
 
 # ---- weights ----

@@ -12,8 +12,9 @@ import harness
 import pods
 import zookeeper
 from harness import make_task, scalar, wait_for
+from lib.operations import FRAMEWORK, create, reserve, reserved, task_on, volume
 from proxy import Proxy
-from test_operations import FRAMEWORK, RESOURCES, create, reserve, reserved, task_on, volume
+from test_operations import RESOURCES
 
 DEAF = "trap '' TERM; echo $$ > pid.new; mv pid.new pid; while :; do sleep 0.1; done"
 HOUR = {"grace_period": {"nanoseconds": int(3600e9)}}

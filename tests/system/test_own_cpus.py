@@ -9,9 +9,9 @@ import pytest
 
 import released
 from harness import BIN, make_task, scalar, wait_for
+from lib.files import output
 from marathon_service import Marathon
 from pods import id_of
-from test_container_info import output
 
 TWO = sorted(os.sched_getaffinity(0))[:2]
 pytestmark = [pytest.mark.root, pytest.mark.skipif(len(TWO) < 2, reason="it needs two processors")]

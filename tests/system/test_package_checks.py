@@ -10,8 +10,8 @@ import pytest
 
 import cli
 from harness import ROOT, find_port, find_task_ports, wait_for
+from lib.mock_catalogue import write
 from marathon_service import Marathon
-from test_packages import write
 
 PACKAGE = {"name": "net", "title": "Net", "description": "One app.", "notes": "", "scale": {"app": "one", "option": "count"},
            "options": {"count": {"default": 1, "help": "How many."}, "range": {"default": "10.1.0.0/16", "help": "Addresses."},

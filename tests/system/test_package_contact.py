@@ -15,8 +15,8 @@ import cli
 import harness
 import zookeeper
 from harness import ROOT, request, wait_for
+from lib.mock_catalogue import write
 from marathon_service import FakeService, Marathon
-from test_packages import write
 
 LOGIN = "admin:0pen-sesame"
 PACKAGE = {"name": "pair", "title": "A pair", "description": "It asks.", "notes": "",

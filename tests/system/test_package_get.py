@@ -8,8 +8,8 @@ import signal
 
 import cli
 from harness import wait_for
+from lib.mock_catalogue import PACKAGE, write
 from marathon_service import Marathon
-from test_packages import PACKAGE, write
 
 
 def test_a_file_comes_from_the_best_instance_that_answers(cluster, master):

@@ -8,8 +8,8 @@ import pytest
 
 import cli
 from harness import find_task_ports, wait_for
+from lib.mock_catalogue import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401
 from marathon_service import Marathon
-from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
 
 DESK, STORE = GROUP["apps"]
 

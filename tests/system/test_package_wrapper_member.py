@@ -3,7 +3,7 @@
 
 import pytest
 
-from test_package_wrapper import PROGRAM, Etc, install_anew
+from lib.init_wrapper import PROGRAM, Etc, install_anew
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ import pytest
 import pods
 from harness import make_task, scalar, wait_for
 from imaged import image, start_agent
+from lib.mock_registry import StandIn
 from pods import id_of
 from test_docker import Engine, docker
-from test_images import StandIn
 
 pytestmark = pytest.mark.root
 

@@ -18,9 +18,9 @@ import rights
 import rights_agent
 import rights_master
 from harness import ROOT, Response, Stream, find_port, login_headers, make_task, open_connection, run_cluster
+from lib.ranks_world import LABEL, SECRET, World
 from rights_world import call, get
 from secure import UIDS, run_secure
-from test_ranks import LABEL, SECRET, World
 
 cluster = pytest.fixture(run_cluster, scope="module", name="cluster")
 secure = pytest.fixture(run_secure, scope="module", name="secure")

@@ -7,8 +7,9 @@ import signal
 import pytest
 
 from harness import wait_for
+from lib.cron_jobs import make_job, post
+from lib.files import lines
 from runs import act, elements, submit
-from test_marathon_jobs import lines, make_job, post
 
 # The first attempt takes three seconds to save its place.
 SAVING = """test -e {0} && echo again >>{0} && exit

@@ -9,9 +9,9 @@ import subprocess
 import pytest
 
 from harness import wait_for
+from lib.small_disk import fill
 from marathon_service import Marathon
 from secure import run_secure
-from test_marathon_bad_day import fill
 
 WORK = {"cmd": "true", "cpus": 0.1, "mem": 32}
 LONG = {"env": {"LONG": "x" * 100000}, **WORK}

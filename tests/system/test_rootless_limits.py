@@ -8,7 +8,7 @@ import pytest
 import harness
 import registry as registries
 from imaged import make_base
-from test_isolation import run_in_uml
+from lib.uml import run_in_uml
 
 # The story runs in a unit of root. So what it starts as nobody has no delegated cgroup, like a login by ssh.
 STORY = r"""

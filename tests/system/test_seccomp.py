@@ -11,8 +11,9 @@ import pytest
 
 import pods
 from harness import make_task, wait_for
+from lib.files import output
 from pods import id_of
-from test_container_info import mesos, output, run
+from test_container_info import mesos, run
 from test_sessions import Output
 
 pytestmark = pytest.mark.root

@@ -15,10 +15,9 @@ import pytest
 
 import harness
 from harness import PATIENCE, find_port, wait_for
+from lib.secure_admin import list_seats, listed, refusal
+from lib.small_disk import Disk
 from secure import Machine
-from test_registry_disk import Disk
-from test_secure_admin import listed, refusal
-from test_secure_lag import list_seats
 
 pytestmark = pytest.mark.rest
 

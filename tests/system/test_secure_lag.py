@@ -12,14 +12,10 @@ import pytest
 import harness
 from group import CALM
 from harness import PATIENCE, wait_for
+from lib.secure_admin import list_seats, refusal
 from secure import Laptop, Machine, exchange
-from test_secure_admin import refusal
 
 pytestmark = pytest.mark.rest
-
-
-def list_seats(secure, daemon):
-    return sorted(seat["role"] for seat in secure.request("admin", "GET", "/members", to=daemon).json()["members"])
 
 
 def test_a_standby_service_with_an_old_roster(secure):

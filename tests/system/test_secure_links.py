@@ -5,8 +5,7 @@ import os
 
 import harness
 from harness import make_task, wait_for
-from test_executor_custom import make
-from test_security import run_pod
+from lib.executors import make, run_pod
 
 
 def test_executors_need_no_key(cluster, secure):

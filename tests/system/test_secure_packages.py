@@ -13,9 +13,9 @@ import pytest
 import harness
 import java
 from harness import BUILD, ROOT, find_port, find_task_ports, wait_for
+from lib.mock_catalogue import write
+from lib.spark import HOME, QUICK, warm_up
 from secure import UIDS
-from test_packages import write
-from test_spark import HOME, QUICK, warm_up
 
 needs_library = pytest.mark.skipif("asan" in os.path.basename(BUILD), reason="the library wants the sanitizer in the program too")
 

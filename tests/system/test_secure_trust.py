@@ -17,9 +17,10 @@ import pytest
 import harness
 from group import CALM
 from harness import PATIENCE, make_task, wait_for
+from lib.files import change_json
+from lib.secure_admin import ask_to_join, listed, make_request, openssl, refusal, secret_of, wait_renewed
+from lib.site_authority import make_intermediate
 from secure import exchange
-from test_member_door import change_json, make_intermediate
-from test_secure_admin import ask_to_join, listed, make_request, openssl, refusal, secret_of, wait_renewed
 
 pytestmark = pytest.mark.rest
 

@@ -8,7 +8,8 @@ import subprocess
 import pytest
 
 from bridged import PymesosScheduler
-from harness import BIN, Scheduler, find_port, find_token, make_task, scalar, wait_for
+from harness import BIN, Scheduler, find_port, find_token, make_task, wait_for
+from lib.executors import run_pod
 
 USERS = {"ops": "s3cret", "agent": "a:b", "framework": "f w"}
 
@@ -189,19 +190,6 @@ def test_pymesos(cluster, locked):
     _, status = scheduler.run("true")
     assert status["state"] == "TASK_FINISHED"
     assert locked.state()["frameworks"][0]["principal"] == "framework"
-
-
-def run_pod(cluster, scheduler):
-    """A task group whose executor starts, watches and removes containers of its own."""
-    offer = scheduler.take_offer()
-    task = make_task("echo ${MESOS_EXECUTOR_AUTHENTICATION_TOKEN:-none} > out; sleep 0.2", agent_id=offer["agent_id"])
-    executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": scheduler.framework_id},
-                "resources": [scalar("cpus", 0.1), scalar("mem", 32), scalar("disk", 10)]}
-    scheduler.accept([offer], [{"type": "LAUNCH_GROUP", "launch_group": {"executor": executor, "task_group": {"tasks": [task]}}}])
-    assert scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
-    sandbox = cluster.sandbox(cluster.agents[-1], scheduler.framework_id, "pod")
-    with open(os.path.join(sandbox, "tasks", task["task_id"]["value"], "out"), encoding="utf-8") as file:
-        assert file.read() == "none\n"
 
 
 @pytest.mark.parametrize("flags", [{}, {"authenticate_http_executors": True}])

@@ -16,13 +16,11 @@ import java
 import leftovers
 import zookeeper
 from harness import BUILD, PATIENCE, wait_for
+from lib.spark import HOME, QUICK, warm_up
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JOB = os.path.join(HERE, "spark_job.py")
-HOME = os.path.join(os.path.dirname(os.path.dirname(sys.executable)), "lib", "python%d.%d" % sys.version_info[:2],
-                    "site-packages", "pyspark")
 JOINED = {"meseta": [16000, 6], "spark": [16000, 5], "mesos": [16000, 5]}
-QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"  # JVMs that live for seconds
 SMALL = {"resources": "cpus:1;mem:800;disk:1024"}
 
 pytestmark = [
@@ -105,14 +103,6 @@ def test_dynamic_allocation(cluster, master):
         "spark.scheduler.minRegisteredResourcesRatio": "0"}))
     framework, = wait_for(lambda: master.state()["completed_frameworks"])
     assert len(framework["completed_tasks"]) >= 2
-
-
-def warm_up(dispatcher):
-    """spark-submit waits ten seconds for its answer, and no setting changes that. On a busy machine a dispatcher needs longer to
-    load its classes for JSON. So it first gets a submission that it must refuse."""
-    request = {"action": "CreateSubmissionRequest", "clientSparkVersion": "3.5", "appArgs": [], "sparkProperties": {}, "environmentVariables": {}}
-    answer = harness.post(dispatcher, "/v1/submissions/create", request, timeout=120)
-    assert answer.status == 400, answer.text
 
 
 class Dispatcher:

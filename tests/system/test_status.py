@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import re
-import shlex
 import signal
 import subprocess
 import time
@@ -18,57 +17,13 @@ import zookeeper
 from cli import DENIED, DONE, FAILED, NOT_FOUND, UNREACHABLE, USAGE
 from group import CALM, Masters, Services
 from harness import BIN, ROOT, find_port, make_task, request, wait_for
+from lib.certificates import make_certificate
+from lib.small_disk import Disk
+from lib.status import PATIENT, SERVICE, Status, read_metrics, split_command
 from marathon_service import FakeService, Marathon
 from secure import Machine
-from test_registry_disk import Disk
-from test_troubles import SERVICE, make_certificate
 
 DOUBTFUL = 7
-PATIENT = "--timeout=20secs"
-
-
-class Status:
-    def __init__(self, cluster, master, *flags):
-        self.cli, self.flags, self.last = command_line.Cli(cluster, master), flags, None
-
-    def ask(self, *words, timeout=PATIENT):
-        done = self.cli.run(["status", timeout, "-o", "json", *self.flags, *words])
-        assert done.stdout, done.stderr
-        self.last = json.loads(done.stdout)
-        return done.returncode, self.last
-
-    def wait(self, status, *kinds):
-        """Waits for that exit status with those kinds among the findings, and returns the findings by kind."""
-        def find():
-            time.sleep(0.25)
-            code, answer = self.ask()
-            found = {one["kind"]: one for one in answer["troubles"] + answer["unknown"]}
-            if set(found) == {"disk_nearly_full"} and status == DONE:  # that of the machine that runs the tests
-                return [found]
-            return code == status and set(kinds) <= set(found) and [found]
-        try:
-            return wait_for(find, 45, "status %d with %s" % (status, kinds))[0]
-        except AssertionError as error:
-            raise AssertionError("%s: %s" % (error, self.last)) from None
-
-    def apply(self, trouble):
-        self.cli(split_command(trouble["command"]))
-
-    def may_stop(self, *machines):
-        """The exit status, and the findings as "WEIGHT KIND"."""
-        code, answer = self.ask(*["--may-stop=" + one for one in machines])
-        return code, sorted("%s %s" % (one["weight"], one["kind"]) for one in answer["findings"])
-
-
-def split_command(command):
-    words = shlex.split(command)
-    assert words[0] == "mesos", command
-    return words[1:]
-
-
-def read_metrics(service):
-    lines = service.ask("GET", "/metrics/prometheus").text.splitlines()
-    return {line.rpartition(" ")[0]: float(line.rpartition(" ")[2]) for line in lines if not line.startswith("#")}
 
 
 def test_troubles_of_work_end_with_their_remedies(cluster, master, agent):

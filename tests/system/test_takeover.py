@@ -23,19 +23,14 @@ import harness
 import leftovers
 import pods
 from harness import PATIENCE, make_task, wait_for
-from mesos_agent import (AGENT_ID, FIRST, FRAMEWORK_ID, HELPER, NESTED, TASKS, Driver, MesosAgent, change_message, name_executor, read,
-                         read_messages, write)
+from lib.mock_mesos import make_mesos  # noqa: F401
+from lib.move_reports import list_lines
+from mesos_agent import (
+    AGENT_ID, FIRST, FRAMEWORK_ID, HELPER, NESTED, TASKS, Driver, change_message, name_executor, read, read_messages, write)
 
 pytestmark = pytest.mark.root
 
 UNTIL_GO = "until [ -e go -o -e ../../go ]; do sleep 0.1; done; exit %d"
-
-
-@pytest.fixture(name="mesos")
-def make_mesos(cluster, master):
-    mesos = MesosAgent(cluster, master)
-    yield mesos
-    mesos.close()
 
 
 def find_running(master):
@@ -71,10 +66,6 @@ def start_own(scheduler):
 
 def let_go(mesos, executor_id):
     write("%s/slaves/%s/frameworks/%s/executors/%s/runs/latest/go" % (mesos.work_dir, AGENT_ID, FRAMEWORK_ID, executor_id), "")
-
-
-def list_lines(result, word):
-    return sorted(line for line in result.stdout.splitlines() if line.startswith(word + ": "))
 
 
 # ---- taking over ----

@@ -12,10 +12,11 @@ import signal
 
 import pods
 from harness import ROOT, get, make_task, scalar, wait_for
+from lib.executors import encode, make, make_executor
+from lib.operations import ROLE, create, reserve, reserved, volume
 from task_reasons import ROWS, enumeration, write_section
 from test_bad_input_executor import Puppet
-from test_executor_custom import encode, make, make_executor
-from test_operations import ROLE, apply, create, reserve, reserved, volume
+from test_operations import apply
 from test_operator import call
 
 AWARE = [{"type": "PARTITION_AWARE"}]

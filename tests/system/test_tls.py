@@ -17,8 +17,8 @@ from bridged import PymesosScheduler
 from cli import UNREACHABLE, Cli
 from harness import BIN, find_port, get, make_task, send_raw, wait_for
 from imaged import image, make_base, run, start_agent
+from lib.executors import run_pod
 from registry import save
-from test_security import run_pod
 from tls import Tunnel
 
 EXECUTE = os.path.join(BIN, "mesos-execute")

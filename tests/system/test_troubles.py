@@ -16,10 +16,11 @@ import pytest
 import zookeeper
 from group import CALM, Masters
 from harness import BIN, ROOT, wait_for, wait_for_text
-from test_registry_disk import Disk
+from lib.certificates import make_certificate
+from lib.small_disk import Disk, fill_up_to
+from lib.status import SERVICE
 
 DOMAIN = {"fault_domain": {"region": {"name": "r"}, "zone": {"name": "z"}}}
-SERVICE = {"name": "service", "failover_timeout": 600, "labels": {"labels": [{"key": "marathon_state", "value": "x"}]}}
 
 # Linux has no namespace for the wall clock.
 WRONG_CLOCK = """
@@ -65,19 +66,6 @@ def apply_command(master, trouble):
     program, *words = shlex.split(trouble["command"])
     done = mesos(master, *words)
     assert program == "mesos" and done.returncode == 0, done.stderr
-
-
-def fill_up_to(disk, share):
-    fs = os.statvfs(disk.inside)
-    with open(disk.inside + "/ballast", "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, int(fs.f_bavail - fs.f_blocks * (1 - share)) * fs.f_frsize)
-
-
-def make_certificate(cluster, days):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
-                    "-keyout", cluster.path("k.pem"), "-out", cluster.path("c.pem"), "-days", str(days)], check=True, capture_output=True)
-    return {"ssl_enabled": True, "ssl_support_downgrade": True,
-            "ssl_cert_file": cluster.path("c.pem"), "ssl_key_file": cluster.path("k.pem")}
 
 
 def test_the_manual_has_each_kind_of_masters_and_agents():

@@ -10,8 +10,8 @@ import pytest
 import released
 from group import CALM, Masters, Services
 from harness import BIN, is_running, wait_for, wait_for_text
-from test_cluster_id import PATIENT, list_tasks, read_id
-from test_group_life import Task, read_pid, start_again
+from lib.files import read_pid
+from lib.group_members import PATIENT, Task, list_tasks, read_id, start_again
 
 programs = released.programs
 

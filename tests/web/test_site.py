@@ -8,9 +8,9 @@ import pytest
 import looks
 from group import Masters
 from harness import get, wait_for
+from lib.small_disk import Disk
 from marathon_service import Marathon
 from test_pages import run_one
-from test_registry_disk import Disk
 from test_services import fill, press, start
 
 SECTIONS = ["Cluster", "Apps", "Jobs", "Queue", "Usage", "Members"]

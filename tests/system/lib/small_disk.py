@@ -30,3 +30,18 @@ class Disk:
 
     def free(self):
         os.unlink(self.inside + "/filler")
+
+
+def fill_up_to(disk, share):
+    fs = os.statvfs(disk.inside)
+    with open(disk.inside + "/ballast", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, int(fs.f_bavail - fs.f_blocks * (1 - share)) * fs.f_frsize)
+
+
+def fill(path):
+    with open(path, "wb", buffering=0) as file:
+        try:
+            while True:
+                file.write(bytes(4096))
+        except OSError:
+            return
