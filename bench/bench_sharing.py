@@ -28,9 +28,9 @@ os.environ.setdefault("MESETA_BUILD", str(ROOT / "build-release"))
 
 import hadoop_service  # noqa: E402
 import harness  # noqa: E402
-import kubernetes_service  # noqa: E402
 import leftovers  # noqa: E402
 import sharing_pool  # noqa: E402
+from lib import kubernetes_service  # noqa: E402
 
 PAUSE_SECONDS = 0.5
 

@@ -15,12 +15,12 @@ from collections.abc import Iterator
 
 import hadoop_service
 import harness
-import kubernetes_service
 import leftovers
 import netns
 import programs
 import sharing_mix
-from kubernetes_service import HOME
+from lib import kubernetes_service
+from lib.kubernetes_service import HOME
 from marathon_service import Marathon
 from sharing_mix import BATCH, HADOOP, PODS, Mix, Work
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/mesos/from-marathon.md, as printed. Marathon is the stand-in of tests/system/former_marathon.py, as a service of systemd."""
+"""docs/mesos/from-marathon.md, as printed. Marathon is the stand-in of tests/system/lib/former_marathon.py, as a service of systemd."""
 
 import json
 import os
@@ -19,8 +19,8 @@ def test_the_page(lab):
     m1 = lab.boot("m1")
     m1.install("python3-venv")
     m1.check("mkdir -p /opt/system /etc/marathon/conf /etc/mesos-slave; echo rack:1 >/etc/mesos-slave/attributes")
-    for name in "former_marathon.py", "harness.py", "crashes.py", "leftovers.py":
-        m1.put(os.path.join(disks.ROOT, "tests", "system", name), "/opt/system/" + name)
+    for name in "lib/former_marathon.py", "harness.py", "crashes.py", "leftovers.py":
+        m1.put(os.path.join(disks.ROOT, "tests", "system", name), "/opt/system/" + os.path.basename(name))
     for name, value in FLAGS.items():
         m1.write("/etc/marathon/conf/" + name, value + "\n")
     m1.write("/etc/systemd/system/marathon.service", UNIT)

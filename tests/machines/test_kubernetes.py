@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-import kubernetes_service
-from kubernetes_service import PROGRAMS, ask_web, wait_slowly
+from lib import kubernetes_service
+from lib.kubernetes_service import PROGRAMS, ask_web, wait_slowly
 
 pytestmark = [pytest.mark.soak, *kubernetes_service.MARKS]
 

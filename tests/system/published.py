@@ -17,7 +17,7 @@ import sys
 import urllib.parse
 
 import harness
-import openapi_tools
+from lib import openapi_tools
 from marathon_service import Marathon
 
 # What the definitions assume of DC/OS.

@@ -11,13 +11,13 @@ import subprocess
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
 import leftovers
 import netns
 import released
 from harness import wait_for
-from kubernetes_service import HOME, ask_web, find_processes, wait_slowly
+from lib import kubernetes_service
+from lib import kubernetes_world
+from lib.kubernetes_service import HOME, ask_web, find_processes, wait_slowly
 
 RELEASE = "a35fbe7d"  # its package does not start
 CONTAINERD, KUBELET, NODE, POD = r"containerd --config", r"\S+/kubelet ", r"unshare --mount --pid", r"httpd "

@@ -22,9 +22,8 @@ import time
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
-from kubernetes_service import PROGRAMS, find_processes, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import PROGRAMS, find_processes, wait_slowly
 
 pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
 ETCD = r"\S+/etcd --name=(?!teller)"

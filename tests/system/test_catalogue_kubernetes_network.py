@@ -9,11 +9,10 @@ import subprocess
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
 import leftovers
 import netns
-from kubernetes_service import wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import wait_slowly
 
 pytestmark = kubernetes_service.MARKS
 

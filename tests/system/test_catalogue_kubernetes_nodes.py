@@ -15,10 +15,9 @@ import pytest
 
 import cli
 import harness
-import kubernetes_service
-import kubernetes_world
 import netns
-from kubernetes_service import HOME, PROGRAMS, find_processes, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import HOME, PROGRAMS, find_processes, wait_slowly
 from marathon_service import Marathon
 
 DRAIN_SECONDS = 30

@@ -11,10 +11,9 @@ import time
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
 import secure
-from kubernetes_service import HOME, find_processes, is_ready, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import HOME, find_processes, is_ready, wait_slowly
 from lib.quotas import config, update_quota
 
 IDLE_S, DRAIN_S = 5, 30

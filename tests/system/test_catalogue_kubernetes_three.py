@@ -21,9 +21,8 @@ import urllib.request
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
-from kubernetes_service import HOME, NODE_PORT, PROGRAMS, find_processes, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import HOME, NODE_PORT, PROGRAMS, find_processes, wait_slowly
 
 pytestmark = [*kubernetes_service.MARKS, pytest.mark.soak]
 API_PORT = 31043

@@ -14,10 +14,9 @@ import time
 import pytest
 
 import harness
-import kubernetes_service
-import kubernetes_world
 import leftovers
-from kubernetes_service import ask_web, find_processes, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import ask_web, find_processes, wait_slowly
 
 # The guest's kernel has its modules in /usr/lib/uml, and no nftables for IPv4. Its root is the host's, so it writes only to memory.
 # It tells no clock speed, and a kubelet does not start without one.

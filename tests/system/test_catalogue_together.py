@@ -12,14 +12,14 @@ import pytest
 
 import books
 import harness
-import kubernetes_service
 import leftovers
 import netns
 import test_mpirun as mpirun
 import test_spark as spark
 from hadoop_service import MARKS, TEXT, Hadoop, end_job, read_lost
 from harness import PATIENCE, get, wait_for
-from kubernetes_service import wait_slowly
+from lib import kubernetes_service
+from lib.kubernetes_service import wait_slowly
 from marathon_service import Marathon
 
 HOME = netns.SUBNET + "1"  # where the master is, and whoever submits jobs

@@ -13,8 +13,8 @@ import subprocess
 import pytest
 
 import harness
-from dashboard_command import Dashboard
 from harness import BIN, PATIENCE, wait_for
+from lib.dashboard_command import Dashboard
 from secure import UIDS, Laptop, exchange
 
 OWN = {"Sec-Fetch-Site": "same-origin"}

@@ -10,8 +10,8 @@ import uuid
 import pytest
 
 import harness
-from former_marathon import FLAGS, ROLE, FormerMarathon
 from harness import wait_for
+from lib.former_marathon import FLAGS, ROLE, FormerMarathon
 from marathon_service import Marathon
 from mesos_agent import read, write
 

@@ -15,13 +15,13 @@ import pytest
 
 import harness
 import pods
-import ranks_table
 import released
 import rights
 import zookeeper
 from bridged import HERE, PymesosScheduler
 from group import CALM, Masters, Services
 from harness import BIN, find_port, find_token, is_running, make_task, wait_for
+from lib import ranks_table
 from lib.executors import make_old_executor
 from lib.files import read_pid
 from lib.locking import QUICK, Operator, restart, sleeper

@@ -9,11 +9,11 @@ import time
 
 import pytest
 
-import mishaps
 import runs
 from harness import wait_for
-from mishaps import MISHAPS, NIGHT, SMALL, Site, Watch
-from monitoring import Prometheus, needs_prometheus, read_dashboard
+from lib import mishaps
+from lib.mishaps import MISHAPS, NIGHT, SMALL, Site, Watch
+from lib.monitoring import Prometheus, needs_prometheus, read_dashboard
 
 pytestmark = [pytest.mark.root, needs_prometheus]
 

@@ -12,7 +12,7 @@ import pytest
 from group import CALM, Masters, Services
 from harness import ROOT, wait_for
 from lib.certificates import make_certificate
-from monitoring import FILES, Prometheus, needs_prometheus, promtool, read_dashboard
+from lib.monitoring import FILES, Prometheus, needs_prometheus, promtool, read_dashboard
 
 pytestmark = needs_prometheus
 

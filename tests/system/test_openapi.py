@@ -15,10 +15,10 @@ import pytest
 
 import harness
 import netns
-import openapi_tools
 from harness import BIN, ROOT, wait_for
+from lib import openapi_tools
+from lib.openapi_tools import describe
 from marathon_service import Marathon
-from openapi_tools import describe
 
 
 @pytest.fixture(name="marathon")

@@ -13,11 +13,11 @@ import subprocess
 import pytest
 
 import old_wire
-import ranks_table
 import rights
 import rights_agent
 import rights_master
 from harness import ROOT, Response, Stream, find_port, login_headers, make_task, open_connection, run_cluster
+from lib import ranks_table
 from lib.ranks_world import LABEL, SECRET, World
 from rights_world import call, get
 from secure import UIDS, run_secure

@@ -17,7 +17,7 @@ import pytest
 
 import harness
 from harness import BIN, PATIENCE, find_port, wait_for
-from ranks_table import REFUSED
+from lib.ranks_table import REFUSED
 from secure import run_secure
 from slurm_cluster import PRELUDE
 

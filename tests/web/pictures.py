@@ -10,9 +10,9 @@ import os
 import time
 
 import looks
-from dashboard_command import Dashboard
 from group import Masters
 from harness import ROOT, wait_for
+from lib.dashboard_command import Dashboard
 from marathon_service import Marathon
 
 SECONDS = float(os.environ.get("MESETA_PICTURE_SECONDS", "190"))  # of history in the charts

@@ -14,9 +14,9 @@ import urllib.parse
 import pytest
 
 from cli import Cli
-from dashboard_command import Dashboard
 from group import Services
 from harness import BIN, BUILD, ROOT, wait_for
+from lib.dashboard_command import Dashboard
 from marathon_service import Marathon
 
 # What people type, and the page that must be among the first three results.

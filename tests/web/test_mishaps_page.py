@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The home page shows the troubles of tests/system/mishaps.py in the words of `mesos status`, until each is mended."""
+"""The home page shows the troubles of tests/system/lib/mishaps.py in the words of `mesos status`, until each is mended."""
 
 import json
 
 import pytest
 
-from mishaps import MISHAPS, NIGHT, Site, Watch
+from lib.mishaps import MISHAPS, NIGHT, Site, Watch
 
 # Unfolds the list, and gives its kinds.
 KINDS = """(document.querySelector('#troubles .trouble-more button')?.click(),

@@ -7,9 +7,9 @@ import http.server
 import threading
 
 import looks
-from dashboard_command import Dashboard
 from group import CALM
 from harness import wait_for
+from lib.dashboard_command import Dashboard
 from secure import Laptop
 from test_services import fill
 

@@ -6,8 +6,8 @@ import json
 import signal
 
 import looks
-from dashboard_command import Dashboard
 from harness import wait_for
+from lib.dashboard_command import Dashboard
 from test_secure_pages import GONE, find_other_port, wait_live
 from test_services import definition, fill, press
 

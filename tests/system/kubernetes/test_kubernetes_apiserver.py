@@ -12,9 +12,8 @@ import subprocess
 import threading
 
 import harness
-import kubernetes_service
-import kubernetes_world
-from kubernetes_service import HOME, wait_slowly
+from lib import kubernetes_service, kubernetes_world
+from lib.kubernetes_service import HOME, wait_slowly
 
 pytestmark = kubernetes_service.MARKS
 CATALOGUE = os.path.join(harness.ROOT, "catalogue")

@@ -9,10 +9,10 @@ import re
 import subprocess
 
 import harness
-import kubernetes_service
 import leftovers
 import netns
-from kubernetes_service import HOME, wait_slowly
+from lib import kubernetes_service
+from lib.kubernetes_service import HOME, wait_slowly
 from marathon_service import Marathon
 
 
