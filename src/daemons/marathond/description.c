@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each route of http.c has operations in its row, or is named in LEFT_OUT.
-// tests/system/test_openapi.py fails at any other.
+// tests/system/openapi/test_openapi.py fails at any other.
 
 #include "marathond/description.h"
 

@@ -2,7 +2,7 @@
 //
 // Each request of the core against admin, owner, another member and viewer. A path, verb or method
 // without a row fails the test. Agents, tasks and strangers never reach the core:
-// tests/system/test_service_ranks.py tries those.
+// tests/system/access/test_service_ranks.py tries those.
 
 #include <glob.h>
 

@@ -22,7 +22,7 @@ from lib.files import change_json, read
 from lib.site_authority import make_intermediate, openssl
 from secure import UIDS, Machine, call_as, run_secure
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+TUTORIAL_FRAMEWORK = os.path.join(harness.ROOT, "tests", "system", "tutorial_framework.py")
 ANN, BOB = UIDS["ann"], UIDS["bob"]
 
 
@@ -191,7 +191,7 @@ def test_old_frameworks_go_through_a_failover(secure):
     secure.start(masters=3, agents=0, people=["bob"])
     door, log = secure["m2"].door, secure.cluster.path("tutorial.log")
     with open(log, "w", encoding="utf-8") as output:
-        tutorial = secure.popen("bob", sys.executable, "-B", os.path.join(HERE, "tutorial_framework.py"), door.address,
+        tutorial = secure.popen("bob", sys.executable, "-B", TUTORIAL_FRAMEWORK, door.address,
                                 secure.home("bob"), stdout=output, stderr=output)
     wait_for(lambda: "Registered" in read(log), 20, lambda: read(log))
     secure.leader.kill()

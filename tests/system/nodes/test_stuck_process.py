@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from harness import make_task, wait_for
+from harness import ROOT, make_task, wait_for
 
 
 def read_state(pid):
@@ -22,7 +22,7 @@ def read_state(pid):
 @pytest.mark.parametrize("is_restarted", [False, True], ids=["running", "recovering"])
 def test_the_agent_serves_while_an_environment_cannot_be_read(cluster, master, is_restarted):
     library, stuck, note = cluster.path("stuck.so"), pathlib.Path(cluster.path("stuck")), pathlib.Path(cluster.path("pid"))
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, os.path.join(os.path.dirname(__file__), "stuck.c")], check=True)
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, os.path.join(ROOT, "tests", "system", "stuck.c")], check=True)
     agent = cluster.start_agent(master, launcher="posix", isolation="posix/cpu,posix/mem", environment={
         "LD_PRELOAD": library, "STUCK_ENVIRONMENTS": str(stuck), "ASAN_OPTIONS": "verify_asan_link_order=0"})
     scheduler = cluster.scheduler(master, checkpoint=True)

@@ -15,6 +15,6 @@ print(json.dumps({row["figure"]: row["measured"] for row in summary.collect(sys.
 def test_a_stamp_is_no_scene(tmp_path):
     scenes = {"alike": {"round_ms": 3, "worst_ms": 4}, "picky": {"round_ms": 11, "worst_ms": 18}}
     (tmp_path / "round.json").write_text(json.dumps(scenes))
-    bench = pathlib.Path(__file__).parents[2] / "bench"
+    bench = pathlib.Path(__file__).parents[3] / "bench"
     printed = subprocess.check_output([sys.executable, "-B", "-c", SCRIPT, tmp_path], cwd=bench)
     assert json.loads(printed)["the worst round of all scenes, ms"] == 18

@@ -132,6 +132,7 @@ def test_on_version_2_of_control_groups():
     # A guest needs many times as long to start a program. At the host's pace, the regular checks alone fill its one processor.
     # Then servers lose their leases, and pods, whose groups have the least weight, take minutes to start or end.
     words = [os.path.join(harness.ROOT, "tests/system/uml_run"), "sh", "-ec", GUEST, "-", "env",
+             "PYTHONPATH=" + os.path.join(harness.ROOT, "tests/system"),
              "KUBERNETES_BIN=" + kubernetes_service.PROGRAMS, sys.executable, "-B", "-u", os.path.abspath(__file__)]
     done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
                           env={**os.environ, "UML_MEM": "4096M", "UML_SLOWER": "4", "UML_TIMEOUT": "3600"}, check=False)

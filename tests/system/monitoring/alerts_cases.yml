@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # For `promtool test rules`. Most cases ask for all alerts that fire, so they also show that no other does.
-rule_files: [../../packaging/monitoring/alerts.yml]
+rule_files: [../../../packaging/monitoring/alerts.yml]
 evaluation_interval: 1m
 
 tests:
