@@ -11,7 +11,6 @@ VENV := .venv
 CLIENTS := $(VENV)/.clients
 NODE := tests/system/node/node_modules/.ready
 WEB := tests/web/node_modules/.ready
-LINTERS := $(VENV)/.linters tests/lint/node_modules/.ready
 JARS := tests/system/jvm/jars/.ready
 SPARK := $(VENV)/.spark
 HADOOP := tests/system/hadoop/lib/.ready
@@ -40,7 +39,7 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all configured prepared programs installed install deb dist docs demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: all configured prepared programs installed install deb dist docs demo test test-all check gate shard sanitized soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: configured
 	ninja -C $(BUILD)
 
@@ -83,34 +82,38 @@ demo: prepared
 	ninja -C $(BUILD) $(if $(ARGS),programs,$(addprefix bin/mesos-,local master agent containerizer executor execute))
 	$(PYTHON) tests/demo/demo.py $(ARGS)
 
-# The short run, and everything. PARTS="unit lint" runs only these parts; tests/run lists them.
+# tests/run installs, fetches and builds what the chosen tests need. PARTS="unit web" runs only these parts (tests/README.md).
 test: PARTS ?= quick
 test-all: PARTS ?= all
-test test-all: prepared
-	@$(MAKE) -s all
-	@MESETA_FETCH="$(FETCHED)" /usr/bin/python3 tests/run $(PARTS)
+test test-all:
+	@tests/run $(PARTS)
 
-# What these parts need from the registries. tests/run fetches it while the parts that need none of it run.
-FETCHED = $(strip \
-  $(if $(filter all rest system system-rest system-asan,$(PARTS)),$(SPARK) $(CLIENTS) $(SLURM)/.ready $(OFFICIAL) $(OPENAPI) $(KUBERNETES) $(JARS) $(NODE)) \
-  $(if $(filter all rest web,$(PARTS)),$(WEB)) \
-  $(if $(filter all rest lint linters,$(PARTS)),$(LINTERS)))
+check gate:
+	@tests/run --$@
+
+shard:
+	@tests/run --shard $(PARTS)
 
 # The Debian package in a new Debian system, with the commands of docs/start/tutorial.md; and `./dev demo` and `./dev test` from a
 # clean clone in a new Debian 12 and 13. PARTS names other parts of the tests for that, such as "all".
-test-package: $(VENV)/.ready
-	MESETA_PARTS="$(PARTS)" /usr/bin/python3 tests/run package
+test-package:
+	@MESETA_PARTS="$(PARTS)" tests/run package
 
 # The long versions of system tests: hundreds of crashes, full disks, partitions. MESETA_SOAK_SECONDS (3600) says how long.
-soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(OPENAPI) $(KUBERNETES)
-	/usr/bin/python3 tests/run soak
+soak:
+	@tests/run soak
 
-lint: all $(LINTERS)
-	/usr/bin/python3 tests/run lint
+lint:
+	@tests/run lint
 
 # Unit and system tests on programs built with the address and undefined-behaviour sanitizers.
-asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready $(OPENAPI)
-	/usr/bin/python3 tests/run asan system-asan
+asan:
+	@tests/run asan system-asan
+
+# Without optimization clang builds them in a third of the time, and no faulty access is optimized away. lld links three times as fast.
+sanitized:
+	@CC="$(shell command -v ccache) clang" $(if $(shell command -v ld.lld),CC_LD=lld) $(MAKE) all BUILD=build-asan WERROR=true \
+	  OPTIONS="-Doptimization=0 -Db_sanitize=address,undefined -Db_lundef=false"
 
 # SECONDS of libFuzzer for each target.
 fuzz:

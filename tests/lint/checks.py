@@ -16,7 +16,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.path.append(os.path.join(ROOT, "tests", "system"))
+sys.path += [os.path.join(ROOT, "tests", "system"), os.path.join(ROOT, "tests")]
 
 import links  # noqa: E402
 import linters  # noqa: E402
@@ -24,6 +24,7 @@ import purity  # noqa: E402
 import rooms  # noqa: E402
 import sentences  # noqa: E402
 import tidy  # noqa: E402
+from runner import audit, changes  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/rollout", "core/access", "core/allocator", "core/master",
@@ -171,7 +172,7 @@ def check_heads():
 
 
 def check_test_layout():
-    """pytest can tell the system tests' files apart, the lists name files that exist, and a subject's tests import no test file."""
+    """pytest can tell the system tests' files apart, and a subject's tests import no test file."""
     root = os.path.join(ROOT, "tests", "system")
     in_subjects = glob.glob("*/test_*.py", root_dir=root)
     paths = glob.glob("test_*.py", root_dir=root) + in_subjects
@@ -179,9 +180,6 @@ def check_test_layout():
     found = ["%s: another test file has this name" % path for path in in_subjects if names.count(os.path.basename(path)) > 1]
     found += ["%s imports a test file: move the shared code to lib/" % path for path in in_subjects + glob.glob("lib/*.py", root_dir=root)
               if re.search(r"^\s*(from|import) test_", read("tests/system/" + path), re.M)]
-    for listing in "quick.txt", "slow.txt", "slow_soak.txt":
-        found += ["%s names %s, which is no test file" % (listing, line) for line in read("tests/system/" + listing).splitlines()
-                  if line and not line.startswith("#") and line not in paths]
     return found
 
 
@@ -193,9 +191,9 @@ def check_plants():
     return found if outputs else ["tests/sim/plants/ has no patches"]
 
 
-def check_tidy():
+def check_tidy(changed=None):
     """clang-tidy finds nothing (.clang-tidy says what it looks for)."""
-    return tidy.find_faults(pathlib.Path(ROOT), pathlib.Path(ROOT, "build-asan"), find_sources(ends=(".c",)), tidy.list_changes())
+    return tidy.find_faults(pathlib.Path(ROOT), pathlib.Path(ROOT, "build-asan"), find_sources(ends=(".c",)), changed)
 
 
 def check_scripts():
@@ -240,6 +238,7 @@ CHECKS = {
     "rooms-see": rooms.check_rooms_see,
     "rooms": check_rooms,
     "clients": check_clients,
+    "costs": audit.find_faults,
     "format": check_format,
     "heads": check_heads,
     "links": links.check_links,
@@ -250,10 +249,14 @@ CHECKS = {
     "slurm-names": check_slurm_names,
     "test-layout": check_test_layout,
     "tidy": check_tidy,
+    "tidy-changed": lambda: check_tidy(changes.list_changed(changes.read_base())),
     "version": check_version,
     "linters-see": linters.check_linters_see,
     **{name: functools.partial(linters.lint, name) for name in linters.LINTERS},
 }
+# The set `linters` needs git and the linters, but no build. A new check is among the `others`, which `./dev test` runs.
+SETS = {"linters": ["costs", *linters.LINTERS, "version", "links", "format", "linters-see"]}
+SETS["others"] = [name for name in CHECKS if name not in SETS["linters"] and not name.startswith("tidy")]
 
 
 def main(arguments):
@@ -262,7 +265,7 @@ def main(arguments):
         results_path = arguments[1]
         arguments = arguments[2:]
     results = {}
-    for name in arguments or CHECKS:
+    for name in [name for word in arguments or CHECKS for name in SETS.get(word, [word])]:
         try:
             found = CHECKS[name]()
         except Exception as error:  # a check that breaks has not passed
@@ -271,9 +274,9 @@ def main(arguments):
         print("%-12s %s" % (name, "ok" if not found else "FAILED"), flush=True)
         for line in found:
             print(line, flush=True)
-    if results_path is not None:
-        with open(results_path, "w", encoding="utf-8") as file:
-            json.dump(results, file)
+        if results_path is not None:
+            with open(results_path, "a", encoding="utf-8") as file:
+                print(json.dumps({"name": name, "found": found}), file=file)
     return 0 if all(results.values()) and results else 1
 
 

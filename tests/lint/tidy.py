@@ -2,7 +2,7 @@
 """Runs clang-tidy on each file that has not passed before with the same text, headers, options and version.
 
 The key has the whole text of the file and its headers, because preprocessed text lacks the comments and macros that clang-tidy reads.
-With MESETA_STORIES=changed, it reads only the files that have changed (lib/selection.py).
+The gate reads only the files that have changed, and trusts no earlier result.
 """
 
 import concurrent.futures
@@ -16,7 +16,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from lib import cache, selection
+from lib import cache
 
 # The analyzer follows a function for a tenth of its default, which takes a sixth of the time.
 COMMAND = ["clang-tidy", "--quiet", *("--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000"))]
@@ -62,12 +62,6 @@ def remember(keys: Iterable[str]) -> set[str]:
     return set(known)
 
 
-def list_changes() -> set[str] | None:
-    """Returns None if all files are to be checked."""
-    base = selection.find_base_of_run()
-    return selection.list_changes(selection.ROOT, base) if base else None
-
-
 def choose_changed(root: Path, build: Path, sources: list[str], changes: set[str]) -> list[str]:
     """Returns the changed sources, and for each changed header a source that includes it. New rules apply to all sources."""
     dependencies = read_dependencies(build)
@@ -90,7 +84,7 @@ def find_faults(root: Path, build: Path, sources: Iterable[str], changes: set[st
         return subprocess.run([*COMMAND, "-p", build, *paths], cwd=root, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
 
-    keys, known = make_keys(root, build), remember([])
+    keys, known = make_keys(root, build), remember([]) if changes is None else set()
     compiled = sorted(path for path in sources if path in keys)
     if changes is not None:
         compiled = choose_changed(root, build, compiled, changes)

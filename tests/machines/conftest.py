@@ -18,7 +18,6 @@ NOISE = re.compile(r" (sshd|sshd-session|sudo|systemd-logind|systemd-journald|db
 
 def pytest_configure(config):
     config.pluginmanager.import_plugin("verdicts")
-    config.pluginmanager.import_plugin("lib.selection")
     config.addinivalue_line("markers", "root: as all tests here")
     config.addinivalue_line("markers", "soak: takes minutes; runs with MESETA_SOAK=1 only")
 

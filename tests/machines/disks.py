@@ -232,6 +232,17 @@ def build_static():
                    OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0", DPKG_DEB_COMPRESSOR_LEVEL="0", MANUAL="none")
 
 
+def try_static():
+    """Calls build_static(), and returns False if the mirror lacks the source of curl."""
+    try:
+        build_static()
+    except AssertionError as failure:
+        if "The mirror did not hand out the source of curl" not in str(failure):
+            raise
+        return False
+    return True
+
+
 def find_package(folder):
     (path,) = glob.glob(os.path.join(folder, "meseta_*.deb"))
     return path

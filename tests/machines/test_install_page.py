@@ -57,11 +57,7 @@ install -d -o 20001 /home/carol
 
 @pytest.fixture(scope="module")
 def static():
-    try:
-        disks.build_static()
-    except AssertionError as failure:
-        if "The mirror did not hand out the source of curl" not in str(failure):
-            raise
+    if not disks.try_static():
         pytest.skip("the mirror lacks the source of curl, which the static programs need")
     return disks.STATIC
 

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/mesos/migration.md with apt and systemctl, there and back, under strict ACLs, while a framework keeps launching.
 
-It runs only if MESETA_MESOS names a folder with the programs of Apache Mesos 1.11.
+It runs only if MESETA_MESOS names a folder with the programs of Apache Mesos 1.11. Its set-up is also tested without them.
 With `pytest -s` it prints what the commands show.
 """
 
+import inspect
 import json
 import os
 import re
@@ -49,7 +50,7 @@ READ_LIMITS = """for pid in $(pgrep -f '^python3 -m http[.]server'); do
     echo $pid $(cat /sys/fs/cgroup/cpu$cpu/cpu.cfs_quota_us /sys/fs/cgroup/memory$memory/memory.limit_in_bytes)
 done"""
 
-pytestmark = pytest.mark.skipif(not MESOS, reason="MESETA_MESOS names no folder with Apache Mesos' programs")
+needs_mesos = pytest.mark.skipif(not MESOS, reason="MESETA_MESOS names no folder with Apache Mesos' programs")
 
 
 def make_acls():
@@ -131,6 +132,17 @@ class Story:
         assert self.read_boot() == self.boot and not self.launcher.faults
 
 
+def test_the_set_up(lab, tmp_path):
+    """With a package that lacks Apache's programs, the story can start, and it names each section of the page."""
+    story = Story(lab, apache_package.build(str(tmp_path)))
+    story.follow("1. The packages", *lab.machines)
+    text = inspect.getsource(test_the_page_there_and_back)
+    sections = {step.section for step in story.reader.steps}
+    assert set(re.findall(r'follow\("(.*?)"', text)) <= sections
+    assert [section for section in sections if f'"{section}"' not in text] == []
+
+
+@needs_mesos
 def test_the_page_there_and_back(lab, tmp_path):
     story = Story(lab, apache_package.build(str(tmp_path), MESOS))
     story.check()

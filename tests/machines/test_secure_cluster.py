@@ -5,6 +5,8 @@ import json
 import re
 import time
 
+import pytest
+
 import disks
 import operator_story
 import pages
@@ -81,8 +83,9 @@ def let_the_others_die(host, others):
     raise AssertionError(f"no leader of {unharmed} has died")
 
 
-def test_the_five_commands_and_the_death_of_a_machine(lab, record_property, tmp_path):
-    machines = [lab.boot("m1"), lab.boot("m2"), lab.boot("m3", disks.RELEASES[-1])]
+@pytest.mark.parametrize("release", disks.RELEASES)
+def test_the_five_commands_and_the_death_of_a_machine(lab, release, record_property, tmp_path):
+    machines = [lab.boot("m1"), lab.boot("m2"), lab.boot("m3", release)]
     operator_story.install(machines, SLURM)
     reader = pages.Reader(lab, "README.md", user="ann")
     submission = [step for step in reader.steps if step.section == "Three machines"][-1]

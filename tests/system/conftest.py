@@ -23,22 +23,16 @@ from secure import run_secure  # noqa: E402
 def pytest_configure(config):
     leftovers.become_subreaper()
     config.pluginmanager.import_plugin("verdicts")
-    config.pluginmanager.import_plugin("lib.selection")
     config.addinivalue_line("markers", "root: the test needs to be root")
     config.addinivalue_line("markers", "cgroups: the test needs cgroup controllers that it may use")
-    config.addinivalue_line("markers", "rest: too slow for `./dev test`, or needs more than Python; runs with `./dev test-all`")
+    config.addinivalue_line("markers", "rest: too slow for `./dev test`, or needs more than Python; has the row FILE:rest in tests/costs.tsv")
     config.addinivalue_line("markers", "soak: takes minutes; runs with `make soak` only")
 
 
 def pytest_collection_modifyitems(config, items):
-    """Keeps the soak tests (MESETA_SOAK=1) or the others. MESETA_TESTS=quick or rest keeps one half of those."""
-    with open(os.path.join(HERE, "quick.txt"), encoding="utf-8") as file:
-        quick_files = file.read().splitlines()
-
+    """Keeps the soak tests (MESETA_SOAK=1) or the others."""
     def is_chosen(item):
-        half = "quick" if os.path.relpath(item.path, HERE) in quick_files and not item.get_closest_marker("rest") else "rest"
-        return (bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK")) and
-                (os.environ.get("MESETA_TESTS") or half) == half)
+        return bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK"))
 
     config.hook.pytest_deselected(items=[item for item in items if not is_chosen(item)])
     items[:] = filter(is_chosen, items)

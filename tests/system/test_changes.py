@@ -487,6 +487,6 @@ def test_on_cgroups_version_2(rows, count):
     """User-mode Linux is slow, so the usual run has only the rows that move between control groups."""
     if "asan" in os.path.basename(harness.BUILD):
         pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
-    done = run_in_uml("env", "MESETA_TESTS=", "MESETA_SOAK=", "MESETA_PATIENCE=4", sys.executable, "-B", "-m", "pytest", "-q", "-p",
+    done = run_in_uml("env", "MESETA_SOAK=", "MESETA_PATIENCE=4", sys.executable, "-B", "-m", "pytest", "-q", "-p",
                       "no:cacheprovider", os.path.abspath(__file__), "-k", "test_a_change and (%s)" % rows, timeout=3600)
     assert done.returncode == 0 and "%d passed" % count in done.stdout, done.stdout + done.stderr

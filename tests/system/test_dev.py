@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from harness import ROOT, wait_for
+from lib.runner_copy import Project
 
 # The files beside them say how they behave. Each call that changes something is a line in `calls`.
 STAND_INS = {
@@ -67,13 +68,19 @@ def machine(tmp_path):
 @pytest.mark.parametrize("words, some", [
     ("demo", "gcc libzookeeper-st-dev protobuf-c-compiler python3-venv"),
     ("test", "gcc python3-venv python3-pytest"),
-    ("test-all PARTS=rest", "gcc python3-pytest clang-tidy zookeeper chromium"),
+    ("test-all PARTS=rest", "gcc python3-pytest"),
 ])
 def test_installs_and_calls_make(machine, words, some):
     status, output, (update, install, make) = machine.run(*words.split())
     assert status == 0, output
     assert (update, make) == ("apt-get -q update", "make " + words)
     assert {"--no-remove", *some.split()} <= set(install.split())
+
+
+def test_installs_only_the_groups_that_the_runner_names(machine):
+    status, output, (_, install) = machine.run("packages", "tidy", "web")
+    assert status == 0, output
+    assert {"clang-tidy", "chromium"} <= set(install.split()) and "zookeeper" not in install
 
 
 def test_removes_no_package(machine):
@@ -127,16 +134,16 @@ def test_ctrl_c_leaves_nothing(machine):
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
 def test_an_interrupted_test_run_waits_for_ninja(tmp_path, number):
     """Ninja needs a moment to stop its compilers, which have process groups of their own."""
-    (tmp_path / "tests").mkdir()
-    shutil.copy(os.path.join(ROOT, "tests", "run"), tmp_path / "tests")
+    Project(tmp_path).write("tests/costs.tsv", "asan-quick\tother\tsanitized\t1\t1\tasan\n")
+    shutil.copy(os.path.join(ROOT, "Makefile"), tmp_path)
     for name, script in {"meson": 'echo "$1" >>calls',
                          "ninja": "trap 'sleep 0.3; echo stopped >>calls; exit 2' INT; echo $$ >pid; "
                                   "for i in $(seq 300); do sleep 0.1; done"}.items():
         (tmp_path / name).write_text("#!/bin/sh\n%s\n" % script)
         (tmp_path / name).chmod(0o755)
-    process = subprocess.Popen([tmp_path / "tests" / "run", "asan"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path},
+    process = subprocess.Popen([tmp_path / "tests" / "run", "asan"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path}, cwd=tmp_path,
                                stdout=subprocess.DEVNULL, preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
     wait_for((tmp_path / "pid").exists, 60)
     process.send_signal(number)
     assert process.wait(120) == 130
-    assert (tmp_path / "calls").read_text().split() == ["setup", "stopped"]
+    assert (tmp_path / "calls").read_text().split()[-2:] == ["setup", "stopped"]

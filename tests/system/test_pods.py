@@ -394,7 +394,7 @@ def test_pods_in_uml(cgroups):
         [UML_RUN, sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", os.path.abspath(__file__), "-k",
          "runs_and_ends or executor_dies or own_memory_limit or (agent_is_killed and comes_back)"],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False,
-        env={**os.environ, "UML_CGROUPS": cgroups, "UML_MEM": "1024M", "MESETA_TESTS": ""})
+        env={**os.environ, "UML_CGROUPS": cgroups, "UML_MEM": "1024M"})
     if done.returncode == 77:
         pytest.skip("no user-mode Linux with these control groups here")
     assert done.returncode == 0 and "4 passed" in done.stdout, done.stdout + done.stderr

@@ -78,7 +78,8 @@ def test_each_ended_task_is_a_row(cluster, master, agent):
 
 def test_a_killed_master_loses_no_row(cluster, master, agent):
     def is_forgotten():
-        return not any(executor["tasks"] for one in agent.state()["frameworks"] for executor in one["executors"])
+        """The agent keeps an executor until the master has passed on the last acknowledgement."""
+        return not any(one["executors"] for one in agent.state()["frameworks"])
 
     for count in range(1, 4):
         scheduler = cluster.scheduler(master, checkpoint=True)

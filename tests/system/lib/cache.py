@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One cache for all checkouts of a user, with what tests need and takes long to make. It never holds a test's result.
+"""One cache for all checkouts of a user, with what tests need and takes long to make.
 
 An entry is a directory whose name has a hash of its inputs. It is made once, under a lock, and never changes after that.
 Above MESETA_CACHE_GB, the entries that were unused for the longest time are removed, except those that a process is using.

@@ -1,27 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """tests/run itself. A copy of it runs small tests on real daemons, which crash or fail in different ways."""
 
-import os
 import re
-import shutil
-import subprocess
-import sys
 import types
 
 import pytest
 
-from harness import BUILD, PATIENCE, ROOT
+from lib.runner_copy import Project
 
 pytestmark = pytest.mark.root
 
-CONFTEST = """
-import importlib.util
-spec = importlib.util.spec_from_file_location("system_conftest", %r)
-system = importlib.util.module_from_spec(spec)
-spec.loader.exec_module(system)
-pytest_configure, cluster, master, agent, scheduler = (system.pytest_configure, system.cluster, system.master, system.agent,
-                                                       system.scheduler)
-"""
 HEAD = """
 import os, signal, socket, subprocess
 import leftovers, pytest
@@ -107,10 +95,6 @@ def test_steady():
 
 def test_it():
     assert not is_first_try(), "too slow today" """,
-    "left_out": """
-@pytest.mark.skip("left out: not today")
-def test_it():
-    assert False""",
     "broken": """
 def test_it():
     is_first_try()
@@ -125,55 +109,41 @@ def test_it():
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
-    """One run of all those tests, started as `nohup tests/run web &` would."""
-    place = tmp_path_factory.mktemp("project")
-    folder = place / "tests" / "web"
-    folder.mkdir(parents=True)
-    shutil.copy(os.path.join(ROOT, "tests", "run"), place / "tests")
-    (place / ".venv").symlink_to(sys.prefix)
-    (folder / "conftest.py").write_text(CONFTEST % os.path.join(ROOT, "tests", "system", "conftest.py"))
+    """One run of all those tests."""
+    project = Project(tmp_path_factory.mktemp("project"))
     for name, text in {**CRASHES, **OTHERS}.items():
-        (folder / (f"test_{name}.py")).write_text(HEAD + text)
-    with open(place / "screen", "w", encoding="utf-8") as screen:
-        status = subprocess.run(["sh", "-c", "trap '' HUP INT QUIT; exec tests/run web"], cwd=place, stdout=screen, stderr=screen,
-                                env={"PATH": os.environ["PATH"], "MESETA_BUILD": BUILD, "MESETA_PATIENCE": str(4 * PATIENCE)},
-                                timeout=900, check=False).returncode
-    return types.SimpleNamespace(status=status, screen=(place / "screen").read_text(), out=place / "build" / "test",
-                                 count_tries=lambda name: (folder / (f"test_{name}.py.tries")).stat().st_size)
+        project.add(name, HEAD + text)
+    return types.SimpleNamespace(status=project.run("tests/run web"), screen=project.screen, out=project.place / "build" / "test",
+                                 count_tries=lambda name: len(project.read(f"tests/web/test_{name}.py.tries")))
 
 
 @pytest.mark.parametrize("name", CRASHES)
 def test_a_crash_fails_the_test_and_has_no_second_try(run, name):
-    assert f"  FAILED web: tests.web.test_{name}::test_it (a program crashed)\n" in run.screen
+    assert f"  FAILED web/test_{name}.py::test_it (a program crashed)\n" in run.screen
     assert run.count_tries(name) == 1
 
 
 @pytest.mark.parametrize("name", ["intended", "task_that_crashes", "signals"])
 def test_what_passes_at_once(run, name):
-    assert f"FAILED web: tests.web.test_{name}::" not in run.screen
+    assert f"FAILED web/test_{name}.py::" not in run.screen
     assert run.count_tries(name) == 1
 
 
 def test_a_second_try_is_named_with_the_first_failure(run):
-    assert re.search(r"TRIED TWICE web: tests.web.test_unsteady::test_it\. .*\n.*too slow today", run.screen)
-    assert "FAILED web: tests.web.test_unsteady" not in run.screen
-    assert "  FAILED web: tests.web.test_broken::test_it\n" in run.screen
+    assert re.search(r"FAILURE in web/test_unsteady.py: test_it .*\n(    .*\n)*.*too slow today", run.screen)
+    assert "TRIED TWICE web/test_unsteady.py::test_it" in run.screen
+    assert "FAILED web/test_unsteady" not in run.screen
+    assert "  FAILED web/test_broken.py::test_it\n" in run.screen
     assert run.count_tries("unsteady") == run.count_tries("broken") == 2
-
-
-def test_the_screen_has_the_budget_and_what_was_left_out(run):
-    assert re.search(r"^web .* s of processor, .*budget.* \d+$", run.screen, re.M)
-    assert "  LEFT OUT web: tests.web.test_left_out::test_it: not today\n" in run.screen
 
 
 def test_the_counts(run):
     failed = len(CRASHES) + 1
     assert run.status == 1
-    assert run.screen.splitlines()[-2:] == ["Tests that were tried twice: 2", f"5 passed, {failed} failed"]
+    assert run.screen.endswith(f"Tests that were tried twice: 2\n5 passed, {failed} failed\n")
     assert (run.out / "results").read_text() == f"5 {failed} 2\n"
 
 
 def test_the_times(run):
-    rows = {name: (wall, cpu) for wall, cpu, name in map(str.split, (run.out / "web.times").read_text().splitlines()[1:])}
-    assert set(rows) == {"web"} | {f"tests/web/test_{name}.py" for name in [*CRASHES, *OTHERS]}
-    assert 0 < float(rows["tests/web/test_executor.py"][1]) < float(rows["web"][1])
+    costs = {name: float(cpu) for cpu, _, name in (line.split("\t") for line in (run.out / "times").read_text().splitlines())}
+    assert all(costs[f"web/test_{name}.py"] > 0 for name in [*CRASHES, *OTHERS])
