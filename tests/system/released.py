@@ -19,8 +19,12 @@ from harness import ROOT
 from lib import cache
 
 RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda",
-            "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a", "4": "a07df7930bfe26fa195594572c9b4aa4b445d41f"}
+            "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a", "4": "a07df7930bfe26fa195594572c9b4aa4b445d41f",
+            "5": "4a17101d14c825e77740b58ec00a279e67535862"}
 LAST = max(RELEASES, key=int)
+RECENT = [number for number in RELEASES if int(number) >= 4]  # These releases have secure clusters.
+# Runs a test once for each of them. The ids let `-k release5` select the tests that need only that release.
+each_recent = pytest.mark.parametrize("release", RECENT, ids="release{}".format, scope="module")
 RELEASE = os.environ.get("MESETA_RELEASE", "1")
 FOLDER = os.path.join(ROOT, "build-released", RELEASE)
 SOURCE = os.path.join(FOLDER, "source")
@@ -116,6 +120,12 @@ def programs():
     """For tests that need them: test_upgrade.py has one that fails without, and says why."""
     if find_obstacle() is not None:
         pytest.skip("the first release could not be built")
+
+
+@pytest.fixture(scope="module")
+def recent_programs(release):
+    """The programs for a test with `each_recent`. The build downloads files, so it precedes a test's own network namespace."""
+    return build(release)
 
 
 class Installation:

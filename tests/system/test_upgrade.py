@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the first or the last release becomes one of the present programs while its tasks run: master first, agents first.
+"""A cluster of the first or a recent release becomes one of the present programs while its tasks run: master first, agents first.
 
 Nothing is lost, nothing is started twice, and all that was stored is there and shown as before. Executors and
 supervisors of that release go on, and talk to the new agent. released.py builds the old programs.
@@ -397,12 +397,14 @@ def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, fir
 
 @pytest.mark.root
 @pytest.mark.parametrize("first", ["master", "agents"])
-def test_a_cluster_of_the_last_release_goes_on(cluster, first):
-    upgrade_cluster(cluster, None, first, released.LAST)
+@released.each_recent
+def test_a_cluster_of_the_last_release_goes_on(cluster, first, release):
+    upgrade_cluster(cluster, None, first, release)
 
 
-def test_volumes_and_tasks_of_the_last_service_go_on(cluster):
-    installation = released.Installation(cluster.path("programs"), released.LAST)
+@released.each_recent
+def test_volumes_and_tasks_of_the_last_service_go_on(cluster, release):
+    installation = released.Installation(cluster.path("programs"), release)
     cluster.programs = installation.directory
     master = cluster.start_master()
     agent = cluster.start_agent(master, resources=RESOURCES)

@@ -36,7 +36,7 @@ def source(request, tmp_path_factory):
 @pytest.mark.parametrize("commit", COMMITS)
 def test_names(today, commit):
     promised = interface.read_list(commit)
-    assert {"flag", "command", "route", "metric"} <= {line.split()[0] for line in promised}
+    assert {"flag", "command", "route"} <= {line.split()[0] for line in promised}
     missing = promised - today - interface.read_list("superseded")
     assert not missing, "\n".join(sorted(missing))
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A secure cluster of the last release is upgraded one node at a time, under an app and a batch job. Then it adopts the defaults."""
+"""A secure cluster of a recent release is upgraded one node at a time, under an app and a batch job. Then it adopts the defaults."""
 
 import json
 import pathlib
@@ -13,19 +13,14 @@ from lib import new_cluster
 
 pytestmark = [pytest.mark.cgroups, new_cluster.NEEDS_NAMESPACES]
 hub = pytest.fixture(autouse=True)(new_cluster.run_hub)
-
-
-@pytest.fixture(scope="module", autouse=True)
-def build_release():
-    """The build downloads files, which it cannot do in the test's network."""
-    released.build(released.LAST)
+recent_programs = released.recent_programs
 
 
 class Site:
     """Three nodes have a master and a service, and two nodes have an agent. Each agent runs an instance and a rank of a job."""
 
-    def __init__(self, secure):
-        self.secure, self.cluster, self.old = secure, secure.cluster, released.build(released.LAST)
+    def __init__(self, secure, programs):
+        self.secure, self.cluster, self.old = secure, secure.cluster, programs
         self.cluster.programs = secure.programs = self.old
         secure.start(masters=3, agents=0, services=True, people=["ann"])
         for _ in range(2):
@@ -133,8 +128,9 @@ class Site:
         assert all(is_running(int(pid)) for pid in self.pids)
 
 
-def test_a_secure_cluster_is_upgraded_node_by_node(secure):
-    site = Site(secure)
+@released.each_recent
+def test_a_secure_cluster_is_upgraded_node_by_node(secure, recent_programs):
+    site = Site(secure, recent_programs)
     # The agent a1 is newer than all masters, and a2 is older. The leader is the last of the masters.
     leader = secure.leader
     for node in [secure["a1"], *sorted(secure.machines[:3], key=lambda node: node.master is leader), secure["a2"]]:
