@@ -19,6 +19,7 @@ import crashes
 import disks
 import leftovers
 import netns
+import released
 
 PATIENCE = 600
 CGROUPS = "/sys/fs/cgroup"
@@ -206,7 +207,7 @@ class Machine:
         """Installs the package `meseta` of this checkout, and others from the shelf. It starts nothing."""
         return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends /srv/meseta/meseta_*.deb " + " ".join(others))
 
-    def install_released(self, release="4"):
+    def install_released(self, release=released.LAST):
         """The same for the package of one of released.RELEASES. The machine must have this host's Debian."""
         with self.lab.outside():
             self.put(disks.make_released_package(release), "/root/released.deb")

@@ -114,6 +114,7 @@ def test_an_upgrade_from_the_last_release(lab):
     check_limits(cluster)
 
     leader = cluster.find_leader()
+    former = json.loads(leader.check("curl -sf localhost:5050/version"))["meseta_version"]
     reader = pages.Reader(lab, "docs/admin/upgrading.md")
     reader.follow("Back up first")
     steps = reader.steps
@@ -124,7 +125,7 @@ def test_an_upgrade_from_the_last_release(lab):
             assert machine.check(LOOK) == cluster.tasks[machine]
         reader.steps = list(steps)
         reader.follow(on=[machine])
-        assert "0.4.0" not in machine.check("curl -sf localhost:5050/version localhost:5051/version")
+        assert former not in machine.check("curl -sf localhost:5050/version localhost:5051/version")
         cluster.check_nothing_changed()
     live_through_a_year(cluster)
 
