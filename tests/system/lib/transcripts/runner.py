@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fills a secure cluster of a release, restarts it with given programs, and runs the steps of a transcript on it."""
+
+import re
+
+import released
+from harness import find_port, find_task_ports, wait_for
+from lib.transcripts import files, outputs
+from lib.transcripts.volatile import Normalizer
+
+METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE")
+HEADERS = ("Content-Type", "Location", "Marathon-Deployment-Id", "Meseta-Code", "Meseta-Warning-Codes")
+TIMEOUT = 90
+# A stored job of sbatch has the path of this program, which a package replaces. Only the agent's mount namespace sees the mount.
+REPLACE_JOB_PROGRAM = 'mount --bind "$0/mesos-slurm-node" "$1/mesos-slurm-node" && shift && exec "$@"'
+
+
+class Runner:
+    """The node m1 has the master and the service. The agents a1 and a2 have host names that differ from their nodes' names."""
+
+    def __init__(self, secure, release: str):
+        self.secure, self.cluster = secure, secure.cluster
+        self.former = self.cluster.programs = secure.programs = released.build(release)
+        with open(self.cluster.path("group"), "a", encoding="utf-8") as file:
+            file.write("transcript-students:x:41100:eve\n")
+        secure.start(agents=0, services=True, master_flags={"hostname": "127.0.0.1", "allocation_interval": "100ms"},
+                     service_flags={"mesos_role": "services"})
+        self.variables = {"UNUSED": "127.0.0.1:%d" % find_port()}
+        for address in "127.0.0.11", "127.0.0.12":
+            self.add_agent(address)
+        self.daemons = {"master": secure.leader, "marathon": secure.service, "a1": secure["a1"].agent, "a2": secure["a2"].agent}
+
+    def add_agent(self, address: str) -> None:
+        node = self.secure.join("agent", address=address)
+        node.start_door()
+        node.start_agent(ip=address, hostname=address, attributes="node:" + node.name,
+                         resources="cpus:16;gpus:0;mem:4096;disk:4096;ports:[%s]" % find_task_ports(),
+                         docker_registry=self.cluster.path("registry"), docker_store_dir=self.cluster.path(node.name + "-images"))
+        self.variables[node.name.upper()] = self.secure.wait_registered(node.agent)["id"]
+
+    def restart(self, programs: str) -> None:
+        """Restarts all daemons from those programs. The tasks keep running."""
+        secure, service = self.secure, self.secure.service
+        service.process.terminate()
+        wait_for(lambda: service.process.poll() is not None, TIMEOUT, "the service to exit")
+        self.cluster.programs = secure.programs = service.programs = programs
+        for node in reversed(secure.machines):
+            for daemon in node.master or node.agent, node.door:
+                assert daemon.stop() == 0, daemon.read_log()
+                daemon.programs = programs
+        for node in secure.machines:
+            node.start_door()
+            if node.master:
+                node.master.restart()
+                secure.masters.wait_leader()
+            else:
+                node.agent.flags["launcher_dir"] = programs
+                node.agent.prefix += ["sh", "-c", REPLACE_JOB_PROGRAM, programs, self.former]
+                node.agent.start()
+        for agent in self.cluster.agents:
+            secure.wait_registered(agent)
+        wait_for(service.launch().serves, TIMEOUT, "the service")
+
+    def list_volatile_names(self) -> dict[str, str]:
+        ports = {daemon.address: "%s:<%s port>" % (daemon.address.split(":")[0], name) for name, daemon in self.daemons.items()}
+        return {self.cluster.directory: "<cluster>", self.former: "<programs>", self.variables["UNUSED"]: "<unused address>", **ports}
+
+    def run_command(self, step: files.Step):
+        programs = self.secure.programs
+        environment = {**self.variables, "TZ": "UTC", "PATH": f"{programs}:{programs}/slurm:/usr/sbin:/usr/bin:/sbin:/bin"}
+        return self.secure.run(step.who, "bash", "-o", "pipefail", "-c", "umask 022; " + step.text,
+                               environment=environment, timeout=TIMEOUT)
+
+    def send_request(self, step: files.Step):
+        text = re.sub(r"\$(A\d|UNUSED)", lambda found: self.variables[found[1]], step.text)
+        daemon, path, body = re.fullmatch(r"(\w+)(/\S*) *(.*)", text).groups()
+        return self.secure.request(step.who, step.kind, path, body or None, to=self.daemons[daemon],
+                                   headers={"Content-Type": "application/json", "Accept": "application/json"})
+
+    def wait_until(self, step: files.Step) -> None:
+        """Repeats "COMMAND ~ PATTERN" or "GET TARGET ~ PATTERN" until its output has the pattern."""
+        command, pattern = step.text.split(" ~ ")
+        probe = files.Step(step.section, step.who, "GET", command.removeprefix("GET "))
+
+        def read():
+            return self.send_request(probe).text if command.startswith("GET ") else self.run_command(probe).stdout
+        wait_for(lambda: re.search(pattern, read(), re.S), TIMEOUT, lambda: f"{step.name}\n{read()}")
+
+    def prepare(self, step: files.Step) -> None:
+        """Runs a step that must succeed and is not recorded."""
+        if step.kind == "until":
+            self.wait_until(step)
+        elif step.kind in METHODS:
+            answer = self.send_request(step)
+            assert answer.status < 300, f"{step.name}\n{answer.text}"
+        else:
+            done = self.run_command(step)
+            assert done.returncode == 0, f"{step.name}\n{done.stdout}{done.stderr}"
+
+    def observe(self, step: files.Step) -> dict:
+        """Runs a step, and returns its entry. Prose is printed, to help with a failure."""
+        if step.kind in METHODS:
+            answer = self.send_request(step)
+            entry = {"http": answer.status, **{name: answer.headers[name] for name in HEADERS if name in answer.headers}}
+            if answer.status >= 400:
+                print(step.name, answer.text.strip(), sep="\n    ")
+            return entry | ({"json": outputs.parse_json(answer.text)} if "json" in entry.get("Content-Type", "") else {})
+        done = self.run_command(step)
+        if done.returncode != 0:
+            print(step.name, done.stderr.strip(), sep="\n    ")
+        return {"exit": done.returncode} | ({} if step.kind == "exit" else {step.kind: outputs.PARSERS[step.kind](done.stdout)})
+
+
+def make_transcript(secure, release: str, programs: str) -> dict:
+    """Returns what `programs` answer on a cluster that the release has filled."""
+    runner, transcript = Runner(secure, release), {}
+    for step in files.read_steps("fill.txt", release):
+        runner.prepare(step)
+    runner.restart(programs)
+    normalizer = Normalizer(runner.list_volatile_names())
+    for step in files.read_steps("steps.txt", release):
+        if step.kind in ("do", "until"):
+            runner.prepare(step)
+        else:
+            assert step.name not in transcript, "A section has this step twice: " + step.name
+            transcript[step.name] = normalizer.normalize(runner.observe(step), step.name + " @ ")
+    return transcript
