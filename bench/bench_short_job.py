@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a plain short job costs with the defaults of `mesos cluster init`, relative to the last release.
+"""What a plain short job costs with the defaults of `mesos cluster init`, relative to release 0.4.0, which lacked them.
 
 Both run the same job array by sbatch, whose tasks write a line to their output files. They run in turns, each time on a new agent
 with the package's limits. Today's agent also has the features that `init` switches on, except DNS, which only apps and images use.
@@ -23,15 +23,16 @@ from bench_arrays import netns  # its import has added tests/system to the path
 
 import released  # isort: skip
 
+RELEASE = "4"
 LIMITS = "--container_limits=cpus,mem,pids"
 FEATURES = "--node_features=images,gpus,bridge"
 OPTIONS = ("optimization", "b_lto")
 
 
 def build_release(build: pathlib.Path) -> pathlib.Path:
-    source = build / ("release-" + released.LAST)
+    source = build / ("release-" + RELEASE)
     if not source.exists():
-        released.unpack(released.RELEASES[released.LAST], str(source))
+        released.unpack(released.RELEASES[RELEASE], str(source))
     options = json.loads((build / "meson-info" / "intro-buildoptions.json").read_text(encoding="utf-8"))
     same = [f"-D{option['name']}={str(option['value']).lower()}" for option in options if option["name"] in OPTIONS]
     if not (source / "build" / "build.ninja").exists():
