@@ -54,8 +54,8 @@ needs_mesos = pytest.mark.skipif(not MESOS, reason="MESETA_MESOS names no folder
 
 
 def make_acls():
-    """The operator has the rules that the page lists, and no others."""
-    with open(os.path.join(disks.ROOT, PAGE), encoding="utf-8") as file:
+    """The operator has the rules that the reference lists, and no others."""
+    with open(os.path.join(disks.ROOT, "docs/reference/migration.md"), encoding="utf-8") as file:
         table = re.search(r"^\| for \| rules \|\n(.*?)\n\n", file.read(), re.M | re.S).group(1)
     anything = {"type": "ANY"}
     acls = {kind: [{"principals": {"values": [OPERATOR[0]]}, OBJECTS[kind.rpartition("_")[2]]: anything}]
