@@ -75,7 +75,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             with mock.changed:
                 if url.query == "seen=%d" % mock.version:
                     mock.told = mock.version
-                mock.changed.wait_for(lambda: url.query != "seen=%d" % mock.version or mock.is_closed)
+                name = mock.name  # A new name stands for a power cut, after which the earlier requests get no answer.
+                mock.changed.wait_for(lambda: (url.query != "seen=%d" % mock.version and mock.name == name) or mock.is_closed)
                 mock.answers += 1
                 view = {"self": mock.name, "leader": mock.leader.name if mock.leader else "", "tag": str(mock.version),
                         "masters": [m.address for m in mock.masters]}
@@ -138,6 +139,17 @@ def test_an_agent_leaves_a_leader_that_the_others_have_replaced(cluster, mocks, 
     c.say(c)
     wait_at(c, a, b)
     assert (a.links, b.links, c.links) == (1, 1, 1)
+
+
+def test_an_agent_finds_a_leader_that_had_a_power_cut_as_a_standby(cluster, mocks):
+    a, b, c = mocks("abc")
+    cluster.start_agent(wait=False, master_flag=",".join(mock.address for mock in (a, b, c)))
+    wait_at(a, b, c)
+    b.wait_told()
+    b.name = "b2"
+    b.say(b)
+    c.say(b)
+    wait_at(b, a, c)
 
 
 OURS, THEIRS = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"

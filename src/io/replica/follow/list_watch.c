@@ -115,6 +115,17 @@ static void ask_within(struct entry *e, int64_t delay_ns)
 
 // ---- responses ----
 
+// Whether the entry may be the master with this id. A restart gives a master a new id, so an id
+// that no entry has may belong to any master that has not named it.
+static bool may_have_id(const struct entry *e, const char *id)
+{
+    const struct list_watch *w = e->watch;
+    for (size_t i = 0; i < w->count; i++)
+        if (strcmp(w->entries[i]->view.self, id) == 0)
+            return strcmp(e->view.self, id) == 0;
+    return strcmp(e->view.leader, id) != 0;
+}
+
 // Somebody names a leader that has not reported itself yet.
 static void hurry(struct list_watch *w, const char *id)
 {
@@ -124,7 +135,7 @@ static void hurry(struct list_watch *w, const char *id)
             continue;
         if (!answers(e) && !(e->is_asked && w->shares_leader)) {
             ask_within(e, e->is_asked ? RETRY_MAX_NS / 2 : 0);
-        } else if (strcmp(e->view.self, id) == 0 && e->is_held && !timer_is_set(&e->timer)) {
+        } else if (e->is_held && !timer_is_set(&e->timer) && may_have_id(e, id)) {
             if (w->shares_leader)
                 http_client_probe(e->client);
             ask_within(e, w->shares_leader ? PROBED_DOUBT_NS : DOUBT_NS);
