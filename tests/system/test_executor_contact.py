@@ -164,7 +164,7 @@ def test_a_token_is_for_its_executor_alone(cluster, world):
     assert world.agent.post("/api/v1/executor", {}, headers={"Authorization": "Bearer " + former}).status == 401
     # The agent asks nobody else for a login, but its token socket does.
     assert world.agent.post("/api/v1", {"type": "GET_STATE"}).status == 200
-    assert ask(folder + "/../agent.sock", "POST", "/api/v1", {"type": "GET_STATE"})[0] == 401
+    assert ask(os.path.dirname(folder) + "/agent.sock", "POST", "/api/v1", {"type": "GET_STATE"})[0] == 401
     with open(os.path.join(cluster.sandbox(world.agent, world.scheduler.framework_id, "e"), "env"), encoding="utf-8") as file:
         assert not {line.split("=")[0] for line in file} & {*CONTACT, "MESOS_EXECUTOR_AUTHENTICATION_TOKEN"}
     world.finish()

@@ -116,8 +116,8 @@ def test_a_deletion_spares_what_was_made_anew(marathon, pages):
     press(page, "Cancel", ASKED)
     assert marathon.ask("POST", "/v1/jobs", {"id": "next", "run": JOB["run"], "dependencies": [{"id": "tick"}]}).status == 201
     press(page, "Run now")
+    page.wait_text("next", "document.querySelector('#followers')")  # The cancelled dialog may still be there, with its active runs.
     page.wait_text(run, "document.querySelector('#active-runs')")
-    assert "next" in page.text("#followers")
 
     marathon.change("POST", "/v2/apps", DB, status=201)
     questions = [("apps/shop/db", "Delete", "Delete this app"), ("apps/shop/db", "Restart", "Restart"),
