@@ -32,9 +32,27 @@
 
 // It was started to end its tasks, and was stopped before that. mesos-init-wrapper must know.
 static bool is_interrupted;
+// The last SIGUSR1 or SIGUSR2, or 0. It is raised again after the loop, in case a restart follows.
+static int stop_signal;
+
+// Blocks or unblocks SIGUSR1 and SIGUSR2. A blocked signal stays pending while the agent executes
+// itself anew, so the restarted agent obeys it.
+static void mask_stop_signals(int how)
+{
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGUSR1);
+    sigaddset(&signals, SIGUSR2);
+    (void)pthread_sigmask(how, &signals, NULL);
+}
 
 static void on_signal(void *ctx, int signal)
 {
+    if (signal == SIGUSR1 || signal == SIGUSR2) {
+        stop_signal = signal;
+        if (settings_follow_has_left() || locking_has_left())
+            return;
+    }
     if (signal == SIGUSR1)
         agent_daemon_shutdown(ctx, "Received SIGUSR1 signal");
     else if (signal == SIGUSR2)
@@ -63,10 +81,14 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         env_on_end_signal(env, SIGINT, on_signal, daemon);
         env_on_signal(env, SIGUSR1, on_signal, daemon);
         env_on_signal(env, SIGUSR2, on_signal, daemon);
+        mask_stop_signals(SIG_UNBLOCK);
         if (strcmp(all->recover, "end_tasks") == 0)
             agent_daemon_close(daemon, "The agent is being switched off (--recover=end_tasks)");
         agent_settings_follow(daemon);
         r = service_run(env, agent_daemon_describe, daemon);
+        mask_stop_signals(SIG_BLOCK);
+        if (stop_signal != 0)
+            (void)raise(stop_signal);
         settings_follow_stop();
         is_interrupted = r == 0 && agent_is_last(daemon) && !daemon->agent->has_ended;
         if (r == 0)

@@ -379,3 +379,15 @@ def test_a_packaged_master_takes_a_setting(secure, cluster):
     audit = root / "log/master.audit"
     wait_for(lambda: "set take_over_framework" in audit.read_text(), what="the audit log")
     assert (audit.stat().st_uid, audit.stat().st_mode & 0o777) == (0, 0o600)
+
+
+@pytest.mark.parametrize("name", ["USR1", "USR2"])
+def test_an_agent_obeys_a_signal_that_comes_during_its_restart(secure, name):
+    pid = pathlib.Path(secure.cluster.path("pid"))
+    command = f"[ ! -e {pid} ] || kill -{name} $(cat {pid}); echo 127.0.0.1"  # It runs at each start, before the loop.
+    secure.start(people=[], agent_flags={"ip": None, "ip_discovery_command": command})
+    (agent,) = secure.cluster.agents
+    pid.write_text(str(agent.process.pid))
+    secure.mesos("admin", "cluster", "set", "agent.gc_delay=3days", "--no-wait")
+    wait_for(lambda: agent.process.poll() is not None, what="the agent's end")
+    assert agent.process.returncode == 0
