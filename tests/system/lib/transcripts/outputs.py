@@ -5,6 +5,7 @@ import json
 import re
 
 CELL = re.compile(r"\S+(?: \S+)*")
+KEY_LEVELS = 3
 
 
 def parse_lines(text: str) -> list[str]:
@@ -23,9 +24,19 @@ def parse_json(text: str):
             return text
 
 
+def list_types(value, path: str):
+    yield path, "number" if type(value) in (int, float) else type(value).__name__
+    if isinstance(value, list) and path != ".troubles":
+        for item in value:
+            yield from list_types(item, path + "[]")
+    elif isinstance(value, dict) and path.count(".") < KEY_LEVELS:
+        for key, member in value.items():
+            yield from list_types(member, f"{path}.{key}")
+
+
 def parse_keys(text: str) -> dict:
-    """Keeps the keys of a JSON object and the types of their values."""
-    return {key: "number" if type(value) in (int, float) else type(value).__name__ for key, value in json.loads(text).items()}
+    """Keeps the paths and types of a JSON object's upper levels. The problems depend on the machine, and are left out."""
+    return dict(list_types(json.loads(text), ""))
 
 
 def parse_fields(text: str) -> list[dict]:
