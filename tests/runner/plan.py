@@ -14,7 +14,7 @@ CAPS = {"lint": 60, "quick": 220, "cheap": 550, "sanitized": 230, "smoke": 220, 
 SLICE_WITH_NEEDS_CAP = 750
 GATE_CHANGES_CAP, GATE_ROW_SECONDS = 250, 600
 CHECK_CHANGES_CAP, CHECK_ROW_SECONDS = 120, 100
-SHARD_CAP, SHARD_ROW_SECONDS = 2200, 1500
+SHARD_CAP, SHARD_ROW_SECONDS = 2200, 1600
 
 # These tests compare a table with the code, so a new route, flag or message fails them.
 TABLE_TESTS = ["test_rights.py", "test_ranks_table.py", "test_marathon_table.py", "test_task_reasons.py", "test_codes.py", "test_words.py",
@@ -56,7 +56,7 @@ SHARD_GROUPS: list[tuple[str, int, Callable[[Row], bool]]] = [
     ("system tests", 2, PARTS["system"]),
     ("test machines", 1, PARTS["machines"]),
     ("source checks, unit tests, simulator, web", 1, is_usual),
-    ("soak tests", 2, is_soak),
+    ("soak tests", 3, is_soak),
     ("system tests under sanitizers", 3, PARTS["system-asan"]),
     ("packages in new systems", 2, PARTS["package"]),
 ]
