@@ -39,7 +39,12 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all configured prepared programs installed install deb dist docs demo test test-all check gate shard sanitized soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+GOALS := all configured prepared programs installed install deb dist docs demo test test-all check gate shard sanitized soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: $(GOALS)
+# make would refuse an unknown word only after the tests.
+UNKNOWN := $(and $(filter test test-all,$(firstword $(MAKECMDGOALS))),$(filter-out $(GOALS),$(MAKECMDGOALS)))
+$(if $(UNKNOWN),$(error To run only some tests: ./dev test PARTS="$(UNKNOWN)"))
+
 all: configured
 	ninja -C $(BUILD)
 

@@ -153,7 +153,7 @@ def check_sentences():
 def check_format():
     """clang-format 19 leaves every file as it is."""
     output = run(["clang-format-19", "--dry-run", "--Werror"] + list(find_sources()))
-    return [output] if output else []
+    return [output, "To fix a file: clang-format-19 -i FILE"] if output else []
 
 
 def check_heads():
@@ -255,7 +255,7 @@ CHECKS = {
     **{name: functools.partial(linters.lint, name) for name in linters.LINTERS},
 }
 # The set `linters` needs git and the linters, but no build. A new check is among the `others`, which `./dev test` runs.
-SETS = {"linters": ["costs", *linters.LINTERS, "version", "links", "format", "linters-see"]}
+SETS = {"linters": ["costs", "version", "links", "format", *linters.LINTERS, "linters-see"]}
 SETS["others"] = [name for name in CHECKS if name not in SETS["linters"] and not name.startswith("tidy")]
 
 
@@ -270,6 +270,8 @@ def main(arguments):
             found = CHECKS[name]()
         except Exception as error:  # a check that breaks has not passed
             found = ["%s: %r" % (name, error)]
+        if found:
+            found = [*found, f"To repeat this check: /usr/bin/python3 tests/lint/checks.py {name}"]
         results[name] = not found
         print("%-12s %s" % (name, "ok" if not found else "FAILED"), flush=True)
         for line in found:

@@ -6,6 +6,7 @@ Older files get no such pass, also after they have moved. Types are checked only
 
 import os
 import re
+import shlex
 import subprocess
 import tempfile
 
@@ -65,7 +66,7 @@ def lint(name, root=ROOT, since=SINCE):
         if name == "tsc" and "): error TS" in result.stdout:  # it also reports the old files that a new one imports
             found += [line for line in result.stdout.splitlines() if line.startswith(tuple(path + "(" for path in some))]
         else:
-            found.append(result.stdout)
+            found.append(f"{result.stdout}The command was: {shlex.join(command)} FILE")
     return found
 
 

@@ -2,6 +2,7 @@
 """Chooses the rows of the gate, of `./dev check`, of a shard, and of a named part."""
 
 import dataclasses
+import difflib
 import os
 from collections.abc import Callable
 
@@ -81,7 +82,10 @@ def choose_part(rows: list[Row], name: str) -> list[Row]:
     chosen = [row for row in rows if name == row.title] or [
         row for row in rows if is_usual(row) and name in (row.tier, row.subject, row.file, os.path.basename(row.file))]
     if not chosen:
-        raise ValueError(f"There is no part '{name}'. Name a row, subject or tier of tests/costs.tsv, or one of: {', '.join(PARTS)}.")
+        known = {*PARTS, *(word for row in rows for word in (row.name, row.tier, row.subject, os.path.basename(row.file)))}
+        similar = "".join(f" Did you mean '{word}'?" for word in difflib.get_close_matches(name, known, 1, 0.8))
+        raise ValueError(f"No row, subject or tier of tests/costs.tsv is called '{name}'.{similar} A new file needs its row first "
+                         f"(tests/README.md). Further parts: {', '.join(PARTS)}.")
     return chosen
 
 

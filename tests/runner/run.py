@@ -70,7 +70,6 @@ class Run:
             job.fail("no test ran")
 
     def perform(self) -> None:
-        OUT.mkdir(parents=True, exist_ok=True)
         (OUT / "times").write_text("")
         if subprocess.run([ROOT / "dev", "packages", *needs.list_all(self.jobs)], check=False).returncode != 0:
             raise ValueError("The tests cannot run without these packages.")
@@ -140,6 +139,8 @@ class Run:
             failures.append(f"{unstarted} rows, which did not run without their needs")
         for failure in failures:
             say("  FAILED " + failure)
+        if failed_rows := [row.title for row, job in self.jobs.items() if job.failed]:
+            say("To repeat the failed rows: tests/run " + " ".join(failed_rows))
         passed = sum(len(job.passed) for job in jobs.values())
         (OUT / "results").write_text(f"{passed} {len(failures)} {len(self.retried)}\n")
         say(f"CPU seconds: {sum(job.cpu for job in jobs.values()):.0f}. Tests that were tried twice: {len(self.retried)}")

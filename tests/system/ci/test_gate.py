@@ -3,6 +3,7 @@
 
 import shutil
 import signal
+import subprocess
 
 import pytest
 
@@ -69,6 +70,7 @@ def test_changes_select_tests_up_to_the_cap(project):
     project.write("src/b.c", 'fail("the disk of %s is full");')
     assert (project.run("tests/run --check"), project.rows_run) == (0, {"rights", "edited", "quoting", "subject"})
     assert "LEFT OUT: 2 affected rows of `./dev shard " in project.screen
+    assert project.read("build/test/left-out").split() == ["web/test_needy.py", "web/test_costly.py"]
 
 
 def test_the_check_moves_the_base_only_to_what_has_landed(project):
@@ -134,11 +136,13 @@ def test_a_failed_need_fails_the_run(project):
     assert "FAILED need build" in project.screen
 
 
-def test_a_failure_is_printed_while_its_file_runs(project):
+def test_a_failure_is_printed_while_its_file_runs_and_a_second_run_is_refused(project):
     project.add("slow", NEEDS_FIX + "def test_long():\n    os.system('exec sleep 1000')\n")
     process = project.start("tests/run cheap")
     try:
         wait_for(lambda: "FAILURE in web/test_slow.py: test_it" in project.screen, 60)
+        second = subprocess.run(["tests/run", "cheap"], cwd=project.place, capture_output=True, text=True, check=False, timeout=120)
+        assert second.returncode == 1 and "already running" in second.stderr
     finally:
         process.send_signal(signal.SIGINT)
         assert process.wait(120) == 130
