@@ -109,9 +109,9 @@ def run(*command, **variables):
 
 
 def run_apart(script, **variables):
-    """Runs a script whose mounts and processes end with it."""
+    """Runs a script whose mounts and processes end with it. It uses /tmp, because a chroot lacks the run's TMPDIR."""
     run("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, MIRROR=MIRROR, ROOT=ROOT,
-        **{"CACHE": "", **variables})
+        TMPDIR="/tmp", **{"CACHE": "", **variables})
 
 
 def read(path):

@@ -37,7 +37,7 @@ NEEDS = {
     "tools": Need(20),
     "disk": Need(0),  # The row's temporary files are not in memory.
     "docker": Need(10),
-    "docs": Need(10),
+    "docs": Need(45, "docs", after=("build",)),
     "go": Need(10),
     "mpi": Need(10),
     "prometheus": Need(5),

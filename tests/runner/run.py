@@ -43,6 +43,10 @@ class Run:
     def find_needs(self, names: list[str], uses_venv: bool) -> list[Job]:
         return [job for name, job in self.needs.items() if name in names or (uses_venv and needs.NEEDS[name].changes_venv)]
 
+    def rank_need(self, name: str) -> float:
+        """Returns the seconds of the longest row that waits for a need. That need is made first, so that the row does not end alone."""
+        return max(row.seconds for row, job in self.jobs.items() if self.needs[name] in job.after)
+
     def make_job(self, row: Row, name: str) -> Job:
         after = self.find_needs(needs.list_all([row]), uses_venv=bool(row.file) or "linters" in row.needs)
         load = (row.cpu + 0.1) / (row.seconds + 1) if row.file else 0
@@ -77,8 +81,7 @@ class Run:
         if has_files:
             self.scratch = Scratch()
         try:
-            # The Python environment comes first, because all test files wait for it.
-            ordered = sorted(self.needs, key=lambda name: not needs.NEEDS[name].changes_venv)
+            ordered = sorted(self.needs, key=self.rank_need, reverse=True)
             pool.run([*(self.needs[name] for name in ordered), *self.jobs.values()], self.note_end)
             if self.is_strict:
                 self.check_costs()
