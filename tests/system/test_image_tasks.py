@@ -21,7 +21,7 @@ def registry(tmp_path_factory):
     one = registries.Registry(str(tmp_path_factory.mktemp("registry") / "place"))
     base = make_base()
     one.push("plain", "latest", [base])
-    one.push("cmd", "latest", [base], Cmd=["/bin/echo", "cmd"], Env=["A=image", "B=image", "PATH=/bin"], WorkingDir="/app/here")
+    one.push("cmd", "latest", [base], Cmd=["/bin/echo", "cmd"], Env=["A=image", "B=image", "B_HOME=kept", "PATH=/bin"], WorkingDir="/app/here")
     one.push("entry", "latest", [base, make_layer([("of-the-image", "more")])], Entrypoint=["/bin/echo", "entry"], Cmd=["cmd"])
     yield one
     one.close()
@@ -55,11 +55,11 @@ def test_what_runs(cluster, agent, scheduler, name, command, says):
 
 def test_the_task_sees_a_machine_of_its_own(cluster, agent, scheduler):
     variables = {"variables": [{"name": "B", "value": "task"}]}
-    command = ("echo $A $B $MESOS_SANDBOX; env | grep -c RUNTIME; ls /proc/self/fd >/dev/null && echo proc; echo x >/dev/null && "
+    command = ("echo $A $B $B_HOME $MESOS_SANDBOX; env | grep -c RUNTIME; ls /proc/self/fd >/dev/null && echo proc; echo x >/dev/null && "
                "ls -d /dev/shm /sys/kernel; touch /sys/x /proc/sys/x; cat /proc/keys /etc/hostname; touch /new $MESOS_SANDBOX/file; id -u")
     end, text = run(cluster, agent, scheduler, {"value": command.replace("grep -c RUNTIME", "cat -"), "environment": variables}, image("cmd"))
     lines = text.splitlines()
-    assert end["state"] == "TASK_FINISHED" and lines[0] == "image task /mnt/mesos/sandbox"
+    assert end["state"] == "TASK_FINISHED" and lines[0] == "image task kept /mnt/mesos/sandbox"
     assert not any("RUNTIME" in line for line in lines)
     with open("/etc/hostname", encoding="utf-8") as file:
         assert lines[-5:] == ["proc", "/dev/shm", "/sys/kernel", file.read().strip(), "0"]

@@ -72,6 +72,15 @@ def test_scancel_selects_by_state_and_host_and_lets_no_later_job_start(slurm):
             "1 R", "2 R", "n1", "scancel: Terminating job next", "scancel: Terminating job array", "Unknown"]
 
 
+def test_scancel_by_node_spares_an_array_task_between_those_of_the_node(slurm):
+    assert lines(slurm.shell("""
+        filler=$(submit -w n2 -c4 -o /dev/null --wrap='exec sleep 1000'); await '[ "$(squeue -h -t R -o %N)" = n2 ]'
+        id=$(submit -H -a 1-3 -c2 -o /dev/null --wrap='exec sleep 1000')
+        scontrol release ${id}_1 ${id}_3; await '[ $(squeue -h -t R -j $id | wc -l) = 2 ]'
+        scancel $filler; scontrol release ${id}_2; await '[ $(squeue -h -t R -j $id | wc -l) = 3 ]'
+        scancel -w n1; await '[ -z "$(squeue -h -w n1)" ]'; squeue -h -o '%K %t %N'""")) == ["2 R n2"]
+
+
 @pytest.mark.parametrize("names_ids", [False, True])
 def test_scancel_takes_all_waiting_elements_before_any_that_runs(slurm, names_ids):
     waiting, mixed, running = slurm.shell("""submit -H --wrap=true

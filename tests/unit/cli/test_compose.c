@@ -127,6 +127,9 @@ static void test_variables(void **state)
     expect(app("web"), "env", "{'A':'shell','F':'a#b','G':'a#b','V':'1.1','W':'010','X':'no'}");
     expect_finding("W compose.yaml:4 the variable NONE");
     expect_finding("W compose.yaml:9 the value is read as a number");
+    // With a colon, an empty variable counts as unset.
+    load(WEB "  command: ['${E:+y}', '${E+y}', '${NONE:+y}', '${NONE+y}', '${NONE-x}']\n");
+    expect(app("web"), "args", "['','y','','','x']");
     put(".env", "A=1\nmy password\nB='open\n");
     load(WEB);
     assert_string_equal(findings(), "M .env:2 a line must be NAME=value, or begin with #\nM .env:3 "
