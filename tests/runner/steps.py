@@ -2,6 +2,7 @@
 """The rows that are not files of pytest: checks of the source, unit tests and the simulator."""
 
 import json
+import os
 import re
 import shutil
 from collections.abc import Callable
@@ -27,7 +28,7 @@ def count_tap(job: Job, program: dict[str, Any]) -> None:
     failed = []
     for result, case in results:
         if re.search(r"# *SKIP", case, re.I):
-            job.skipped[f"{name}: {case}"] = f"{name}: {case}"
+            job.skipped[f"{name}: {case}"] = f"{name}: {case}" + " (without root)" * (os.geteuid() != 0)
         else:
             (job.passed if result == "ok" else failed).append(f"{name}: {case}")
     failed += [f"{name}: case {missing + 1} never ended" for missing in range(len(results), owed)]

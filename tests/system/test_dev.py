@@ -83,6 +83,11 @@ def test_installs_only_the_groups_that_the_runner_names(machine):
     assert {"clang-tidy", "chromium"} <= set(install.split()) and "zookeeper" not in install
 
 
+def test_make_test_installs_nothing_on_a_system_without_dpkg(machine):
+    (machine.place / "bin/dpkg-query").unlink()
+    assert machine.run("packages", "tidy", "web") == (0, "", [])
+
+
 def test_removes_no_package(machine):
     machine.write(plan="Remv libcurl4-gnutls-dev [7.88]\nInst libcurl4-openssl-dev (7.88)\n")
     status, output, calls = machine.run("all")
