@@ -3,9 +3,13 @@
 
 import collections
 import os
+import re
 
 from runner import ROOT, changes, needs, plan, steps, table
 from runner.table import Row
+
+# These are the product's files, and the files that tests share. A test file selects its own rows, and a README selects none.
+NEEDS_SUBJECT = re.compile(r"(src|catalogue|web|packaging|tests/(system|machines))/(?!(.*/)?(test_\w+\.py|README\.md)$).*")
 
 
 def find_wrong_rows(rows: list[Row]) -> list[str]:
@@ -37,18 +41,21 @@ def find_excesses(rows: list[Row]) -> list[str]:
         if tier in table.SLICES and (cost := needs.add_up(members, fixed)) > plan.SLICE_WITH_NEEDS_CAP:
             found.append(f"{tier} costs {cost:.0f} CPU seconds with its needs, above {plan.SLICE_WITH_NEEDS_CAP}: group the rows by needs")
     for row in rows:
-        if row.seconds > (limit := plan.SHARD_ROW_SECONDS if row.tier == "shard" else plan.GATE_ROW_SECONDS):
+        if row.seconds > (limit := plan.SHARD_SECONDS if row.tier == "shard" else plan.GATE_ROW_SECONDS):
             found.append(f"{row.name} takes {row.seconds:.0f} s, above {limit}: split the row")
     for number, (_, members) in enumerate(plan.make_shards(plan.add_reruns(rows)), 1):
-        if (cost := sum(row.cpu for row in members)) > plan.SHARD_CAP:
-            found.append(f"shard {number} costs {cost:.0f} CPU seconds, above {plan.SHARD_CAP}: give its group another shard in plan.py")
+        if (seconds := plan.estimate_seconds(members)) > plan.SHARD_SECONDS:
+            found.append(f"shard {number} takes {seconds:.0f} s, above {plan.SHARD_SECONDS}: give its group another shard in plan.py")
     return found
 
 
 def find_wrong_subjects() -> list[str]:
     paths = [*changes.git("ls-files").splitlines(), *changes.list_untracked()]
-    return [f"tests/subjects.tsv: no file matches {pattern}" for patterns in table.read_subjects().values() for pattern in patterns
-            if not any(table.is_below(path, pattern) for path in paths)]
+    patterns = [pattern for patterns in table.read_subjects().values() for pattern in patterns]
+    stale = [pattern for pattern in patterns if not any(table.is_below(path, pattern) for path in paths)]
+    unlisted = [path for path in paths if NEEDS_SUBJECT.fullmatch(path) and not any(table.is_below(path, pattern) for pattern in patterns)]
+    return ([f"tests/subjects.tsv: no file matches {pattern}" for pattern in stale] +
+            [f"{path} has no subject, so a change of it would select no test: add it to tests/subjects.tsv" for path in unlisted])
 
 
 def find_faults() -> list[str]:

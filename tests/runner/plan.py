@@ -6,7 +6,7 @@ import difflib
 import os
 from collections.abc import Callable
 
-from runner import ROOT, changes, needs, table
+from runner import ROOT, changes, needs, pool, table
 from runner.table import Row
 
 # The caps are CPU seconds on the machine of bench/README.md. Its two cores give about 3,000 in 30 minutes.
@@ -15,7 +15,8 @@ CAPS = {"lint": 60, "quick": 220, "cheap": 550, "sanitized": 230, "smoke": 220, 
 SLICE_WITH_NEEDS_CAP = 750
 GATE_CHANGES_CAP, GATE_ROW_SECONDS = 250, 600
 CHECK_CHANGES_CAP, CHECK_ROW_SECONDS = 120, 100
-SHARD_CAP, SHARD_ROW_SECONDS = 2200, 1600
+SHARD_SECONDS = 1600
+SHARD_CPUS = 1.4  # A shard keeps about this many of the two cores busy.
 
 # These tests compare a table with the code, so a new route, flag or message fails them.
 TABLE_TESTS = ["test_rights.py", "test_ranks_table.py", "test_marathon_table.py", "test_task_reasons.py", "test_codes.py", "test_words.py",
@@ -59,7 +60,7 @@ SHARD_GROUPS: list[tuple[str, int, Callable[[Row], bool]]] = [
     ("source checks, unit tests, simulator, web", 1, is_usual),
     ("soak tests", 3, is_soak),
     ("system tests under sanitizers", 3, PARTS["system-asan"]),
-    ("packages in new systems", 2, PARTS["package"]),
+    ("packages in new systems", 3, PARTS["package"]),
 ]
 
 
@@ -89,17 +90,27 @@ def choose_part(rows: list[Row], name: str) -> list[Row]:
     return chosen
 
 
+def find_kind(row: Row) -> str:
+    return next((name for name in needs.list_all([row]) if name in pool.KIND_MAX), "") if row.file else "computing"
+
+
+def estimate_seconds(rows: list[Row]) -> float:
+    """Returns how long the rows take together. Each row is limited by the CPUs, or by how many rows of its kind may run at a time."""
+    return sum(max(row.cpu / SHARD_CPUS, row.seconds / pool.KIND_MAX.get(find_kind(row), pool.JOBS_MAX)) for row in rows)
+
+
 def make_shards(rows: list[Row]) -> list[tuple[str, list[Row]]]:
-    """Returns the description and the rows of each shard. A group is cut into equal costs, in the order of its subjects."""
+    """Returns the description and the rows of each shard. A group is cut into equal times, in the order of its subjects."""
     shards = []
     for description, count, takes in SHARD_GROUPS:
         group = sorted(filter(takes, rows), key=lambda row: (row.subject, row.name))
         rows = [row for row in rows if not takes(row)]
         pieces: list[list[Row]] = [[] for _ in range(count)]
-        before, total = 0.0, sum(row.cpu for row in group) + 1
+        before, total = 0.0, estimate_seconds(group) + 1
         for row in group:
-            pieces[int(count * (before + row.cpu / 2) / total)].append(row)
-            before += row.cpu
+            seconds = estimate_seconds([row])
+            pieces[int(count * (before + seconds / 2) / total)].append(row)
+            before += seconds
         shards += [(description, longest_first(piece)) for piece in pieces]
     return shards
 

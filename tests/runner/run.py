@@ -19,10 +19,6 @@ RETRIED_ROWS_MAX = 8  # More failures than these do not come from load.
 IMPORTS = "import sys; sys.path[:1] = 'tests/machines', 'tests/system'; import disks, real_images, released; "
 
 
-def find_kind(row: Row) -> str:
-    return next((name for name in needs.list_all([row]) if name in pool.KIND_MAX), "") if row.file else "computing"
-
-
 def find_timeout(row: Row) -> float:
     if plan.is_soak(row):
         return 3600 + 2 * float(os.environ.get("MESETA_SOAK_SECONDS", "3600"))
@@ -50,7 +46,7 @@ class Run:
     def make_job(self, row: Row, name: str) -> Job:
         after = self.find_needs(needs.list_all([row]), uses_venv=bool(row.file) or "linters" in row.needs)
         load = (row.cpu + 0.1) / (row.seconds + 1) if row.file else 0
-        return Job(name, functools.partial(self.run_row, row), after, find_kind(row), find_timeout(row), load)
+        return Job(name, functools.partial(self.run_row, row), after, plan.find_kind(row), find_timeout(row), load)
 
     def make_need(self, need: needs.Need, job: Job) -> None:
         """Tries twice, because a registry may drop a connection."""

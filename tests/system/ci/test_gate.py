@@ -26,6 +26,12 @@ def land(project):
     project.write("tests/base", project.commit() + "\n")
 
 
+def audit(project, function, arguments="table.read_rows()"):
+    """Returns what a function of audit.py finds."""
+    project.run(f"/usr/bin/python3 -Bc 'from runner import audit, table; print(audit.{function}({arguments}))'", PYTHONPATH="tests")
+    return project.screen
+
+
 def test_no_further_commit_escapes_a_failed_slice(project):
     project.add("fixed", PASSES)
     project.add("first", NEEDS_FIX, "slice-1")
@@ -149,18 +155,29 @@ def test_a_failure_is_printed_while_its_file_runs_and_a_second_run_is_refused(pr
 
 
 def test_the_table_must_be_complete_and_fit(project):
-    def audit(function):
-        project.run(f"/usr/bin/python3 -Bc 'from runner import audit, table; print(audit.{function}(table.read_rows()))'",
-                    PYTHONPATH="tests")
-        return project.screen
-
     project.add("new", PASSES, cpu=0)
     project.write("tests/web/test_forgotten.py", PASSES)
-    assert "web/test_forgotten.py has no row" in audit("find_wrong_rows") and "web/test_new.py has no cost" in project.screen
+    assert "web/test_forgotten.py has no row" in audit(project, "find_wrong_rows") and "web/test_new.py has no cost" in project.screen
     assert project.run("tests/run --record test_new.py") == 0
-    assert "web/test_new.py" not in audit("find_wrong_rows") and audit("find_excesses") == "[]\n"
+    assert "web/test_new.py" not in audit(project, "find_wrong_rows") and audit(project, "find_excesses") == "[]\n"
     project.add("forgotten", cpu=1000)
-    assert "cheap costs" in audit("find_excesses")
+    assert "cheap costs" in audit(project, "find_excesses")
+
+
+def test_a_shard_must_fit_although_few_rows_of_a_kind_run_at_a_time(project):
+    rows = "".join(f"web/test_{number}.py:soak\tother\tshard\t1\t1000\tkubernetes\n" for number in range(12))
+    project.write("tests/costs.tsv", rows)
+    assert "takes 2000 s" in audit(project, "find_excesses")
+
+
+def test_each_source_and_shared_module_needs_a_subject(project):
+    project.write("tests/subjects.tsv", "queue\tsrc/queue\nci\ttests/system/lib/cache.py\n")
+    for path in "src/queue/a.c", "src/README.md", "tests/system/queue/test_a.py":
+        project.write(path, "")
+    project.commit()
+    assert audit(project, "find_wrong_subjects", "") == "[]\n"
+    project.write("tests/system/queue/steps.txt", "")
+    assert "tests/system/queue/steps.txt has no subject" in audit(project, "find_wrong_subjects", "")
 
 
 def test_a_cost_far_above_its_record_fails(project):
