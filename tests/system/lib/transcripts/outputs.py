@@ -29,13 +29,13 @@ def list_types(value, path: str):
     if isinstance(value, list) and path != ".troubles":
         for item in value:
             yield from list_types(item, path + "[]")
-    elif isinstance(value, dict) and path.count(".") < KEY_LEVELS:
+    elif isinstance(value, dict) and path != ".counts" and path.count(".") < KEY_LEVELS:
         for key, member in value.items():
             yield from list_types(member, f"{path}.{key}")
 
 
 def parse_keys(text: str) -> dict:
-    """Keeps the paths and types of a JSON object's upper levels. The problems depend on the machine, and are left out."""
+    """Keeps the paths and types of a JSON object's upper levels. The problems and their counts depend on the machine, and are left out."""
     return dict(list_types(json.loads(text), ""))
 
 

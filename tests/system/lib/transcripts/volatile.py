@@ -22,7 +22,7 @@ IN_TEXT = [(re.compile(pattern), placeholder) for pattern, placeholder in [
     (r"\(in (\d+[dhms])+\)", "(in <duration>)"),
 ]]
 
-# Each rule has a pattern for the end of "STEP @ PATH", a pattern for the volatile part of the value, and a placeholder.
+# Each rule has a pattern for the end of "STEP @ PATH", a pattern for the volatile part of the value, and its replacement.
 BY_PLACE = [(re.compile("(?:%s)$" % place), re.compile(pattern, re.S), placeholder) for place, pattern, placeholder in [
     (r"\.(message|warnings|details|errors|WHY)|queue list @ .*\.REASON", r".{2,}", "<prose>"),
     (r"\.(id|ID|LAPTOPS)", r"^[0-9a-f]{12}\b", "<id>"),
@@ -39,12 +39,19 @@ BY_PLACE = [(re.compile("(?:%s)$" % place), re.compile(pattern, re.S), placehold
     (r"squeue \| sort @ \.lines", r" R \d+:\d\d ", " R <duration> "),
     (r"\.((elements|examples|rows|use)\.maxMem|meanMem|maxSeconds|cpuSeconds|usage|used)", r"^[\d.e-]+$", "<measured>"),
     (r"\.(USAGE|USED|PEAK-MEM)", r"^[\d.]+(%|[KM]?B)?$", "<measured>"),
-    (r"queue partitions @ .*\.NODES", r"^a2,a1$", "a1,a2"),
+    (r"queue partitions @ .*\.NODES", r".+", lambda found: ",".join(sorted(found[0].split(",")))),
+    (r"\.timeLeftSeconds", r"^\d{4}$", "<measured>"),
     (r"\.OFFERS", r"^\d+$", "<measured>"),
 ]]
 
 # These lists of names have no defined order.
 UNORDERED = (".currentNodes", ".volumes")
+
+# These values are emptied, because they depend on the moments at which offers were sent.
+OF_OFFERS = (".offered_resources", ".offered_resources_full", ".processedOffersSummary")
+
+# A job has this field only if it ran for long enough.
+LEFT_OUT = ("meanCpus",)
 
 TIME_UNITS = {"s": 1, "ms": 1e3, "ns": 1e9}
 NEAR_NOW = 100 * 86400
@@ -57,10 +64,10 @@ class Normalizer:
         self.names = names
 
     def normalize(self, value, place: str):
-        if place.endswith((".offered_resources", ".offered_resources_full")):  # An offer may be outstanding at any moment.
+        if place.endswith(OF_OFFERS):
             return type(value)()
         if isinstance(value, dict):
-            members = {self.normalize_text(key): self.normalize(one, f"{place}.{key}") for key, one in value.items()}
+            members = {self.normalize_text(key): self.normalize(one, f"{place}.{key}") for key, one in value.items() if key not in LEFT_OUT}
             return dict(sorted(members.items()))
         if isinstance(value, list):
             items = [self.normalize(one, place) for one in value]
