@@ -9,8 +9,8 @@ from collections.abc import Callable
 from runner import ROOT, changes, needs, pool, table
 from runner.table import Row
 
-# The caps are CPU seconds on the machine of bench/README.md. Its two cores give about 3,000 in 30 minutes.
-# A full gate takes two thirds of that, which leaves room for a slower machine, or for compiling a changed header.
+# The caps are CPU seconds as costs.tsv records them. Two cores give about 3,400 in 30 minutes, and a full gate takes half of that.
+# The other half is for a slower machine: on that of bench/README.md, each row costs about twice its record.
 CAPS = {"lint": 60, "quick": 220, "cheap": 550, "sanitized": 230, "smoke": 220, **dict.fromkeys(table.SLICES, 300)}
 SLICE_WITH_NEEDS_CAP = 750
 GATE_CHANGES_CAP, GATE_ROW_SECONDS = 250, 600
@@ -53,9 +53,13 @@ PARTS: dict[str, Callable[[Row], bool]] = {
     "fixed": lambda row: row.tier in table.FIXED,
 }
 
+# Making these needs takes longer than the tests that use them.
+FURTHER_DISKS = {"other-debian", "static", "builder"}
+
 # Each group has a description, its number of shards, and its rows. A row belongs to the first group that takes it.
 SHARD_GROUPS: list[tuple[str, int, Callable[[Row], bool]]] = [
     ("system tests", 2, PARTS["system"]),
+    ("test machines that need further disks", 1, lambda row: PARTS["machines"](row) and not FURTHER_DISKS.isdisjoint(row.needs)),
     ("test machines", 1, PARTS["machines"]),
     ("source checks, unit tests, simulator, web", 1, is_usual),
     ("soak tests", 3, is_soak),
