@@ -760,7 +760,8 @@ class Cluster:
 
         def find_processes():
             leftovers.reap_orphans(known)
-            found = {pid: c for pid, c in leftovers.find_descendants().items() if pid not in self.before}
+            shared = {pid for root in leftovers.shared_pids for pid in leftovers.find_descendants(root)}
+            found = {pid: c for pid, c in leftovers.find_descendants().items() if pid not in self.before and pid not in shared}
             return {**found, **leftovers.find_processes_in(self.directory)}
 
         processes = leftovers.wait_until_gone(find_processes, 5 * PATIENCE)

@@ -50,6 +50,10 @@ def has_children():
     return True
 
 
+# These processes serve several tests, and start children at any time. Their children are no test's leftovers.
+shared_pids = set()
+
+
 def find_descendants(root=None):
     """pid -> command line of all that descends from `root` (this process) and still runs."""
     processes = read_processes() if root or has_children() else {}

@@ -26,6 +26,15 @@ def test_an_empty_cluster_leaves_nothing(untidy):
     assert not os.path.exists(untidy.directory)
 
 
+def test_a_late_child_of_a_shared_process_is_no_leftover(monkeypatch):
+    with subprocess.Popen(["sh", "-c", "read line; cat; true"], stdin=subprocess.PIPE) as shared:
+        monkeypatch.setattr(leftovers, "shared_pids", {shared.pid})
+        cluster = harness.Cluster()
+        os.write(shared.stdin.fileno(), b"\n")
+        harness.wait_for(lambda: leftovers.find_descendants(shared.pid))
+        assert cluster.close() == []
+
+
 def test_a_lost_process_is_seen_and_killed(untidy):
     # Its parent ends at once and it has a session of its own, as a daemon's lost child would.
     shell = subprocess.run("setsid sleep 1000 >/dev/null 2>&1 & echo $!", shell=True, stdout=subprocess.PIPE, check=True)

@@ -38,6 +38,7 @@ def browser():
     if not os.path.exists(CHROMIUM):
         pytest.exit("chromium is not installed (./dev test-all installs it)", 2)
     one = Browser()
+    leftovers.shared_pids.add(one.process.pid)
     one.page().close()  # whatever it starts with its first tab is there
     yield one
     one.close()
@@ -74,6 +75,4 @@ def pages(browser, cluster):
     yield opened
     for tab in opened.tabs:
         tab.close()
-    # The browser starts helpers of its own whenever it likes: they are not left by the test.
-    cluster.before.update(leftovers.find_descendants(browser.process.pid))
     opened.check()
