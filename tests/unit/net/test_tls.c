@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/http_client.h"
@@ -490,6 +491,29 @@ static void copy_file(const char *from, const char *to)
     assert_int_equal(system(command), 0);
 }
 
+static void note_result(void *ctx, enum log_level level, const char *file, int line,
+                        const char *text, size_t size)
+{
+    (void)level, (void)file, (void)line;
+    if (memmem(text, size, "files of TLS", strlen("files of TLS")) != NULL)
+        buf_append(ctx, text, size);
+}
+
+// Reloads the files, and waits for the result in the log, because a thread reads them.
+static void reload(struct harness *h, const char *expected)
+{
+    struct buf result AUTO_BUF = BUF_INIT;
+    enum log_level level = log_get_level();
+    log_set_level(LOG_LEVEL_INFO);
+    log_set_sink(note_result, &result);
+    tls_reload(h->env);
+    HARNESS_UNTIL(h, result.size > 0);
+    log_set_sink(NULL, NULL);
+    log_set_level(level);
+    if (strstr(result.data, expected) == NULL)
+        fail_msg("'%s' is not in '%s'", expected, result.data);
+}
+
 static void test_reload(void **state)
 {
     (void)state;
@@ -502,17 +526,14 @@ static void test_reload(void **state)
     harness_init(&h, NULL);
     expect(&h, "localhost", h.port, "200 xx");
     copy_file(expired.cert, place.cert); // without its key: the old one stays
-    tls_reload(h.env);
-    harness_turn_for(&h, 50);
+    reload(&h, "stay as they were");
     expect(&h, "localhost", h.port, "200 xx");
     copy_file(expired.key, place.key);
-    tls_reload(h.env);
-    harness_turn_for(&h, 50);
+    reload(&h, "The new certificate has expired");
     expect(&h, "localhost", h.port, "200 xx"); // it has expired: likewise
     copy_file(other_name.cert, place.cert);
     copy_file(other_name.key, place.key);
-    tls_reload(h.env);
-    harness_turn_for(&h, 50);
+    reload(&h, "new connections use them");
     expect(&h, "localhost", h.port, "is not for localhost");
     harness_free(&h);
     stop();
