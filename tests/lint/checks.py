@@ -5,6 +5,7 @@ Each check is one test: it prints what it found and is good when it found nothin
 and `tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
+import concurrent.futures
 import functools
 import glob
 import json
@@ -259,17 +260,21 @@ SETS = {"linters": ["costs", "version", "links", "format", *linters.LINTERS, "li
 SETS["others"] = [name for name in CHECKS if name not in SETS["linters"] and not name.startswith("tidy")]
 
 
+def run_check(name):
+    try:
+        return CHECKS[name]()
+    except Exception as error:  # a check that breaks has not passed
+        return ["%s: %r" % (name, error)]
+
+
 def main(arguments):
     results_path = None
     if arguments[:1] == ["--results"]:
         results_path = arguments[1]
         arguments = arguments[2:]
     results = {}
-    for name in [name for word in arguments or CHECKS for name in SETS.get(word, [word])]:
-        try:
-            found = CHECKS[name]()
-        except Exception as error:  # a check that breaks has not passed
-            found = ["%s: %r" % (name, error)]
+    names = [name for word in arguments or CHECKS for name in SETS.get(word, [word])]
+    for name, found in zip(names, concurrent.futures.ThreadPoolExecutor(2).map(run_check, names)):
         if found:
             found = [*found, f"To repeat this check: /usr/bin/python3 tests/lint/checks.py {name}"]
         results[name] = not found

@@ -11,9 +11,9 @@ from runner.table import Row
 
 # The caps are CPU seconds as costs.tsv records them. Two cores give about 3,400 in 30 minutes, and a full gate takes half of that.
 # The other half is for a slower machine: on that of bench/README.md, each row costs about twice its record.
-CAPS = {"lint": 60, "quick": 220, "cheap": 550, "sanitized": 230, "smoke": 220, **dict.fromkeys(table.SLICES, 300)}
+CAPS = {"lint": 60, "quick": 220, "cheap": 550, "sanitized": 160, "smoke": 220, **dict.fromkeys(table.SLICES, 300)}
 SLICE_WITH_NEEDS_CAP = 750
-GATE_CHANGES_CAP, GATE_ROW_SECONDS = 250, 600
+GATE_CHANGES_CAP, GATE_ROW_SECONDS = 150, 600
 CHECK_CHANGES_CAP, CHECK_ROW_SECONDS = 120, 100
 SHARD_SECONDS = 1600
 SHARD_CPUS = 1.4  # A shard keeps about this many of the two cores busy.
