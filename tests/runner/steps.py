@@ -16,7 +16,8 @@ SIM_SEEDS = 200
 SLOW_WITH_SANITIZERS = {
     "asan-large": "large|overload|random",
     "asan-rest": "sim-(seeds|scavengers)|replay|marathon-(users|runs|plan|fair|run-ends|description)|masterd-roles|model-laws|pieces",
-    "asan-services": "sim-(services|groups|outages|restores)|allocator-recorded|marathon-(bad-agents|groups|daemon|order|troubles|run-records)",
+    "asan-services": "sim-(services|groups|outages|restores)|allocator-recorded"
+    "|marathon-(bad-agents|groups|daemon|order|troubles|run-records)",
 }
 
 
