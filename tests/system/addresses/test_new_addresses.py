@@ -259,6 +259,7 @@ def test_an_agent_a_master_and_then_all_machines_move(secure, network):
     assert [json.loads(a1.read_files()[0])["masters"][i]["hosts"][0] for i in range(3)] == addresses
 
     a1.reboot_at(NEW_SUBNET + "50")
+    wait_for(lambda: a1.count_starts() > 1, 60, a1.agent.read_log)
     assert wait_task(m1, a1)["slaveId"] == task["slaveId"] and a1.count_starts() == 2
 
 
@@ -305,6 +306,7 @@ def test_a_cluster_of_one_machine_boots_in_another_subnet(secure, network):
     netns._ip("address add %s1/24 dev bridge0" % NEW_SUBNET)
     m1.reboot_at(NEW_SUBNET + "2")
     wait_whole([m1])
+    wait_for(lambda: m1.count_starts() > 1, 60, m1.agent.read_log)
     assert wait_task(m1, m1)["slaveId"] == task["slaveId"] and m1.count_starts() == 2
 
 
