@@ -13,6 +13,7 @@ import pathlib
 import shutil
 import sqlite3
 import tarfile
+import time
 import uuid
 
 from harness import wait_for
@@ -100,6 +101,9 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     wait_for(lambda: "If that was a rehearsal" in m1.master.read_log(), 30, "the master's warning")
     assert not os.path.exists(m1.path("removed"))
     lose(m1)
+    # A master yields only to a restore of a later second than its last quorum.
+    lost = int(time.time())
+    wait_for(lambda: int(time.time()) > lost, 30, "the next second")
     stranger = Machine(secure, "stranger")
     secure.mesos("admin", "cluster", "init", *stranger.flags())
     strangers = {"mesos-member/" + name: pathlib.Path(stranger.path(name)).read_bytes()
