@@ -14,7 +14,7 @@ import pytest
 
 import pods
 from cli import Cli
-from harness import BIN
+from harness import BIN, wait_for
 from imaged import image, make_base, run, skip_on_overlayfs, start_agent, wait_gone
 from lib.node_volumes import Node, describe, make_tar, mount
 from lib.oci_tasks import OWNER, needs_root, oci, save_images, shell, start
@@ -152,6 +152,7 @@ def test_a_volume_keeps_the_containers_ids(cluster, master, images):
     end, _ = run(cluster, agent, scheduler, shell("true"), {"type": "MESOS", "volumes": [mount("first")]})
     assert end["state"] == "TASK_FINISHED" and list_owners(volume) == owners
 
+    wait_for(lambda: not node.find("first")["inUse"], what="the end of the task's container")
     archive = node.export("first").body
     assert node.put("imported", archive).status == 200 and list_owners(imported) == owners
     assert run(cluster, agent, scheduler, command, oci("app", [mount("imported", "/data")]))[1] == seen
