@@ -90,6 +90,42 @@ static void a_job_without_room_is_named_until_it_runs(void **state)
     finish(&w);
 }
 
+static void a_job_that_waits_for_a_limit_is_named_and_starts_once(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    as(&w, NULL, "PUT", "/v1/queue/users/ann", "{'maxCpus':0.05}", 200, "");
+    expect_answer(&w, "POST", "/v1/scheduled-jobs",
+                  "{'id':'j','run':{'cmd':'serve','cpus':0.1,'user':'ann'},'schedules':[{'id':'s',"
+                  "'cron':'* * * * *','startingDeadlineSeconds':200}]}",
+                  201, "");
+    play(&w, 400); // longer than the first run's own deadline
+    NAMES(&w, "job_over_limit j");
+    assert_int_equal(world_get(&w, "/v1/jobs/j/runs")->count, 1);
+    play(&w, 61 - w.now.wall / NS_PER_S % 60);
+    as(&w, NULL, "PUT", "/v1/queue/users/ann", "{'maxCpus':4}", 200, "");
+    play(&w, 10);
+    assert_int_equal(world_count(&w, NULL), 1);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void a_start_that_a_limit_has_prevented_is_named_so(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    as(&w, NULL, "PUT", "/v1/queue/users/ann", "{'maxCpus':0.05}", 200, "");
+    put_job(&w, "POST", "'cmd':'serve','cpus':0.1,'user':'ann'");
+    skip_to_hour(&w);
+    play(&w, 70);
+    restart(&w);
+    NAMES(&w, "job_over_limit j");
+    as(&w, NULL, "PUT", "/v1/queue/users/ann", "{'maxCpus':4}", 200, "");
+    run_job(&w);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void a_job_that_fits_no_agent_is_named_at_once(void **state)
 {
     struct world w;
@@ -269,6 +305,8 @@ int main(void)
         cmocka_unit_test(a_job_that_is_stopped_or_has_no_schedule_is_no_trouble),
         cmocka_unit_test(a_missed_start_is_named_until_the_job_runs),
         cmocka_unit_test(a_job_without_room_is_named_until_it_runs),
+        cmocka_unit_test(a_job_that_waits_for_a_limit_is_named_and_starts_once),
+        cmocka_unit_test(a_start_that_a_limit_has_prevented_is_named_so),
         cmocka_unit_test(a_job_that_fits_no_agent_is_named_at_once),
         cmocka_unit_test(an_agent_of_unknown_size_may_fit_a_job),
         cmocka_unit_test(no_member_takes_all_deployments_or_the_whole_list),

@@ -182,11 +182,11 @@ static int64_t clock_back_ms(const struct schedule *s)
     return is_frequent ? 0 : CLOCK_BACK_MS;
 }
 
-void job_note_miss(struct job *job, int64_t due, bool lacks_room)
+void job_note_miss(struct job *job, int64_t due, enum job_miss cause)
 {
     if (job->missed_at == 0)
         job->missed_at = due;
-    job->lacked_room = lacks_room;
+    job->miss = cause;
     marathon_keep(job->marathon, &stored_job, job->id);
 }
 
@@ -212,12 +212,16 @@ static void on_due(struct timer *timer, struct instant instant)
     }
     int64_t now = marathon_now_ms(m);
     if (now >= job->due) {
-        bool is_free = !job->schedule.is_alone || job->active_count == 0;
-        if (is_free && is_in_time(job, now) && !job_is_barred(job)) {
+        bool is_free = (!job->schedule.is_alone || job->active_count == 0) && !job_is_barred(job);
+        struct job_run *waiting = is_free ? job_find_run_at_limit(job) : NULL;
+        if (waiting != NULL) {
+            // The waiting run makes up for this start too, or they would all start together.
+            job_run_extend(waiting, now + job->schedule.deadline_ms);
+        } else if (is_free && is_in_time(job, now)) {
             job->left -= job->left > 0;
             job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
-        } else if (is_free && !job_is_barred(job)) {
-            job_note_miss(job, job->due, false);
+        } else if (is_free) {
+            job_note_miss(job, job->due, JOB_MISS_NO_LEADER);
         }
         set_due(job, job_next(job, now));
     } else if (now < job->due_since - clock_back_ms(&job->schedule)) {

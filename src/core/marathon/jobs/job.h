@@ -26,6 +26,8 @@ struct schedule {
     int64_t deadline_ms;     // a run that is later than this is skipped
 };
 
+enum job_miss { JOB_MISS_NO_LEADER, JOB_MISS_NO_ROOM, JOB_MISS_LIMIT };
+
 struct job {
     char *id;
     struct marathon *marathon;
@@ -45,7 +47,7 @@ struct job {
     uint64_t successes, failures, failures_in_row;
     int64_t last_success, last_failure; // ms; 0: never
     int64_t missed_at;  // ms: the first start that was missed since a task last ran; 0: none
-    bool lacked_room;   // for the last of them; otherwise the service was late
+    enum job_miss miss; // the cause of the last of them
     struct timer timer; // when it is due
     // Whether this process can make a run of the definition. Its flags may be new.
     enum { JOB_UNJUDGED, JOB_VALID, JOB_INVALID } validity;
@@ -111,7 +113,7 @@ void job_set_timer(struct job *job);
 // Records the end of a run. That may start dependent jobs, or this job again.
 void job_note_end(struct job *job, const struct job_run *run);
 void job_note_success(struct job *job);
-void job_note_miss(struct job *job, int64_t due, bool lacks_room);
+void job_note_miss(struct job *job, int64_t due, enum job_miss cause);
 void job_forget_misses(struct job *job);
 
 // ---- job_run.c ----
@@ -128,6 +130,7 @@ const struct instance *job_run_instance(const struct job_run *run); // NULL: non
 struct job_run *job_run_restore(struct job *job, const char *id,
                                 const Marathon__App *app_definition, int64_t version);
 void job_run_set_timer(struct job_run *run);
+void job_run_extend(struct job_run *run, int64_t start_by); // lets it wait until then, in ms
 void job_run_keep(const struct job_run *run);
 const char *job_run_app_id(const struct job *job, const char *run_id, struct arena *arena);
 
@@ -163,6 +166,8 @@ void show_job_run(struct job_run *run, size_t *looks, struct json_writer *w);
 // ---- job_wait.c ----
 struct rest_call;
 bool job_run_lacks_room(const struct job_run *run); // it waits, though it has seen the offers
+// Returns the oldest run that waits for its user's limit, or NULL.
+struct job_run *job_find_run_at_limit(const struct job *job);
 // Returns why no agent could take a waiting run even if it were empty, or NULL.
 const char *job_run_misfit(struct job_run *run);
 // Returns why it waits, or else its message, or NULL. `looks` counts the agents that one answer has

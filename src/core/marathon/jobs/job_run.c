@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "marathon/agents/blame.h"
+#include "marathon/instances/holding.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/jobs/job.h"
@@ -433,6 +434,18 @@ void job_run_set_timer(struct job_run *run)
                   time_add(m->now.mono, (limit > now ? limit - now : 0) * NS_PER_MS));
 }
 
+void job_run_extend(struct job_run *run, int64_t start_by)
+{
+    struct marathon *m = run->job->marathon;
+    int64_t latest = marathon_now_ms(m) + run->job->definition->run->max_launch_delay * 1000;
+    start_by = start_by < latest ? start_by : latest;
+    if (run->start_by == 0 || run->start_by >= start_by)
+        return;
+    run->start_by = start_by;
+    job_run_keep(run);
+    job_run_set_timer(run);
+}
+
 static void on_limit(struct timer *timer, struct instant now)
 {
     struct job_run *run = CONTAINER_OF(timer, struct job_run, timer);
@@ -443,7 +456,8 @@ static void on_limit(struct timer *timer, struct instant now)
     if (limit > marathon_now_ms(run->job->marathon)) {
         job_run_set_timer(run);
     } else if (run->failures == 0) {
-        job_note_miss(run->job, run->created_at, true);
+        job_note_miss(run->job, run->created_at,
+                      app_tell_limit(run->app) != NULL ? JOB_MISS_LIMIT : JOB_MISS_NO_ROOM);
         job_run_stop(run, "it could not be started in time");
     } else {
         job_run_stop(run, "it failed, and could not be started again in time");

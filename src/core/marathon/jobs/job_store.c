@@ -37,7 +37,9 @@ static char *job_store(const struct job *job)
     JSON_KEY_I64(&w, "lastFailure", job->last_failure);
     if (job->missed_at != 0) {
         JSON_KEY_I64(&w, "missed", job->missed_at);
-        JSON_KEY_BOOL(&w, "lackedRoom", job->lacked_room);
+        JSON_KEY_BOOL(&w, "lackedRoom", job->miss != JOB_MISS_NO_LEADER);
+        if (job->miss == JOB_MISS_LIMIT)
+            JSON_KEY_BOOL(&w, "overLimit", true);
     }
     DOC_OPEN_ARRAY(&w, "done");
     MAP_FOREACH (&job->done, entry)
@@ -128,7 +130,8 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
     job->last_success = json_tree_integer(json, "lastSuccess");
     job->last_failure = json_tree_integer(json, "lastFailure");
     job->missed_at = json_tree_integer(json, "missed");
-    job->lacked_room = json_tree_is_true(json, "lackedRoom");
+    if (json_tree_is_true(json, "lackedRoom"))
+        job->miss = json_tree_is_true(json, "overLimit") ? JOB_MISS_LIMIT : JOB_MISS_NO_ROOM;
     JSON_TREE_FOREACH (json_tree_get(json, "done"), one)
         if (one->type == JSON_TREE_TEXT)
             map_put(&job->done, one->text, job);

@@ -173,8 +173,20 @@ static bool is_invalid(struct findings *f, struct job *job)
 
 static void raise_miss(struct findings *f, const struct job *job)
 {
-    enum trouble_kind kind = job->lacked_room ? TROUBLE_JOB_NO_ROOM : TROUBLE_JOB_MISSED;
-    raise_about(f, job, (struct trouble){.kind = kind, .since_ns = job->missed_at * NS_PER_MS});
+    static const enum trouble_kind kinds[] = {[JOB_MISS_NO_LEADER] = TROUBLE_JOB_MISSED,
+                                              [JOB_MISS_NO_ROOM] = TROUBLE_JOB_NO_ROOM,
+                                              [JOB_MISS_LIMIT] = TROUBLE_JOB_OVER_LIMIT};
+    raise_about(f, job,
+                (struct trouble){.kind = kinds[job->miss], .since_ns = job->missed_at * NS_PER_MS});
+}
+
+// Returns whether it has raised a trouble.
+static bool examine_limit(struct findings *f, const struct job *job)
+{
+    if (job_find_run_at_limit(job) == NULL)
+        return false;
+    raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_OVER_LIMIT, .wait_ns = PATIENCE_NS});
+    return true;
 }
 
 static void examine_starts(struct findings *f, struct job *job)
@@ -185,7 +197,7 @@ static void examine_starts(struct findings *f, struct job *job)
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_INVALID});
     else if (job->missed_at != 0)
         raise_miss(f, job);
-    else if (!examine_failures(f, job) && !examine_fit(f, job))
+    else if (!examine_failures(f, job) && !examine_limit(f, job) && !examine_fit(f, job))
         examine_overrun(f, job);
 }
 

@@ -71,6 +71,14 @@ bool job_run_lacks_room(const struct job_run *run)
     return marathon_now_ms(run->job->marathon) - run->app->waiting_since >= offers_seen_ms;
 }
 
+struct job_run *job_find_run_at_limit(const struct job *job)
+{
+    LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
+        if (run->app != NULL && !run->is_stopping && app_tell_limit(run->app) != NULL)
+            return run;
+    return NULL;
+}
+
 const char *job_run_tell(struct job_run *run, size_t *looks)
 {
     const struct instance *pulling = run->app != NULL ? app_find_pulling(run->app) : NULL;
