@@ -18,6 +18,7 @@
 #include "base/error.h"
 #include "base/timer.h"
 #include "marathon/definition/times.h"
+#include "model/compatibility.h"
 #include "proto/scheduler.pb-c.h"
 
 struct arena;
@@ -112,6 +113,7 @@ struct marathon_options {
     uint64_t app_log_size;       // --app_log_size
     uint64_t auto_mem_limit;     // --auto_mem_limit
     bool serves_names;           // it has --dns_port
+    enum compatibility_level compatibility; // --compatibility_level
     uint64_t seed;
     int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window
@@ -120,6 +122,7 @@ struct marathon_options {
     const struct roster *roster;
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
+bool marathon_acts_as_0_4(const struct marathon *m);          // see model/compatibility.h
 
 // Copies the options, including their strings.
 struct marathon *marathon_new(const struct marathon_options *options,

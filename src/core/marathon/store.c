@@ -97,11 +97,34 @@ const struct stored_kind stored_cluster = {
     .read = read_cluster,
 };
 
+static char *write_origin(const struct marathon *m, const char *id)
+{
+    (void)id;
+    return mem_strdup(m->is_from_0_4 ? COMPATIBILITY_0_4 : COMPATIBILITY_0_5);
+}
+
+static int read_origin(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    AUTO_FREE char *text = mem_strndup(record->bytes, record->size);
+    m->is_from_0_4 = strcmp(text, COMPATIBILITY_0_4) == 0;
+    return 0;
+}
+
+static const struct stored_kind stored_origin = {
+    .prefix = "origin",
+    .id = STORED_ALONE,
+    .is_text = true,
+    .write = write_origin,
+    .read = read_origin,
+};
+
 // ---- all kinds ----
 
 // In the order of loading: an object comes before those that refer to it.
 static const struct stored_kind *const kinds[] = {
     &stored_format,      // format
+    &stored_origin,      // origin: the compatibility level of the release that it came from
     &stored_framework,   // framework: its id
     &stored_formers,     // former: its earlier ids
     &stored_cluster,     // cluster: the id of the cluster that the framework is in
@@ -206,11 +229,24 @@ static void drop_obsolete(struct marathon *m, const struct marathon_item *items,
             marathon_keep(m, &known, "");
 }
 
+static bool has_kind(const struct stored_kind *kind, const struct marathon_item *items,
+                     size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (stored_has_key(kind, items[i].key))
+            return true;
+    return false;
+}
+
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
     bool is_new = true;
     struct map orphans = MAP_INIT;
+    // Releases before 0.6.0 store no origin. Only 0.5.0 stores epochs: in a new state, and with its
+    // first launch.
+    m->is_from_0_4 =
+        has_kind(&stored_format, items, count) && !has_kind(&stored_epoch, items, count);
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
         for (size_t i = 0; i < count; i++) {
             if (!stored_has_key(kinds[kind], items[i].key))
@@ -233,5 +269,7 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
     map_free(&orphans);
     if (is_new)
         marathon_keep(m, &stored_format, "");
+    if (!has_kind(&stored_origin, items, count))
+        marathon_keep(m, &stored_origin, "");
     return 0;
 }

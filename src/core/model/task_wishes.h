@@ -11,6 +11,10 @@
 #define TASK_LOG_FILES_VARIABLE "MESOS_TASK_LOG_FILES"
 enum { TASK_LOG_SIZE_MIN = 64 * 1024, TASK_LOG_FILES_DEFAULT = 4, TASK_LOG_FILES_MAX = 100 };
 
+// With 0, standard output and error are the files themselves, and not pipes that lead to them.
+// Rotated files still get pipes.
+#define TASK_PIPES_VARIABLE "MESOS_OUTPUT_PIPES"
+
 // With 1, the task gets the resolver of the agent's feature 'dns'. With 0 it gets the node's own,
 // even in an image.
 #define TASK_DNS_VARIABLE "MESOS_CLUSTER_DNS"

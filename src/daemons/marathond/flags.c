@@ -14,6 +14,7 @@
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
+#include "model/compatibility.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
 #include "net/locking.h"
@@ -92,6 +93,10 @@ static const struct flag rows[] = {
     ROW(personal_groups, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Marathon. In a secure cluster, keeps the group /NAME, and volume names that begin "
         "with 'NAME.', for the user NAME, whose stacks need them. `mesos cluster init` sets it."),
+    ROW(compatibility_level, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "Not in Marathon. Whose behavior holds where two releases of Meseta differ: '0.4.0' or "
+        "'0.5.0'. By default 0.4.0 for a state that came straight from that release or an earlier "
+        "one, and otherwise 0.5.0. See docs/admin/upgrading.md."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
@@ -355,6 +360,12 @@ static int check(struct marathon_flags *f, struct error *err)
     if (strcmp(f->default_runtime, "oci") != 0 && strcmp(f->default_runtime, "mesos") != 0)
         return error_set(err, -EINVAL, "Flag 'default_runtime' must be 'oci' or 'mesos', not '%s'",
                          f->default_runtime);
+    if (f->compatibility_level != NULL && strcmp(f->compatibility_level, COMPATIBILITY_0_4) != 0 &&
+        strcmp(f->compatibility_level, COMPATIBILITY_0_5) != 0)
+        return error_set(err, -EINVAL,
+                         "Flag 'compatibility_level' must be '" COMPATIBILITY_0_4
+                         "' or '" COMPATIBILITY_0_5 "', not '%s'",
+                         f->compatibility_level);
     if (strcmp(f->run_order, "fair") != 0 && strcmp(f->run_order, "arrival") != 0)
         return error_set(err, -EINVAL, "Flag 'run_order' must be 'fair' or 'arrival', not '%s'",
                          f->run_order);

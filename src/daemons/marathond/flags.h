@@ -81,6 +81,7 @@ struct marathon_flags {
     char *http_submitters;
     bool members_queue_only;
     bool personal_groups;
+    char *compatibility_level;
     char *default_runtime;
     char *run_order;
     int64_t run_history_age;

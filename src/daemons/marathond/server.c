@@ -620,6 +620,10 @@ static struct marathon *make_core(struct marathon_server *server)
     text_format(server->user, sizeof(server->user), "%s", options.user);
     options.keeps_members_to_queue = flags->members_queue_only;
     options.has_personal_groups = flags->personal_groups;
+    if (flags->compatibility_level != NULL)
+        options.compatibility = strcmp(flags->compatibility_level, COMPATIBILITY_0_4) == 0
+                                    ? COMPATIBILITY_AS_0_4
+                                    : COMPATIBILITY_AS_0_5;
     options.auto_mem_limit = flags->auto_mem_limit;
     options.app_log_size = flags->app_log_size;
     options.serves_names = flags->dns_port != 0;

@@ -206,8 +206,12 @@ static bool could_mislead(const struct container *container)
 // The Docker engine gives its containers pipes of its own, so those need ours only for rotation.
 static bool needs_output_pipes(const struct container *container)
 {
-    return !container->spec->is_docker ||
-           variables_get(container->spec->environment, TASK_LOG_SIZE_VARIABLE) != NULL;
+    char *const *variables = container->spec->environment;
+    const char *log_size = variables_get(variables, TASK_LOG_SIZE_VARIABLE);
+    if (log_size != NULL && strcmp(log_size, "0") != 0)
+        return true;
+    return !container->spec->is_docker &&
+           !text_is_equal(variables_get(variables, TASK_PIPES_VARIABLE), "0");
 }
 
 static int put_output_pipes(const struct container *container, struct buf *order, struct error *err)

@@ -26,6 +26,7 @@ struct nodes {
     struct marathon *marathon;
     struct node_list *list; // its arena also has the nodes that were added to it
     struct map by_id;       // struct node
+    struct map by_word;     // a node's name or host -> both as shown; filled when needed
     uint64_t version, digest, list_count;
     bool is_known;
     bool may_have_gpus;  // by the master's last answer
@@ -55,6 +56,7 @@ void nodes_begin(struct marathon *m)
 void nodes_free(struct marathon *m)
 {
     map_free(&m->nodes->by_id);
+    map_free(&m->nodes->by_word);
     node_list_free(m->nodes->list);
 }
 
@@ -280,6 +282,34 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
     return true;
 }
 
+// ---- the name in output ----
+
+const char *node_shown_name(const struct marathon *m, const struct node *node)
+{
+    return marathon_acts_as_0_4(m) ? node->host : node->name;
+}
+
+// A word that several nodes have stands for itself.
+static void add_word(struct map *by_word, const char *word, const char *shown)
+{
+    const char *other = map_get(by_word, word);
+    map_put(by_word, word, TEXT(other == NULL || strcmp(other, shown) == 0 ? shown : word));
+}
+
+const char *nodes_shown_name(const struct marathon *m, const char *word)
+{
+    struct map *by_word = &m->nodes->by_word;
+    if (by_word->count == 0) {
+        MAP_FOREACH (&m->nodes->by_id, entry) {
+            const struct node *node = entry->value;
+            add_word(by_word, node->name, node_shown_name(m, node));
+            add_word(by_word, node->host, node_shown_name(m, node));
+        }
+    }
+    const char *shown = map_get(by_word, word);
+    return shown != NULL ? shown : word;
+}
+
 // ---- an instance's node ----
 
 // A task that an earlier release launched has no stored name.
@@ -294,7 +324,7 @@ const char *instance_node_name(const struct instance *i)
 void instance_put_node_name(const struct instance *i, struct json_writer *w)
 {
     const char *name = instance_node_name(i);
-    if (name != i->host)
+    if (name != i->host && !marathon_acts_as_0_4(i->marathon))
         JSON_KEY_STRING(w, "nodeName", name);
 }
 
@@ -428,6 +458,7 @@ static struct node *find_offered(struct nodes *all, const Mesos__V1__Offer *offe
         node = node_of_offer(all->list->arena, offer);
         node->is_unchecked = true;
         map_put(&all->by_id, node->id, node);
+        map_free(&all->by_word);
     }
     node->state = NODE_ACTIVE;
     node->is_lost = false;
@@ -539,6 +570,7 @@ static void adopt(struct marathon *m, struct node_list *list)
     }
     map_free(&hosts);
     map_free(&all->by_id);
+    map_free(&all->by_word);
     node_list_free(all->list);
     all->by_id = by_id;
     all->list = list;

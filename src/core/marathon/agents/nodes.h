@@ -93,6 +93,12 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
 // Why no node suits the spec.
 const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec);
 
+// ---- the name in output ----
+// The queue and Slurm's commands call a node by its name, or at level 0.4.0 by its host.
+const char *node_shown_name(const struct marathon *m, const struct node *node);
+// The same for a stored name or host. Returns `word` if it does not mean exactly one node.
+const char *nodes_shown_name(const struct marathon *m, const char *word);
+
 // ---- an instance's node ----
 // The name of its task's node, for people (model/node_name.h). NULL while it is SCHEDULED.
 const char *instance_node_name(const struct instance *i);

@@ -26,7 +26,7 @@ static void count_holdings(struct marathon *m)
     size_t count;
     struct node_user *users = nodes_framework_users(m, &count);
     for (size_t i = 0; i < count; i++) {
-        if (!holding_counts_user(m, users[i].name))
+        if (!holding_limits_user(m, users[i].name))
             continue;
         map_put(&found, users[i].name, &users[i]);
         share_set_frameworks(m, share_get(m, users[i].name), users[i].held);
@@ -83,7 +83,7 @@ static void tell_master(struct marathon *m)
     WIRE_RESERVE(arena, limits, allowances, order->shares.count);
     MAP_FOREACH (&order->shares, entry) {
         const struct share *share = entry->value;
-        if (share_has_terms(share) || share_holds_some(share))
+        if ((share_has_terms(share) || share_holds_some(share)) && !marathon_acts_as_0_4(m))
             add_allowance(m, share, limits, arena);
     }
     WIRE_RESERVE(arena, limits, restrictions, partitions_defined(m)->count);

@@ -68,6 +68,17 @@ static const char *show_list(const char *key, const char *at, struct json_writer
     return at;
 }
 
+// Writes "nodeNames" for an element of 0.4.0, which has stored only the hosts that begin at `at`.
+static void show_names_of_hosts(const struct marathon *m, const char *at, struct arena *arena,
+                                struct json_writer *w)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    for (char *rest = arena_strdup(arena, at + 1), *host; (host = strsep(&rest, ",")) != NULL;)
+        buf_printf(&names, ",%s", nodes_shown_name(m, host));
+    if (strcmp(names.data + 1, at + 1) != 0)
+        show_list("nodeNames", names.data, w);
+}
+
 static void show_place(const struct run *run, uint32_t position, struct json_writer *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -82,9 +93,13 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     formers_show(run->marathon, e->started_at != 0 ? e->started_at : e->ended_at, w);
     if (e->state == ELEMENT_PENDING || e->started_at == 0)
         return;
-    at = show_list("hosts", at + size, w);
-    if (*at != '\0')
-        show_list("nodeNames", at, w);
+    const char *hosts = at + size, *names = show_list("hosts", hosts, w);
+    if (*hosts != '\0' && !marathon_acts_as_0_4(run->marathon)) {
+        if (*names != '\0')
+            show_list("nodeNames", names, w);
+        else
+            show_names_of_hosts(run->marathon, hosts, arena, w);
+    }
     JSON_KEY_I64(w, "started", e->started_at);
 }
 

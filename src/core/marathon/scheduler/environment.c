@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/secret.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
@@ -135,6 +136,8 @@ static void set_wishes(struct variables *v, const struct launch *l)
 {
     const struct marathon_options *options = &l->instance->marathon->options;
     const Marathon__App *app = l->version->definition;
+    if (marathon_acts_as_0_4(l->instance->marathon) && !runtime_is_oci(app->container))
+        variables_set(v, TASK_PIPES_VARIABLE, "0");
     if (!l->instance->app->owner->is_lasting)
         return;
     if (options->app_log_size > 0) {

@@ -156,6 +156,8 @@ static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App 
     if (app->auto_mem)
         return app->resource_limits->mem >
                holding_find_auto_limit(c->marathon, definition_user(app));
+    if (marathon_acts_as_0_4(c->marathon))
+        return false;
     if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
         !text_is_equal(definition_user(stored), definition_user(app)))
         return true;

@@ -5,6 +5,7 @@
 #include "cli/join/defaults.h"
 
 #include "base/mem.h"
+#include "model/compatibility.h"
 #include "net/launch_ports.h"
 
 #define QUOTE(word) #word
@@ -56,6 +57,11 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "personal_groups", "true",
      .effect = "A member can no longer take the group /ann, or a volume name such as ann.data, if "
                "ann is another user. She keeps the groups and volumes that she has."},
+    {"marathon", "compatibility_level", COMPATIBILITY_0_5,
+     .effect =
+         "Changes only a cluster that came straight from 0.4.0 or earlier. Users' limits then "
+         "count their apps, cron jobs and frameworks, which may have to wait. Slurm's commands "
+         "show nodes by name. docs/admin/upgrading.md lists the rest."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",

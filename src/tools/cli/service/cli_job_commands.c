@@ -214,8 +214,13 @@ const struct cli_command cli_job_commands[] = {
              "below tells of each job's pending runs, and why they wait. A second table has the "
              "batch jobs that have not ended. In JSON these come last, with an id like "
              "run:17, and with their state in `submittedRun`. -q prints only the first table.",
-     .flags = {AT_SERVICE},
-     .examples = {{"job list", "all jobs"}, {"job list -o json", "both tables as one list"}},
+     .flags = {AT_SERVICE,
+               {0, "cron", NULL, "Leave the batch jobs out.", NULL, 0},
+               {0, "all", NULL, "Have the batch jobs in JSON also at compatibility level 0.4.0.",
+                NULL, 0}},
+     .examples = {{"job list", "all jobs"},
+                  {"job list -o json", "both tables as one list"},
+                  {"job list --cron -o json", "what `mesos job add` takes"}},
      .has_output = true,
      .has_ids = true,
      .run = cli_job_list},

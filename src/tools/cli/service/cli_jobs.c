@@ -13,7 +13,9 @@
 #include "cli/cli_log.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "cli/service/cli_features.h"
 #include "cli/service/cli_runs.h"
+#include "model/compatibility.h"
 #include "wire/json_tree.h"
 
 enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8, ANSWER_MS = 3000 };
@@ -201,6 +203,16 @@ static void put_pending(struct cli *cli, const struct json_tree *job)
     }
 }
 
+static bool has_batch_jobs_in_json(struct cli *cli)
+{
+    struct json_tree *info;
+    struct error ignored;
+    if (cli_has_flag(cli, "cron") || cli_has_flag(cli, "all"))
+        return !cli_has_flag(cli, "cron");
+    return cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0 ||
+           !cli_app_has_feature(info, COMPATIBILITY_0_4_FEATURE);
+}
+
 int cli_job_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"JOB", CLI_COLUMN_TEXT},
@@ -214,7 +226,8 @@ int cli_job_list(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_run_add_active(cli, jobs);
+        if (has_batch_jobs_in_json(cli))
+            cli_run_add_active(cli, jobs);
         cli_app_put_json(cli, jobs);
         return 0;
     }
@@ -240,7 +253,10 @@ int cli_job_list(struct cli *cli, struct error *err)
         cli_table_print(table);
     JSON_TREE_FOREACH (jobs, job)
         put_pending(cli, job);
-    if (!cli_run_put_active(cli, jobs->count > 0) && jobs->count == 0)
+    if (cli_has_flag(cli, "cron") && jobs->count == 0)
+        cli_table_print_or(table, "There are no cron jobs");
+    else if (!cli_has_flag(cli, "cron") && !cli_run_put_active(cli, jobs->count > 0) &&
+             jobs->count == 0)
         cli_table_print_or(table,
                            "There are no jobs, and no run is pending or running. `mesos job runs` "
                            "lists those that have ended");
