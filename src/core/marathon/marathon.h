@@ -110,6 +110,7 @@ struct marathon_options {
     bool keeps_arrival_order;    // --run_order=arrival
     bool keeps_members_to_queue; // --members_queue_only
     bool has_personal_groups;    // --personal_groups
+    bool has_owned_domains;      // --owned_domains
     uint64_t app_log_size;       // --app_log_size
     uint64_t auto_mem_limit;     // --auto_mem_limit
     bool serves_names;           // it has --dns_port

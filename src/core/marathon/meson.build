@@ -90,6 +90,7 @@ marathon_sources = files(
   'definition/volume.c',
   'ingress/balancers.c',
   'ingress/claims.c',
+  'ingress/domains.c',
   'ingress/endpoints.c',
   'ingress/hosts.c',
   'ingress/orders.c',

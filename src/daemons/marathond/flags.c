@@ -97,6 +97,10 @@ static const struct flag rows[] = {
         "Not in Marathon. Whose behavior holds where two releases of Meseta differ: '0.4.0' or "
         "'0.5.0'. By default 0.4.0 for a state that came straight from that release or an earlier "
         "one, and otherwise 0.5.0. See docs/admin/upgrading.md."),
+    ROW(owned_domains, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. In a secure cluster, keeps the names below a host name for its owner, "
+        "and the DNS names of the group /NAME for the owner of that group. `mesos cluster init` "
+        "sets it."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),

@@ -82,6 +82,7 @@ struct marathon_flags {
     bool members_queue_only;
     bool personal_groups;
     char *compatibility_level;
+    bool owned_domains;
     char *default_runtime;
     char *run_order;
     int64_t run_history_age;

@@ -116,6 +116,64 @@ static void test_a_name_goes_with_its_www(void **state)
     close_cluster(&w);
 }
 
+static void claim(struct world *w, const char *login, const char *host, int status,
+                  const char *words)
+{
+    put(w, login, FORMAT(w, "%s/%s", login, host), FORMAT(w, "'ingress':[{'host':'%s'}]", host),
+        status, words);
+}
+
+static void test_a_domain_has_one_owner(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    claim(&w, "bob", "old.shop.test", 201, "");
+    w.core->options.has_owned_domains = true;
+    claim(&w, "bob", "a.api.shop.test", 409, "mesos ingress give a.api.shop.test");
+    claim(&w, "bob", "www.shop.test", 409, "'shop.test', which belongs to 'ann'");
+    claim(&w, "ann", "api.shop.test", 201, "");
+    // The nearest name decides.
+    claim(&w, "bob", "www.old.shop.test", 201, "");
+    claim(&w, "ann", "api.old.shop.test", 409, "'old.shop.test', which belongs to 'bob'");
+    as(&w, "zoe", "PUT", "/v2/ingress/wiki.shop.test/owner/bob", "", 204, "");
+    claim(&w, "bob", "wiki.shop.test", 201, "");
+    // Nobody takes the domain of another owner's name, and a top-level domain has no owner.
+    claim(&w, "ann", "x.y.a.test", 201, "");
+    claim(&w, "bob", "a.test", 409, "'x.y.a.test', which belongs to 'ann'");
+    claim(&w, "bob", "z.a.test", 201, "");
+    claim(&w, "bob", "test", 201, "");
+    claim(&w, "ann", "b.test", 201, "");
+    put(&w, "zoe", "z", "'labels':{'MESOS_PACKAGE_DASHBOARD':'dash.b.test'}", 201, "");
+    claim(&w, "ann", "a.dash.b.test", 409, "(dashboard)");
+    close_cluster(&w);
+}
+
+static void test_a_projects_people_share_its_domain(void **state)
+{
+    struct world w;
+    struct roster *parsed;
+    open_cluster(&w, state);
+    w.core->options.has_owned_domains = true;
+    const char *text =
+        requote(&w, "{'version':999,'authorities':['x'],'masters':[{'name':'m','key':'k','address':"
+                    "'m:1'}],'accounts':[{'name':'ann','role':'member'},{'name':'bob','role':"
+                    "'member'},{'name':'zoe','role':'admin'}],'projects':[{'name':'team',"
+                    "'accounts':['bob']}]}");
+    assert_int_equal(roster_parse(text, strlen(text), &parsed, NULL), 0);
+    roster_replace(roster, parsed);
+    as(&w, "zoe", "PUT", "/v2/ingress/team.test/owner/project:team", "", 204, "");
+    claim(&w, "ann", "ann.team.test", 409, "project:team");
+    claim(&w, "bob", "bob.team.test", 201, "");
+    // The domain lasts while a name below it is in use.
+    w.now.wall += 40 * NS_PER_S * DAY_S;
+    claim(&w, "ann", "ann.team.test", 409, "project:team");
+    as(&w, "bob", "DELETE", "/v2/apps/bob/bob.team.test", "", 200, "");
+    world_turn(&w, 5);
+    w.now.wall += 31 * NS_PER_S * DAY_S;
+    claim(&w, "ann", "team.test", 201, "");
+    close_cluster(&w);
+}
+
 static void test_an_admin_gives_a_used_name_to_another_owner(void **state)
 {
     struct world w;
@@ -227,6 +285,8 @@ int main(void)
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_a_host_name_has_one_owner),
         cmocka_unit_test(test_a_name_goes_with_its_www),
+        cmocka_unit_test(test_a_domain_has_one_owner),
+        cmocka_unit_test(test_a_projects_people_share_its_domain),
         cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),
         cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),
         cmocka_unit_test(test_one_balancer_orders_with_backoff),

@@ -2,12 +2,15 @@
 //
 // Ids are first come, first served. A member takes a new id only if nothing of another user is in
 // its top-level group, or has its name in the DNS. A top-level group with an owner's namespace as
-// its name is kept for that owner (model/project.h).
+// its name is kept for that owner (model/project.h), and with --owned_domains so are the names that
+// ids of that group can have in the DNS.
 
 #include "marathon/apps/rest_rights.h"
 
+#include "auth/roster.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/names/names.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/scheduler/member.h"
@@ -73,6 +76,30 @@ bool rights_check_group(struct rest_call *c, const char *id)
     return true;
 }
 
+// Checks the ends of the id's name in the DNS that have more than `kept_size` bytes. /shop/web has
+// the name "web-shop", so a name that ends in "-shop" is in the group /shop. The longest end that
+// is a namespace decides.
+static bool check_dns_group(struct rest_call *c, const char *id, const char *owner,
+                            size_t kept_size)
+{
+    const struct marathon *m = c->marathon;
+    if (!m->options.has_owned_domains)
+        return true;
+    for (const char *end = names_key(c->arena, id); strlen(end) > kept_size;) {
+        const char *holder = roster_find_namespace_owner(m->options.roster, end);
+        if (text_is_equal(holder, owner))
+            return true;
+        if (owner_is_project(holder) || (holder != NULL && m->options.has_personal_groups))
+            return asker_refuse(c,
+                                "use the id '%s', since its name in the DNS ends in '%s', like "
+                                "those that are kept for '%s'. Choose another id, as below /%s",
+                                id, end, holder, owner_namespace(c->arena, owner));
+        end += strcspn(end, "-");
+        end += *end == '-';
+    }
+    return true;
+}
+
 // A member may act for several owners, and one owner's app would close the group to the other.
 static bool check_top(struct rest_call *c, const char *id, const char *owner)
 {
@@ -89,7 +116,8 @@ static bool check_top(struct rest_call *c, const char *id, const char *owner)
             return refuse_other_owner(c, entry->key, app_user(entry->value), owner);
         is_in_use = true;
     }
-    return is_in_use || asker_check_namespace(c, owner, top + 1, id);
+    return is_in_use ||
+           (asker_check_namespace(c, owner, top + 1, id) && check_dns_group(c, top, owner, 0));
 }
 
 // What a request has learnt about ids, so that many new apps cost one pass over the others.
@@ -180,6 +208,11 @@ static bool check_new_id(struct rest_call *c, struct taken *taken, const struct 
     const char *id = change->id;
     if (map_put(&taken->tops, id_top(c->arena, id), taken) == NULL &&
         !check_top(c, id, taken->owner))
+        return false;
+    // A namespace with a hyphen reaches beyond the top-level group, unless that is the owner's own.
+    const char *top = id_top(c->arena, id) + 1;
+    if (asker_is_member(c) && strcmp(top, owner_namespace(c->arena, taken->owner)) != 0 &&
+        !check_dns_group(c, id, taken->owner, strlen(top)))
         return false;
     if (!check_lost_neighbours(c, taken, id))
         return false;
@@ -381,6 +414,17 @@ static bool check_change(struct rest_call *c, struct taken *taken, const struct 
     return true;
 }
 
+static bool check_domains(struct rest_call *c, const struct change *changes, size_t count)
+{
+    struct map index = MAP_INIT;
+    bool is_good = true;
+    for (size_t i = 0; i < count && is_good; i++)
+        is_good = changes[i].definition == NULL ||
+                  ingress_check_domains(c, changes[i].definition, &index);
+    map_free(&index);
+    return is_good;
+}
+
 bool rights_check_changes(struct rest_call *c, const struct change *changes, size_t count)
 {
     struct taken taken = {0};
@@ -389,14 +433,14 @@ bool rights_check_changes(struct rest_call *c, const struct change *changes, siz
         for (size_t i = 0; i < count && is_good; i++)
             is_good = changes[i].definition == NULL ||
                       asker_check_project(c, definition_user(changes[i].definition));
-        return is_good;
+        return is_good && check_domains(c, changes, count);
     }
     for (size_t i = 0; i < count && is_good; i++)
         is_good = check_change(c, &taken, &changes[i]);
     map_free(&taken.names);
     map_free(&taken.tops);
     map_free(&taken.lost);
-    return is_good && rights_check_handovers(c, changes, count);
+    return is_good && rights_check_handovers(c, changes, count) && check_domains(c, changes, count);
 }
 
 // ---- deployments ----

@@ -73,22 +73,6 @@ static bool check_count(struct review *r, const char *id, const struct claim *cl
     return count <= HOSTS_PER_OWNER_MAX;
 }
 
-// Visitors take NAME and www.NAME for one site, and browsers may share its cookies between them.
-static bool check_www(struct review *r, const char *id, const struct claim *claim)
-{
-    const char *twin = text_starts_with(claim->host, "www.")
-                           ? claim->host + strlen("www.")
-                           : arena_printf(r->arena, "www.%s", claim->host);
-    const struct host *host = map_get(&r->marathon->ingress->hosts, twin);
-    if (host == NULL || host_has_lapsed(r->marathon, host) || host_admits(host, claim))
-        return true;
-    marathon_answer_error(r->answer, 409,
-                          "%s: the host name '%s' goes with '%s', which belongs to '%s'. Choose "
-                          "another name, or ask an admin for: mesos ingress give %s",
-                          id, claim->host, twin, host->owner, claim->host);
-    return false;
-}
-
 static bool check_rivals(struct review *r, const char *id, const struct claim *claim)
 {
     for (struct granted *one = map_get(&r->granted, claim->host); one != NULL; one = one->next) {
@@ -112,8 +96,7 @@ static bool check_claim(struct review *r, const char *id, const struct claim *cl
 {
     const struct host *host = map_get(&r->marathon->ingress->hosts, claim->host);
     if (host == NULL || host_has_lapsed(r->marathon, host))
-        return (claim->is_label || check_count(r, id, claim)) && check_www(r, id, claim) &&
-               check_rivals(r, id, claim);
+        return (claim->is_label || check_count(r, id, claim)) && check_rivals(r, id, claim);
     if (!host_admits(host, claim))
         return refuse_owner(r, id, host->name, host->owner);
     if (!map_has(&r->granted, host->name))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A host name belongs to the first owner whose app names it, unless an admin gives it to another
-// owner. Its record, with the certificate, outlasts that app by 30 days. A former name of the
-// dashboard stays until an admin frees it, since browsers would send their cookies to its next
-// owner.
+// owner. Its record, with the certificate, outlasts that app and the names that it covers
+// (domains.c) by 30 days. A former name of the dashboard stays until an admin frees it, since
+// browsers would send their cookies to its next owner.
 
 #include <errno.h>
 
@@ -164,6 +164,19 @@ static void grant(struct marathon *m, struct app *app, const struct claim *claim
     }
 }
 
+static void mark_domains_in_use(struct marathon *m)
+{
+    MAP_FOREACH (&m->ingress->hosts, entry) {
+        const struct host *host = entry->value;
+        const char *name = host->name;
+        while (host->apps.count > 0 && (name = domain_above(m, name)) != NULL) {
+            struct host *domain = map_get(&m->ingress->hosts, name);
+            if (domain != NULL)
+                domain->covers_used_name = true;
+        }
+    }
+}
+
 void ingress_follow_apps(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -171,6 +184,7 @@ void ingress_follow_apps(struct marathon *m)
     MAP_FOREACH (&m->ingress->hosts, entry) {
         struct host *host = entry->value;
         map_clear(&host->apps);
+        host->covers_used_name = false;
         if (host_has_lapsed(m, host))
             host_remove(m, host);
     }
@@ -184,9 +198,11 @@ void ingress_follow_apps(struct marathon *m)
         for (struct claim *one = claims_read(m, definition, arena); one != NULL; one = one->next)
             grant(m, app, one);
     }
+    if (m->options.has_owned_domains)
+        mark_domains_in_use(m);
     MAP_FOREACH (&m->ingress->hosts, entry) {
         struct host *host = entry->value;
-        bool is_unused = host->apps.count == 0;
+        bool is_unused = host->apps.count == 0 && !host->covers_used_name;
         if (is_unused == (host->unused_since != 0))
             continue;
         host->unused_since = is_unused ? marathon_now_ms(m) : 0;

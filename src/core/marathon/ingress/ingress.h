@@ -17,6 +17,10 @@ void ingress_free(struct marathon *m);
 // Returns false after it has answered 409.
 bool ingress_check_claims(struct marathon *m, const struct map *next,
                           struct marathon_answer *answer);
+// Refuses a new host name in another owner's domain, or above another owner's name. The calls for
+// one request share `index`, which begins empty; the caller frees it. Returns false after it has
+// answered 409.
+bool ingress_check_domains(struct rest_call *c, const Marathon__App *definition, struct map *index);
 // Returns whether the definition, which may be NULL, names a host or is that of the ingress.
 bool ingress_is_concerned(const struct marathon *m, const Marathon__App *definition);
 // Call after apps were loaded, and after such a definition has come or gone.

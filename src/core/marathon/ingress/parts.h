@@ -27,6 +27,7 @@ struct host {
     int64_t failure_count, retry_at;
     // Not stored.
     struct map apps;                    // id -> struct app: those that name it, and may
+    bool covers_used_name;              // with --owned_domains: an app names a host below it
     int64_t forced_count, forced_since; // limit a member's renewals
 };
 
@@ -73,6 +74,11 @@ struct host_route {
     struct host_route *next;
 };
 struct host_route *host_list_routes(const struct host *host, struct arena *arena);
+
+// ---- domains.c ----
+// Returns the end of `name` that is the next domain to cover it, or NULL.
+const char *domain_above(const struct marathon *m, const char *name);
+void domains_warn_of_others(struct rest_call *c, const char *name, const char *owner); // below it
 
 // ---- balancers.c ----
 struct balancer *balancers_take_report(struct marathon *m, const char *task_id, const char *node,

@@ -84,6 +84,7 @@ static void give_name(struct rest_call *c, const char *name, const char *owner)
                               owner);
     } else if (asker_check_project(c, owner)) {
         host_give(c->marathon, name, owner);
+        domains_warn_of_others(c, name, owner);
         c->answer->status = 204;
     }
 }

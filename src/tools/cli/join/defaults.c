@@ -62,6 +62,10 @@ const struct cluster_default cluster_defaults[] = {
          "Changes only a cluster that came straight from 0.4.0 or earlier. Users' limits then "
          "count their apps, cron jobs and frameworks, which may have to wait. Slurm's commands "
          "show nodes by name. docs/admin/upgrading.md lists the rest."},
+    {"marathon", "owned_domains", "true",
+     .effect = "A member can no longer take a host name below or above another owner's name, or an "
+               "id such as /web-shop, if shop is a project or another user. She keeps the names "
+               "and groups that she has."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",

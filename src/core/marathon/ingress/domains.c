@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The record of a host name also covers the names below it, down to the next record. A new name
+// needs the consent of the nearest record above it, and of all records below it: browsers send a
+// domain's cookies to all its names.
+
+#include "base/text.h"
+#include "marathon/ingress/parts.h"
+#include "marathon/state/asker.h"
+
+// A top-level domain covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
+// 0.5.0.
+const char *domain_above(const struct marathon *m, const char *name)
+{
+    const char *dot = strchr(name, '.');
+    if (dot == NULL)
+        return NULL;
+    bool is_covered = m->options.has_owned_domains ? strchr(dot + 1, '.') != NULL
+                                                   : text_starts_with(name, "www.");
+    return is_covered ? dot + 1 : NULL;
+}
+
+struct below {
+    const struct host *host;
+    struct below *next;
+};
+
+// Fills `index`: a domain -> struct below, the records that it covers or would cover.
+static void index_hosts(struct rest_call *c, struct map *index)
+{
+    map_put(index, "", c); // no name: it marks the index as filled
+    MAP_FOREACH (&c->marathon->ingress->hosts, entry) {
+        const char *name = entry->key;
+        if (host_has_lapsed(c->marathon, entry->value))
+            continue;
+        while ((name = domain_above(c->marathon, name)) != NULL) {
+            struct below *one = arena_zalloc(c->arena, sizeof(*one));
+            *one = (struct below){entry->value, map_put(index, name, one)};
+        }
+    }
+}
+
+static const struct host *find_record(const struct marathon *m, const char *name)
+{
+    const struct host *host = map_get(&m->ingress->hosts, name);
+    return host != NULL && !host_has_lapsed(m, host) ? host : NULL;
+}
+
+// Whoever acts for a domain's owner may use it for her other owners too.
+static bool consents(const struct rest_call *c, const struct host *host, const struct claim *claim)
+{
+    if (!c->marathon->options.has_owned_domains)
+        return host_admits(host, claim);
+    return !asker_is_member(c) || asker_owns(c, host->owner);
+}
+
+static bool refuse(struct rest_call *c, const char *id, const struct claim *claim,
+                   const char *relation, const struct host *other)
+{
+    marathon_answer_error(c->answer, 409,
+                          "%s: the host name '%s' is %s '%s', which belongs to '%s'. Choose "
+                          "another name, or ask an admin for: mesos ingress give %s",
+                          id, claim->host, relation, other->name, other->owner, claim->host);
+    return false;
+}
+
+static bool check_new_name(struct rest_call *c, const char *id, const struct claim *claim,
+                           struct map *index)
+{
+    const struct host *above = NULL;
+    const char *name = claim->host;
+    while (above == NULL && (name = domain_above(c->marathon, name)) != NULL)
+        above = find_record(c->marathon, name);
+    if (above != NULL && !consents(c, above, claim))
+        return refuse(c, id, claim, "below", above);
+    if (index->count == 0)
+        index_hosts(c, index);
+    for (const struct below *one = map_get(index, claim->host); one != NULL; one = one->next)
+        if (!consents(c, one->host, claim))
+            return refuse(c, id, claim, "above", one->host);
+    return true;
+}
+
+bool ingress_check_domains(struct rest_call *c, const Marathon__App *definition, struct map *index)
+{
+    const struct claim *one = claims_read(c->marathon, definition, c->arena);
+    for (; one != NULL; one = one->next)
+        if (find_record(c->marathon, one->host) == NULL &&
+            !check_new_name(c, definition->id, one, index))
+            return false;
+    return true;
+}
+
+void domains_warn_of_others(struct rest_call *c, const char *name, const char *owner)
+{
+    struct map index = MAP_INIT;
+    const struct host *example = NULL;
+    size_t count = 0;
+    index_hosts(c, &index);
+    for (const struct below *one = map_get(&index, name); one != NULL; one = one->next) {
+        if (strcmp(one->host->owner, owner) == 0)
+            continue;
+        example = one->host;
+        count++;
+    }
+    map_free(&index);
+    if (example != NULL)
+        rest_warn(c,
+                  "Other owners keep %zu of the names below %s, such as %s of '%s'. `mesos ingress "
+                  "list` shows them",
+                  count, name, example->name, example->owner);
+}
