@@ -154,7 +154,8 @@ static int transfer(const struct job *job, struct item *item, size_t index, stru
         code = copy_local(path, &target, err);
     } else if (code == URI_NOT_LOCAL && uri_is_net(uri)) {
         say('I', "Downloading resource from '%s'", item->shown);
-        code = fetch_download(uri, job->stall_timeout_s, choose_target, &target, err);
+        code = fetch_download(uri, job->stall_timeout_s, (item->options & ORDER_URI_REMOTE) != 0,
+                              choose_target, &target, err);
     } else if (code == URI_NOT_LOCAL) {
         code = error_set(err, -EPROTONOSUPPORT,
                          "Unsupported kind of URI: file, http, https, ftp and ftps are known");

@@ -543,3 +543,20 @@ def test_a_new_agent_empties_the_cache(box, server):
     (box.path / "cache" / "somebody's own").write_text("stays")
     box.run(("two", [{"value": server.put("/b.txt", b"b"), "cache": True}]))  # this waits until a thread has emptied it
     assert sorted(file.read_text() for file in (box.path / "cache").rglob("*") if file.is_file()) == ["b", "stays"]
+
+
+def test_without_node_access_no_name_or_redirect_leads_to_localhost(box, server):
+    named = server.put("/a", b"private")
+    numbered = named.replace("localhost", "2130706433")  # 127.0.0.1, as any name may resolve
+    proxy = {"http_proxy": server.url, "no_proxy": "", "NO_PROXY": ""}
+    server.put("http://mirror.test/b", b"public")
+
+    def fetch(name, url, *options, environment=None):
+        return box.run((name, [{"value": url}]), options=options, environment=environment or {"no_proxy": "*"})[name].get("status")
+
+    assert fetch("refused", numbered, "node=no") is None
+    assert "mesos project allow" in box.read("refused", "stderr")
+    assert server.requests == []
+    assert fetch("allowed", numbered) == 0
+    assert fetch("stored", named, "node=no") == 0  # the masters judge such a URL
+    assert fetch("proxied", "http://mirror.test/b", "node=no", environment=proxy) == 0

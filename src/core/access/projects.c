@@ -4,6 +4,7 @@
 // So a deleted project keeps its record, and the name is reused only on request.
 
 #include "access/internal.h"
+#include "auth/guest.h"
 #include "model/project.h"
 
 enum { PROJECTS_MAX = 2000, ACCOUNTS_OF_PROJECT_MAX = 1000, MEMBERSHIPS_MAX = 50000 };
@@ -37,10 +38,12 @@ static struct map copy_accounts(const Meseta__Roster__Roster__Project *project)
     return accounts;
 }
 
-static void store_project(struct access *a, const char *name, const struct map *accounts)
+static void store_project(struct access *a, const char *name, const struct map *accounts,
+                          bool node_access)
 {
     Meseta__Roster__Roster__Project project = MESETA__ROSTER__ROSTER__PROJECT__INIT;
     project.name = (char *)name;
+    project.has_node_access = project.node_access = node_access;
     project.accounts = arena_calloc(a->scratch, accounts->count + 1, sizeof(char *));
     MAP_FOREACH (accounts, entry)
         project.accounts[project.n_accounts++] = entry->key;
@@ -53,7 +56,7 @@ void access_leave_projects(struct access *a, const char *account)
         const Meseta__Roster__Roster__Project *project = entry->value;
         struct map accounts = copy_accounts(project);
         if (map_remove(&accounts, account) != NULL)
-            store_project(a, project->name, &accounts);
+            store_project(a, project->name, &accounts, project->node_access);
         map_free(&accounts);
     }
 }
@@ -141,17 +144,37 @@ static int edit_accounts(const struct access *a, const Meseta__Access__ProjectCh
     return check_size(a, change->name, accounts->count, err);
 }
 
+// A guest's own work is that of the project "@NAME", which has no record but her account.
+static int change_guest(struct access *a, const Meseta__Access__ProjectChange *change,
+                        struct error *err)
+{
+    const char *name = change->name + 1;
+    const Meseta__Roster__Roster__Account *former = access_get(a, ACCESS_ACCOUNTS, name);
+    if (former == NULL || !user_is_guest(former->user))
+        return error_set(err, -ENOENT, "'%.80s' is no guest: see `mesos user list`", name);
+    Meseta__Roster__Roster__Account account = *former;
+    account.has_node_access = account.node_access = change->node_access;
+    access_put(a, ACCESS_ACCOUNTS, name, &account.base);
+    return 0;
+}
+
 int access_change_project(struct access *a, const Meseta__Access__ProjectChange *change,
                           struct error *err)
 {
+    if (change->name[0] == '@' && change->has_node_access && !change->create &&
+        change->n_add + change->n_remove == 0)
+        return change_guest(a, change, err);
     int r = change->create ? check_creation(a, change, err)
                            : access_check_project(a, change->name, err);
     if (r < 0)
         return r;
-    struct map accounts = copy_accounts(access_get(a, ACCESS_PROJECTS, change->name));
+    const Meseta__Roster__Roster__Project *former = access_get(a, ACCESS_PROJECTS, change->name);
+    bool node_access =
+        change->has_node_access ? change->node_access : former != NULL && former->node_access;
+    struct map accounts = copy_accounts(former);
     r = edit_accounts(a, change, &accounts, err);
     if (r == 0)
-        store_project(a, change->name, &accounts);
+        store_project(a, change->name, &accounts, node_access);
     map_free(&accounts);
     for (size_t i = 0; r == 0 && i < change->n_remove; i++)
         if (is_own_login(access_get(a, ACCESS_ACCOUNTS, change->remove[i]), change->name))

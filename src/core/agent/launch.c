@@ -139,6 +139,8 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->has_own_output = executor->is_generated && task_has_own_output(executor->info->command);
     spec->is_among_strangers = acls_has_roster(executor->framework->agent->options.acls);
     spec->is_of_member = agent_is_members_user(executor->framework->agent, executor->user);
+    spec->lacks_node_access = !roster_allows_node_access(
+        acls_roster(executor->framework->agent->options.acls), executor->user);
     spec->is_docker = agent_executor_is_docker(executor);
     return spec;
 }

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "agent/internal.h"
+#include "auth/acls.h"
 #include "auth/privileges.h"
 #include "base/text.h"
+#include "model/node_access.h"
 #include "wire/wire.h"
 
 // Whether `asked` is `given`, but for variables such as MESOS_CONTAINER_IP at its end.
@@ -76,13 +78,25 @@ static const char *find_in_command(const Mesos__V1__CommandInfo *command, const 
                        : privileges_find_in_command(command, user);
 }
 
+// A container with an image of its own could mount paths, and would share the executor's network.
+static const char *find_node_access(const Mesos__V1__CommandInfo *command,
+                                    const Mesos__V1__ContainerInfo *container)
+{
+    if (container != NULL && container->mesos != NULL && container->mesos->image != NULL)
+        return "a nested container with an image, for an owner without a Unix account";
+    return node_access_in_command(command);
+}
+
 static const char *find_privilege(const struct agent_executor *executor, const char *user,
                                   bool is_in_other, const Mesos__V1__CommandInfo *command,
                                   const Mesos__V1__ContainerInfo *container)
 {
     if (agent_executor_is_docker(executor))
         return "a session in a container of the type DOCKER, whose engine runs as root";
+    const struct roster *roster = acls_roster(executor->framework->agent->options.acls);
     const char *found = find_in_command(command, user, is_in_other);
+    if (found == NULL && !roster_allows_node_access(roster, user))
+        found = find_node_access(command, container);
     return found != NULL ? found : privileges_find_in_container(container);
 }
 
@@ -104,7 +118,7 @@ const char *agent_executor_find_privilege(const struct agent_executor *executor,
     const char *found = find_privilege(executor, user, is_in_other, command, container);
     if (found == NULL || agent_executor_is_docker(executor))
         return found;
-    bool is_own_command = find_in_command(command, user, is_in_other) == NULL;
+    bool is_own_command = find_privilege(executor, user, is_in_other, command, NULL) == NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
         if (!is_own_command && (command == NULL || !has_command(task->info, command, arena)))

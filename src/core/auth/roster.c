@@ -162,6 +162,17 @@ bool roster_is_members_owner(const struct roster *roster, const char *owner)
     return owner_is_project(owner) || roster_find_member_by_user(roster, owner) != NULL;
 }
 
+bool roster_allows_node_access(const struct roster *roster, const char *owner)
+{
+    if (!owner_is_project(owner))
+        return true;
+    const Meseta__Roster__Roster__Project *project = roster_find_project(roster, owner);
+    if (project != NULL)
+        return project->node_access;
+    const Meseta__Roster__Roster__Account *guest = roster_find_member_by_user(roster, owner);
+    return guest != NULL && guest->node_access;
+}
+
 const char *roster_find_namespace_owner(const struct roster *roster, const char *name)
 {
     return roster != NULL ? map_get(&roster->namespaces, name) : NULL;

@@ -9,6 +9,8 @@
 #include "base/codes.h"
 #include "base/text.h"
 #include "master/internal.h"
+#include "model/node_access.h"
+#include "model/upload.h"
 
 enum { MEMBER_FRAMEWORKS_MAX = 100 };
 
@@ -121,6 +123,13 @@ size_t master_find_refused_roles(struct master *m, const Mesos__V1__FrameworkInf
     return refused;
 }
 
+// The agent would connect to the hosts that such an order names.
+static bool has_upload_order(const Mesos__V1__TaskInfo *task)
+{
+    size_t size = strlen(UPLOAD_ORDER_MARK);
+    return task->data.len >= size && memcmp(task->data.data, UPLOAD_ORDER_MARK, size) == 0;
+}
+
 // What a member's task asks for beyond her rights, or NULL.
 static const char *find_privilege(const struct framework *f, const Mesos__V1__TaskInfo *task,
                                   const Mesos__V1__ExecutorInfo *executor)
@@ -131,7 +140,11 @@ static const char *find_privilege(const struct framework *f, const Mesos__V1__Ta
     // She may have subscribed as an admin. Executors that name no user run as the framework's.
     if (strcmp(f->info->user, user) != 0)
         return "another user's account";
+    if (has_upload_order(task))
+        return "an upload (use `mesos job submit --copy`)";
     const char *found = privileges_find_in_task(task, user);
+    if (found == NULL && !roster_allows_node_access(acls_roster(f->master->options.acls), user))
+        found = node_access_in_task(task, executor);
     if (found == NULL)
         found = privileges_find_in_limits(task);
     return found != NULL ? found : privileges_find_in_executor(executor, user);

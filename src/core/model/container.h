@@ -98,6 +98,9 @@ struct container_spec {
     bool is_among_strangers;
     bool is_of_member; // a member commands its user, who must then not have the cluster's keys
     bool is_held;      // the launch waits for containerizer_begin()
+    // Its owner has no node access (node_access.h), so no name or redirect leads a download to the
+    // node's localhost.
+    bool lacks_node_access;
 };
 struct container_spec *container_spec_new(const char *id);
 struct container_spec *container_spec_free(struct container_spec *spec); // NULL is fine

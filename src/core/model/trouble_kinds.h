@@ -482,6 +482,12 @@
       "`mesos app restart` replaces the instances, and spreads them. If they belong on one node, " \
       "give the app the constraint hostname CLUSTER.",                                             \
       "mesos app info {0}")                                                                        \
+    K(NODE_ACCESS, "node_access", WARNING, "app",                                                  \
+      "The {1} {0} uses {2}, which no admin has allowed to {3}. It keeps running, but its owner "  \
+      "cannot change it without giving that up.",                                                  \
+      "Deploy it without that, or delete it. If you trust the owner like a user with ssh, give "   \
+      "its name to `mesos project allow`.",                                                        \
+      "")                                                                                          \
     K(APP_STARTING, "app_starting", NOTE, "app",                                                   \
       "{0} has {1} of {2} instances ready, and is starting the others.",                           \
       "No action is needed while it makes progress.",                                              \

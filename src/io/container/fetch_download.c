@@ -2,9 +2,12 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "container/fetch_steps.h"
@@ -20,6 +23,7 @@ struct transfer {
     void *ctx;
     int fd;   // -1 until the body begins
     int code; // our own reason for aborting, or 0
+    bool was_kept_from_localhost;
     struct error *err;
 };
 
@@ -47,6 +51,51 @@ static size_t on_body(char *data, size_t item_size, size_t count, void *user)
         return 0;
     transfer->code = fetch_write(transfer->fd, data, size, transfer->err);
     return transfer->code < 0 ? 0 : size;
+}
+
+// Returns the port if the address leads to this machine's localhost, else 0. Debian gives 127.0.1.1
+// to the machine's own name, and that address reaches no server on 127.0.0.1.
+static unsigned find_local_port(const struct sockaddr *address)
+{
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+    if (address->sa_family == AF_INET6) {
+        memcpy(&v6, address, sizeof(v6));
+        if (IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr) || IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr))
+            return ntohs(v6.sin6_port);
+        if (!IN6_IS_ADDR_V4MAPPED(&v6.sin6_addr))
+            return 0;
+        v4.sin_port = v6.sin6_port;
+        memcpy(&v4.sin_addr, &v6.sin6_addr.s6_addr[12], sizeof(v4.sin_addr));
+    } else {
+        memcpy(&v4, address, sizeof(v4));
+    }
+    uint32_t ip = ntohl(v4.sin_addr.s_addr);
+    bool is_local = ip == INADDR_ANY || (ip >> 24 == IN_LOOPBACKNET && ip != 0x7f000101);
+    return is_local ? ntohs(v4.sin_port) : 0;
+}
+
+// Whether a variable such as http_proxy names this port.
+static bool is_proxy_port(unsigned port)
+{
+    for (char **one = environ; *one != NULL; one++) {
+        const char *colon = strrchr(*one, ':');
+        if (strcasestr(*one, "_proxy=") != NULL && strcasestr(*one, "no_proxy=") == NULL &&
+            colon != NULL && strtoul(colon + 1, NULL, 10) == port)
+            return true;
+    }
+    return false;
+}
+
+// libcurl calls this with the resolved address of each connection, also after a redirect.
+static curl_socket_t open_remote_socket(void *user, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    (void)purpose;
+    unsigned port = find_local_port(&to->addr);
+    if (port == 0 || is_proxy_port(port))
+        return socket(to->family, to->socktype, to->protocol);
+    ((struct transfer *)user)->was_kept_from_localhost = true;
+    return CURL_SOCKET_BAD;
 }
 
 void fetch_use_certificates(void *curl)
@@ -97,6 +146,10 @@ static int check_result(struct transfer *transfer, const char *uri, CURLcode res
 {
     if (transfer->code < 0)
         return error_wrap(transfer->err, transfer->code, "Error downloading resource");
+    if (result != CURLE_OK && transfer->was_kept_from_localhost)
+        return error_set(transfer->err, -EACCES,
+                         "The URL leads to the node's localhost. An admin allows that with `mesos "
+                         "project allow`");
     if (result != CURLE_OK) {
         return error_set(transfer->err, -EIO, "Error downloading resource: %s",
                          text[0] == '\0' ? curl_easy_strerror(result) : text);
@@ -114,8 +167,8 @@ static int check_result(struct transfer *transfer, const char *uri, CURLcode res
     return transfer->fd >= 0 ? 0 : open_target(transfer); // the body may be empty
 }
 
-int fetch_download(const char *uri, int64_t stall_timeout_s, fetch_target_fn *target, void *ctx,
-                   struct error *err)
+int fetch_download(const char *uri, int64_t stall_timeout_s, bool is_remote,
+                   fetch_target_fn *target, void *ctx, struct error *err)
 {
     struct error own = {0};
     CURL *curl = curl_easy_init();
@@ -132,6 +185,10 @@ int fetch_download(const char *uri, int64_t stall_timeout_s, fetch_target_fn *ta
     set_options(curl, uri, stall_timeout_s, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
+    if (is_remote) {
+        curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_remote_socket);
+        curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &transfer);
+    }
     CURLcode result = use_pin(curl, uri);
     if (result == CURLE_OK)
         result = curl_easy_perform(curl);

@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -30,9 +31,9 @@ int fetch_make_executable(int sandbox_fd, const char *path, struct error *err);
 typedef int fetch_target_fn(void *ctx, int64_t size, int *ret_fd, struct error *err);
 
 // Downloads by http, https, ftp or ftps, and follows redirects. Fails on an error response, or when
-// no data arrives for `stall_timeout_s`.
-int fetch_download(const char *uri, int64_t stall_timeout_s, fetch_target_fn *target, void *ctx,
-                   struct error *err);
+// no data arrives for `stall_timeout_s`. With `is_remote`, it reaches localhost only for a proxy.
+int fetch_download(const char *uri, int64_t stall_timeout_s, bool is_remote,
+                   fetch_target_fn *target, void *ctx, struct error *err);
 
 // Makes the CURL handle trust CURL_CA_BUNDLE, SSL_CERT_FILE and SSL_CERT_DIR. The curl tool reads
 // these variables, but libcurl does not.

@@ -25,6 +25,7 @@
 #include "container/process.h"
 #include "container/uri.h"
 #include "env/program.h"
+#include "model/node_access.h"
 
 #define FETCH_MAGIC UINT32_C(0x46455443)
 
@@ -300,11 +301,13 @@ static void put_order(const struct fetch *fetch, struct buf *order)
         const Mesos__V1__CommandInfo__URI *uri = fetch->spec->command->uris[i];
         const struct fetch_item *item = &fetch->items[i];
         bool cached = item->entry != NULL && !item->entry->is_pending;
+        // The masters have judged a URI that asks for node access by its text.
+        bool is_remote = fetch->spec->lacks_node_access && node_access_in_uri(uri->value) == NULL;
         order_put_text(order, ORDER_URI, uri->value);
         order_put_number(order, ORDER_URI_OPTIONS,
                          (uri->has_executable && uri->executable ? ORDER_URI_EXECUTABLE : 0) |
                              (uri->extract ? ORDER_URI_EXTRACT : 0) |
-                             (cached ? ORDER_URI_CACHED : 0));
+                             (cached ? ORDER_URI_CACHED : 0) | (is_remote ? ORDER_URI_REMOTE : 0));
         if (uri->output_file != NULL)
             order_put_text(order, ORDER_URI_OUTPUT, uri->output_file);
         if (item->entry != NULL)

@@ -174,6 +174,7 @@ enum order_uri_option {
     ORDER_URI_EXECUTABLE = 1,
     ORDER_URI_EXTRACT = 2,
     ORDER_URI_CACHED = 4, // the cache file is there and complete: take it
+    ORDER_URI_REMOTE = 8, // the download may not connect to this machine's localhost
 };
 
 // In a container's place: a line for each of its images, with the bytes that were copied there.

@@ -45,9 +45,10 @@ def test_a_team_shares_its_work(secure, cluster):
     for words, text in ("Shop", "lowercase"), ("ann", "another name"), ("shop ann eve", "no account"), ("shop vic", "viewer"):
         assert text in refusal(secure, "admin", "project create " + words)
     mesos("admin", "project create shop ann")
+    mesos("admin", "project allow shop")  # the agent has no bridge
     token = mesos("admin", "logins add ci --project=shop -q").strip()
     ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}}
-    assert mesos("bob", "project list").split()[-3:] == ["shop", "ann", "ci"]
+    assert mesos("bob", "project list").splitlines()[1].split() == ["shop", "ann", "ci"]
 
     # A volume takes data before the node has had a task of the project.
     (home / "in.tar").write_bytes(make_tar(("seed", {})))
@@ -111,3 +112,40 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("admin", "project create shop --reuse")
     refusal(secure, "eve", "app list", **ci)
     assert "no volume" in refusal(secure, "bob", "volume info shop.data")
+
+
+def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):
+    app = {"id": "/shop/web", "instances": 0,
+           "container": {"docker": {"image": "plain"}, "volumes": [{"hostPath": "/srv", "containerPath": "/srv", "mode": "RO"}]}}
+
+    def problems():
+        return [one["text"] for one in json.loads(secure.run("admin", "mesos", "status", "-o", "json").stdout)["troubles"]
+                if one["kind"] == "node_access"]
+
+    secure.start(agents=0, services=True)
+    secure.mesos("admin", "project", "create", "shop")
+    token = secure.mesos("admin", "logins", "add", "ci", "--project=shop", "-q").strip()
+    ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}, "stdin": json.dumps(app)}
+    assert "mesos project allow shop" in refusal(secure, "eve", "app deploy -", **ci)
+    assert "may not" in refusal(secure, "eve", "project allow shop", **ci)
+    secure.mesos("admin", "project", "allow", "shop")
+    secure.mesos("eve", "app", "deploy", "-", **ci)
+    assert json.loads(secure.mesos("bob", "project", "list", "-o", "json"))[0]["node_access"]
+    secure.mesos("admin", "project", "deny", "shop")
+    wait_for(problems, 30, "the app in the status")
+    assert "The app /shop/web uses a path of the node" in problems()[0]
+
+    assert "no guest" in refusal(secure, "admin", "project allow @ann")
+    secure.mesos("admin", "user", "invite", "carla", "--url=https://dashboard.test")
+    secure.mesos("admin", "project", "allow", "@carla")
+    assert "@carla" in secure.run("admin", "mesos", "project", "list").stderr
+
+
+def test_a_new_project_names_what_is_in_its_way(secure):
+    secure.start(agents=0, services=True, service_flags={"owned_domains": "true"})
+    for app_id in "/later/x", "/web-later", "/translater":
+        secure.mesos("bob", "app", "deploy", "-", stdin=json.dumps({"id": app_id, "cmd": "true", "instances": 0}))
+    done = secure.run("admin", "mesos", "project", "create", "later", "ann")
+    assert done.returncode == 0, done.stderr
+    assert sorted(re.findall(r"app (\S+) of bob", done.stderr)) == ["/later/x", "/web-later"]
+    assert "project:later" in refusal(secure, "bob", "app deploy -", stdin=json.dumps({"id": "/db-later", "cmd": "true"}))

@@ -95,6 +95,7 @@ ROWS = [
     ("user invite", "carla --url=https://cluster.example.com", {"name": "carla", "is_guest": True}),
     ("logins add", "ci --role=viewer", {}), ("logins add", "ci --role=member", {}),
     ("project create", "shop", {"done": "created"}), ("project add", "shop ci", {"project": "shop"}), ("project remove", "shop ci", {}),
+    ("project allow", "shop", {"done": "changed"}), ("project deny", "shop", {"done": "changed"}),
     ("project delete", "shop", {"done": "deleted"}), ("logins remove", "ci", {}),
     ("cluster token", "agent", {}),
     ("cluster init", "{other}", {"name": "other", "kind": "master", "done": "founded"}),

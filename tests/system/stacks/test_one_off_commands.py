@@ -125,6 +125,20 @@ def test_a_pipeline_gets_binary_output_unchanged(lab):
     assert done.stdout.split() == [b"%d" % n for n in range(1, 20001)] + [b"\377\0\200"]
 
 
+def test_a_projects_job_gets_the_nodes_network_only_if_an_admin_allows_that(lab):
+    def interfaces():
+        number = json.loads(lab.mesos("ann", "job", "submit", "--project=jobs", "--image=shop", "--cpus=0.1", "--wait", "-o", "json",
+                                      "--", "cat", "/proc/net/dev"))["number"]
+        return lab.mesos("ann", "job", "logs", str(number))
+
+    lab.mesos("admin", "project", "create", "jobs", "ann")
+    lab.wait_for_roster()
+    confined = interfaces()
+    assert "eth0" in confined and "mesos-bridge" not in confined
+    lab.mesos("admin", "project", "allow", "jobs")
+    assert "mesos-bridge" in interfaces()
+
+
 def test_a_signal_cancels_the_job(lab):
     with lab.popen("ann", "mesos", "app", "run", "shop/db", "sh", "-c", "echo up; exec sleep 1000", stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == "up\n"

@@ -136,7 +136,7 @@ def test_arrays_limits_and_other_members(secure):
         scheduler.subscribe()
         try:
             scheduler.launch(scheduler.take_offer(timeout=60), [task])
-            assert "Only an admin's framework" in scheduler.wait_end(task["task_id"]["value"])["message"]
+            assert "only an admin may ask for an upload" in scheduler.wait_end(task["task_id"]["value"])["message"]
         finally:
             scheduler.close()
 

@@ -723,6 +723,32 @@ static void test_a_guest_or_login_inherits_no_projects_with_its_name(void **stat
     assert_int_equal(roster_find_project(roster, "project:shop")->n_accounts, 0);
 }
 
+static int change_project(const char *json)
+{
+    return access_change_project(a, parse(&meseta__access__project_change__descriptor, json), &err);
+}
+
+static void test_node_access_lasts_as_long_as_its_owner(void **state)
+{
+    (void)state;
+    OK(put_account("{'name':'ann'}"));
+    OK(invite("code", "'name':'carla'"));
+    OK(change_project("{'name':'shop','create':true}"));
+    OK(change_project("{'name':'shop','node_access':true}"));
+    OK(change_project("{'name':'@carla','node_access':true}"));
+    assert_int_equal(change_project("{'name':'@ann','node_access':true}"), -ENOENT);
+    OK(change_project("{'name':'shop','add':['ann']}"));
+    OK(put_account("{'name':'carla','role':'member'}"));
+    assert_true(roster_find_project(roster, "project:shop")->node_access);
+    assert_true(roster_find_account(roster, "carla")->node_access);
+    OK(access_delete_project(a, "shop", &err));
+    access_close_account(a, "carla");
+    OK(change_project("{'name':'shop','create':true,'reuse':true}"));
+    OK(invite("other", "'name':'carla','reuse':true"));
+    assert_false(roster_find_project(roster, "project:shop")->node_access);
+    assert_false(roster_find_account(roster, "carla")->node_access);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -747,6 +773,7 @@ int main(void)
         TEST(test_a_bad_invitation_makes_no_account),
         TEST(test_sessions_end_with_what_they_rely_on),
         TEST(test_a_guest_or_login_inherits_no_projects_with_its_name),
+        TEST(test_node_access_lasts_as_long_as_its_owner),
         TEST(test_accounts_follow_their_groups),
         TEST(test_a_groups_role_is_not_kept),
         TEST(test_a_user_who_has_left_loses_her_role_without_a_login),

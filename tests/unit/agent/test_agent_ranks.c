@@ -122,8 +122,8 @@ static void test_an_executor_speaks_only_of_its_tasks(void **state)
     assert_string_equal(f_last_status(f)->task_id->value, "own");
 }
 
-static const char *ask(struct fixture *f, const char *executor_id, const char *command,
-                       const char *container)
+static const char *ask_as(struct fixture *f, const char *user, const char *executor_id,
+                          const char *command, const char *container)
 {
     Mesos__V1__Agent__Call__LaunchNestedContainer *call;
     char *text = arena_printf(f->arena, "{'container_id':{'value':'c'},'command':{%s}%s}", command,
@@ -134,8 +134,32 @@ static const char *ask(struct fixture *f, const char *executor_id, const char *c
                                       f->arena, text, strlen(text), (ProtobufCMessage **)&call,
                                       NULL),
                      0);
-    return agent_executor_find_privilege(f_executor(f, executor_id), "joe", false, call->command,
+    return agent_executor_find_privilege(f_executor(f, executor_id), user, false, call->command,
                                          call->container);
+}
+
+static const char *ask(struct fixture *f, const char *executor_id, const char *command,
+                       const char *container)
+{
+    return ask_as(f, "joe", executor_id, command, container);
+}
+
+static void test_a_nested_container_gives_a_project_no_node_access(void **state)
+{
+    static const char *const wishes[][2] = {
+        {"'value':'id','uris':[{'value':'file:///a'}]", ""},
+        {"'value':'id'", ",'container':{'type':'MESOS','oci':{},'mesos':{'image':{'type':'DOCKER',"
+                         "'docker':{'name':'own'}}}}"},
+    };
+    struct fixture *f = *state;
+    restart_secure(f, NULL);
+    f_run_custom(f, "own", "e");
+    for (size_t i = 0; i < ARRAY_COUNT(wishes); i++) {
+        assert_non_null(ask_as(f, "project:shop", "e", wishes[i][0], wishes[i][1]));
+        assert_null(ask_as(f, "project:ops", "e", wishes[i][0], wishes[i][1]));
+    }
+    assert_null(ask_as(f, "project:shop", "e", "'value':'id'",
+                       ",'container':{'type':'MESOS','tty_info':{}}"));
 }
 
 static void test_what_an_executor_may_launch(void **state)
@@ -216,6 +240,7 @@ int main(void)
     static const char text[] =
         "{\"version\":1,\"authorities\":[\"PEM\"],"
         "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"
+        "\"projects\":[{\"name\":\"shop\"},{\"name\":\"ops\",\"node_access\":true}],"
         "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},"
         "{\"name\":\"ci\",\"role\":\"member\",\"user\":\"build\",\"secret_hash\":\"x\"}]}";
     const struct CMUnitTest tests[] = {
@@ -225,6 +250,7 @@ int main(void)
         TEST(test_a_person_may_run_her_own_agent),
         TEST(test_an_executor_speaks_only_of_its_tasks),
         TEST(test_what_an_executor_may_launch),
+        TEST(test_a_nested_container_gives_a_project_no_node_access),
         TEST(test_only_the_master_gives_ids),
         TEST(test_a_framework_keeps_its_checkpoints),
         TEST(test_a_launch_brings_the_frameworks_user),

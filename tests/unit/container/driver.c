@@ -4,7 +4,7 @@
 // containers from CommandInfos in JSON and prints a JSON line for each that ended, then one with
 // the metrics. "then" waits for all that came before. For tests that need a scripting language,
 // such as those of the fetcher. Options: launcher, isolation, cache (bytes), stall (duration),
-// home, user.
+// home, user, node.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +23,7 @@ struct driver {
     struct arena *arena;
     const char *directory;
     const char *user;
+    const char *node_access; // "no", or NULL
     size_t running;
 };
 
@@ -75,6 +76,7 @@ static void launch(struct driver *driver, const char *id, const char *json)
     struct container_spec *spec = container_spec_new(id);
     spec->sandbox = arena_printf(spec->arena, "%s/%s", driver->directory, id);
     spec->user = driver->user;
+    spec->lacks_node_access = driver->node_access != NULL;
     spec->command = (Mesos__V1__CommandInfo *)message;
     char *environment[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
     spec->environment = arena_dup(spec->arena, environment, sizeof(environment));
@@ -122,6 +124,7 @@ static bool take_option(struct driver *driver, struct containerizer_options *opt
                          : text_starts_with(argument, "isolation=") ? &options->isolation
                          : text_starts_with(argument, "home=")      ? &options->frameworks_home
                          : text_starts_with(argument, "user=")      ? &driver->user
+                         : text_starts_with(argument, "node=")      ? &driver->node_access
                                                                     : NULL;
     if (place != NULL)
         *place = value;

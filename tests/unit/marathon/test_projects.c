@@ -3,8 +3,9 @@
 // Projects in mesos-marathon. ann and bob are in the project shop, cat is not, and zoe is an admin.
 
 #include "marathon/apps/deployed.h"
-#include "member_stories.h"
+#include "marathon/runs/run.h"
 #include "model/project.h"
+#include "trouble_stories.h"
 
 #define SHOP "'user':'project:shop'"
 #define ROUTE "'ingress':[{'host':'shop.test'}]"
@@ -161,6 +162,144 @@ static void test_nothing_starts_for_a_removed_guest(void **state)
     close_cluster(&w);
 }
 
+// ---- the nodes' paths and network ----
+
+#define MOUNT(path, mode)                                                                          \
+    "'volumes':[{'hostPath':'" path "','containerPath':'/x','mode':'" mode "'}]"
+#define IMAGE_WITH(more) "'cpus':0.1,'container':{'docker':{'image':'web'}," more "}"
+#define HOST_NETWORK "'networks':[{'mode':'host'}]"
+#define ALLOWED "'accounts':['ann'],'node_access':true"
+
+// Asks for an app, a cron job and a batch job with these members.
+static void ask_for_all(struct world *w, const char *login, const char *fields, int status,
+                        const char *words)
+{
+    static int count;
+    const char *key = strstr(fields, "artifacts"); // an app calls them `fetch`
+    const char *of_app = key == NULL ? fields
+                                     : FORMAT(w, "%.*sfetch%s", (int)(key - fields), fields,
+                                              key + strlen("artifacts"));
+    as(w, login, "POST", "/v2/apps", FORMAT(w, "{'id':'/a%d',%s}", ++count, of_app), status, words);
+    as(w, login, "POST", "/v1/jobs", FORMAT(w, "{'id':'j%d','run':{'cmd':'x',%s}}", count, fields),
+       status, words);
+    as(w, login, "POST", "/v1/runs", FORMAT(w, "{'run':{'cmd':'x',%s}}", fields), status, words);
+}
+
+static void test_only_an_allowed_project_gets_paths_or_the_network_of_a_node(void **state)
+{
+    static const char *const wishes[] = {
+        SHOP "," IMAGE_WITH(MOUNT("/etc", "RO")),
+        SHOP "," IMAGE_WITH(MOUNT("/etc/localtime", "RW")),
+        SHOP "," IMAGE_WITH("'linuxInfo':{'ipcInfo':{'mode':'SHARE_PARENT'}}"),
+        SHOP "," IMAGE "," HOST_NETWORK,
+        SHOP "," IMAGE ",'artifacts':[{'uri':'/a'}]",
+        SHOP "," IMAGE ",'artifacts':[{'uri':'file:///a'}]",
+        SHOP "," IMAGE ",'artifacts':[{'uri':'http://localhost:1/a'}]",
+    };
+    struct world w;
+    open_shop(&w, state);
+    for (size_t i = 0; i < ARRAY_COUNT(wishes); i++) {
+        ask_for_all(&w, "ann", wishes[i], 403, "mesos project allow shop");
+        ask_for_all(&w, "zoe", wishes[i], 403, "mesos project allow shop");
+    }
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/x','portDefinitions':[{}]," SHOP "," IMAGE "}", 403,
+       "container/bridge");
+    as(&w, "ann", "POST", "/v1/runs", "{'nodes':2,'run':{'cmd':'x'," SHOP "," IMAGE "}}", 403,
+       "network");
+    ask_for_all(&w, "ann", SHOP "," IMAGE_WITH(MOUNT("/etc/localtime", "RO")), 201, "");
+    ask_for_all(&w, "ann", SHOP "," IMAGE ",'artifacts':[{'uri':'https://localhost.test/a'}]", 201,
+                "");
+    ask_for_all(&w, "ann", IMAGE_WITH("'runtime':'oci'," MOUNT("/etc", "RO")), 201, "");
+    set_project(&w, ALLOWED);
+    for (size_t i = 0; i < ARRAY_COUNT(wishes); i++)
+        ask_for_all(&w, "ann", wishes[i], 201, "");
+    set_accounts(&w, "member", "project:@ci");
+    ask_for_all(&w, "ci", IMAGE "," HOST_NETWORK, 403, "mesos project allow @ci");
+    close_cluster(&w);
+}
+
+static enum network_mode mode_of_run(struct world *w, uint64_t number)
+{
+    return run_app(run_find(w->core, number))->current.spec.mode;
+}
+
+static void test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
+    assert_int_equal(mode_of_run(&w, 1), NETWORK_BRIDGE);
+    set_project(&w, ALLOWED);
+    as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
+    assert_int_equal(mode_of_run(&w, 2), NETWORK_HOST);
+    // A stored cron job that names no network stays usable.
+    as(&w, "ann", "POST", "/v1/jobs", "{'id':'x','run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
+    set_project(&w, "'accounts':['ann']");
+    as(&w, "ann", "POST", "/v1/jobs/x/runs", "", 201, "");
+    close_cluster(&w);
+}
+
+// As after an upgrade.
+static void test_stored_work_keeps_its_node_access_and_is_named(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    set_project(&w, ALLOWED);
+    const char *fields = SHOP "," IMAGE_WITH(MOUNT("/srv", "RO"));
+    as(&w, "ann", "POST", "/v2/apps", FORMAT(&w, "{'id':'/old','instances':0,%s}", fields), 201,
+       "");
+    as(&w, "ann", "POST", "/v1/jobs", FORMAT(&w, "{'id':'old','run':{'cmd':'x',%s}}", fields), 201,
+       "");
+    as(&w, "ann", "POST", "/v1/runs", FORMAT(&w, "{'hold':true,'run':{'cmd':'x',%s}}", fields), 201,
+       "");
+    world_pass(&w, 1);
+    inspection = inspection_new(w.core);
+    NAMES(&w, "");
+    set_project(&w, "'accounts':['ann']");
+    NAMES(&w, "node_access /old, node_access old, node_access 1");
+    as(&w, "ann", "POST", "/v2/apps/old/restart?force=true", "", 200, "");
+    as(&w, "ann", "PUT", "/v2/apps/old?force=true", "{'cmd':'other'}", 403, "project allow shop");
+    as(&w, "ann", "PUT", "/v2/apps/old?force=true", "{'instances':1}", 403, "project allow shop");
+    as(&w, "ann", "POST", "/v1/jobs/old/runs", "", 403, "project allow shop");
+    as(&w, "ann", "PUT", "/v2/apps/old?force=true", "{" IMAGE "}", 200, "");
+    world_pass(&w, 1);
+    NAMES(&w, "node_access old, node_access 1");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+// ---- names in the DNS ----
+
+static void add_id(struct world *w, const char *login, const char *id, int status,
+                   const char *words)
+{
+    as(w, login, "POST", "/v2/apps", FORMAT(w, "{'id':'%s','cmd':'x','instances':0}", id), status,
+       words);
+}
+
+static void test_an_owner_keeps_the_dns_names_of_its_group(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    add_id(&w, "cat", "/old-shop/a", 201, "");
+    w.core->options.has_owned_domains = true;
+    add_id(&w, "cat", "/web-wiki-shop", 403, "project:shop");
+    add_id(&w, "cat", "/wiki.shop/web", 403, "project:shop");
+    add_id(&w, "cat", "/old-shop/b", 201, "");
+    add_id(&w, "cat", "/workshop", 201, "");
+    add_id(&w, "cat", "/cat/web-shop", 201, "");
+    add_id(&w, "cat", "/a-bob", 201, "");
+    w.core->options.has_personal_groups = true;
+    add_id(&w, "cat", "/b-bob", 403, "'bob'");
+    add_id(&w, "bob", "/b-bob", 201, "");
+    as(&w, "ann", "POST", "/v2/apps", "{'id':'/shop/wiki/web'," SHOP "," IMAGE "}", 201, "");
+    // A namespace with a hyphen spans two parts of an id.
+    set_project(&w, "'accounts':[]},{'name':'my-team'");
+    add_id(&w, "cat", "/team/a", 201, "");
+    add_id(&w, "cat", "/team/my/web", 403, "project:my-team");
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +311,10 @@ int main(void)
         cmocka_unit_test(test_a_guests_image_gets_the_runtime_oci),
         cmocka_unit_test(test_a_pending_job_stops_with_its_submitters_access),
         cmocka_unit_test(test_nothing_starts_for_a_removed_guest),
+        cmocka_unit_test(test_only_an_allowed_project_gets_paths_or_the_network_of_a_node),
+        cmocka_unit_test(test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed),
+        cmocka_unit_test(test_stored_work_keeps_its_node_access_and_is_named),
+        cmocka_unit_test(test_an_owner_keeps_the_dns_names_of_its_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -153,6 +153,57 @@ static void test_launching(void **state)
     assert_non_null(end_next(&c->e[0], TO_AGENT(RUN_TASK)));
 }
 
+// An agent whose roster lags cannot tell her login from the service's.
+static void test_a_member_names_no_host_for_an_upload(void **state)
+{
+    struct scene *c = *state;
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    subscribe(c, &c->s[0], "ann", "ann", "");
+    // "meseta-upload {}"
+    launch(c, &c->s[0], "t",
+           "\"command\":{\"value\":\"id\"},\"data\":\"bWVzZXRhLXVwbG9hZCB7fQ==\"");
+    assert_null(end_next(&c->e[0], TO_AGENT(RUN_TASK)));
+    expect_update(&c->s[0], "t", "TASK_ERROR", "REASON_TASK_UNAUTHORIZED", NULL);
+}
+
+#define ROSTER_OF_SHOP(more)                                                                       \
+    "{\"version\":2,\"authorities\":[\"PEM\"],"                                                    \
+    "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"                      \
+    "\"accounts\":[{\"name\":\"ci\",\"role\":\"member\",\"user\":\"project:shop\"}],"              \
+    "\"projects\":[{\"name\":\"shop\"" more "}]}"
+#define OCI_TASK(command, container)                                                               \
+    "\"command\":{\"value\":\"id\"" command "},\"container\":{\"type\":\"MESOS\",\"oci\":{},"      \
+    "\"mesos\":{\"image\":{\"type\":\"DOCKER\",\"docker\":{\"name\":\"i\"}}}" container "}"
+#define BRIDGE ",\"network_infos\":[{\"name\":\"mesos-bridge\"}]"
+#define VOLUME(source) ",\"volumes\":[{\"mode\":\"RO\",\"container_path\":\"/x\"," source "}]"
+
+static void test_a_projects_framework_needs_node_access_for_paths_and_the_network(void **state)
+{
+    static const char *const refused[] = {
+        OCI_TASK("", ""),
+        OCI_TASK(",\"uris\":[{\"value\":\"/a\"}]", BRIDGE),
+        OCI_TASK("", BRIDGE VOLUME("\"host_path\":\"/a\"")),
+        OCI_TASK("", BRIDGE VOLUME(
+                         "\"source\":{\"type\":\"HOST_PATH\",\"host_path\":{\"path\":\"/a\"}}")),
+        OCI_TASK("", BRIDGE ",\"linux_info\":{\"ipc_mode\":\"SHARE_PARENT\"}"),
+    };
+    struct scene *c = *state;
+    struct stream *s = &c->s[0];
+    set_roster(c, ROSTER_OF_SHOP(""));
+    join(c, &c->e[0], "agent:a1", 1, "", "");
+    assert_string_equal(subscribe(c, s, "ci", "project:shop", ""), "");
+    for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {
+        launch(c, s, "t", refused[i]);
+        expect_update(s, "t", "TASK_ERROR", "REASON_TASK_UNAUTHORIZED", NULL);
+    }
+    // The agent of this test has no runtime oci, which the master checks next.
+    launch(c, s, "t", OCI_TASK("", BRIDGE));
+    expect_update(s, "t", "TASK_ERROR", "REASON_TASK_INVALID", NULL);
+    set_roster(c, ROSTER_OF_SHOP(",\"node_access\":true"));
+    launch(c, s, "t", refused[0]);
+    expect_update(s, "t", "TASK_ERROR", "REASON_TASK_INVALID", NULL);
+}
+
 static void test_hoarded_offers_go_to_others(void **state)
 {
     struct scene *c = *state;
@@ -529,6 +580,8 @@ int main(void)
         TEST(test_subscribing),
         TEST(test_ids_after_a_failover),
         TEST(test_launching),
+        TEST(test_a_member_names_no_host_for_an_upload),
+        TEST(test_a_projects_framework_needs_node_access_for_paths_and_the_network),
         TEST(test_hoarded_offers_go_to_others),
         TEST(test_agent_cannot_end_anothers_task),
         TEST(test_her_old_framework_stays_hers),

@@ -199,6 +199,8 @@ export default {
     'Continue com outra cópia, por `mesos volume use COPY`. Senão, remova o volume, crie-o de novo e importe a sua última exportação.'],
   volume_move_stuck: ['A mudança do volume {0} de {1} para {2} não avança. Nenhuma tarefa pode montá-lo.',
     'Traga os dois nós de volta, e a mudança continua. `mesos volume move --cancel` volta ao original.'],
+  node_access: ['{0} ({1}) usa {2}, o que nenhum administrador permitiu a {3}. Continua em execução, mas o dono não pode alterá-lo sem abrir mão disso.',
+    'Implante-o sem isso, ou exclua-o. Se você confia no dono como em um usuário com ssh, passe o nome dele a `mesos project allow`.'],
   app_down_barred: ['{0} está fora do ar e não inicia nenhuma instância, porque a conta que o criou perdeu a permissão.',
     'Devolva o nível a essa conta. Ou assuma o app: implante-o sem o rótulo MESOS_MEMBER.'],
   app_barred: ['{0} não inicia nenhuma instância, porque a conta que o criou perdeu a permissão.',

@@ -15,6 +15,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/scheduler/spread.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/sticky.h"
@@ -23,6 +24,7 @@
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 #include "model/broken_parts.h"
+#include "model/project.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
 #define LONG_PATIENCE_NS (600 * NS_PER_S) // for instances that are only slow
@@ -602,6 +604,9 @@ bool apps_find_troubles(struct findings *f)
         }
         struct app *app = entry->value;
         const struct watch *watch = watch_of(app);
+        if (owner_is_project(app_user(app)) && !app->is_removed)
+            member_report_node_access(f, "app", app->id, app_user(app),
+                                      member_find_node_access(app->current.definition));
         if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;
         else

@@ -8,6 +8,7 @@
 #include "marathon/definition/job_app.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/jobs/job.h"
+#include "marathon/scheduler/member.h"
 
 // ---- the app of a run ----
 
@@ -30,6 +31,7 @@ Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marath
                             const char *app_id, const char *arguments)
 {
     Marathon__App *app = job_app_make(p, definition->run, app_id);
+    member_confine_job(m, app, p->arena);
     WIRE_SHARE(app, labels, definition, labels);
     if (arguments != NULL && arguments[0] != '\0')
         add_arguments(p->arena, app, arguments);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The troubles of jobs that start by themselves: on a schedule, or after other jobs. Nobody watches
-// those. Any job also has a trouble if its run fits no agent. A job has at most one trouble.
+// those. Any job also has a trouble if its run fits no agent. A job has at most one such trouble.
 
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/jobs/job.h"
 #include "marathon/jobs/jobs.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/state/findings.h"
 
 #define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
@@ -204,6 +205,8 @@ static void examine_starts(struct findings *f, struct job *job)
 static void examine(struct findings *f, struct job *job)
 {
     const struct schedule *s = &job->schedule;
+    member_report_node_access(f, "cron job", job->id, job_user(job),
+                              member_find_node_access_of_run(job->definition->run));
     if (s->is_enabled && !s->is_there)
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_NO_ZONE});
     else if (starts_by_itself(job))

@@ -7,6 +7,7 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/queue/round.h"
 #include "marathon/runs/run_partition.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
 
@@ -105,9 +106,10 @@ static void examine(struct findings *f, struct run *run)
         .subject = number, .user = run->user, .values = {run->user}, .wait_ns = PATIENCE_NS};
     figures->elements_running += run_running(run);
     figures->elements_pending += run->counts[ELEMENT_PENDING];
+    text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
+    member_report_node_access(f, "job", number, run->user, run->node_access);
     if (run->counts[ELEMENT_PENDING] == 0)
         return;
-    text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
     if (is_held_by_restore(f, run)) {
         struct trouble hold = trouble;
         hold.kind = TROUBLE_RUN_HELD_BY_RESTORE;

@@ -195,6 +195,8 @@ struct run {
     const Marathon__Submission *given;
     struct app *app;
     struct reports *reports; // run_executors.c; NULL: nothing is wanted of its executors
+    // What its definition asks for (model/node_access.h), or NULL. The text is static.
+    const char *node_access;
 };
 
 // What the runs of one user, or of all, take.

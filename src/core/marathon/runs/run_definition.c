@@ -12,11 +12,14 @@
 #include "marathon/runs/run_partition.h"
 #include "marathon/runs/run_preempt.h"
 #include "marathon/runs/run_upload.h"
+#include "marathon/scheduler/member.h"
 #include "marathon/scheduler/status.h"
 #include "model/broken_parts.h"
 #include "model/gpu_share.h"
 #include "model/gpu_variables.h"
+#include "model/node_access.h"
 #include "model/preemption.h"
+#include "model/project.h"
 #include "model/validate.h"
 #include "model/value.h"
 
@@ -43,6 +46,12 @@ static void require_gpu_type(struct arena *arena, Marathon__App *app, char *type
     app->constraints = all;
 }
 
+// Tasks are reached at their nodes' addresses.
+static bool needs_host_network(const Marathon__Submission *given)
+{
+    return given->run->n_networks == 0 && (given->ports > 0 || given->nodes > 1);
+}
+
 // Returns NULL if there are problems, unless `is_stored`.
 static Marathon__App *make_app(const struct marathon *m, struct problems *p,
                                const Marathon__Submission *given, const char *id, bool is_stored)
@@ -54,6 +63,8 @@ static Marathon__App *make_app(const struct marathon *m, struct problems *p,
     rules.has_gpus = true;
     if (given->gpu_type != NULL)
         require_gpu_type(p->arena, app, given->gpu_type);
+    if (!needs_host_network(given))
+        member_confine_job(m, app, p->arena);
     WIRE_SHARE(app, labels, given, labels);
     if (given->script != NULL && app->n_args == 0)
         app->cmd = TEXT("script"); // run_task.c makes the real command
@@ -343,6 +354,8 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     }
     if (runtime_is_oci(work->container)) { // only some nodes have it
         buf_puts(&kind, work->n_networks > 0 ? " oci network" : " oci");
+        if (owner_is_project(work->user)) // its owner decides whether it needs the bridge
+            buf_printf(&kind, " %s", work->user);
         run->has_constraints = true;
     }
     run->counts_tasks = false;
@@ -460,6 +473,8 @@ static void take_settings(struct run *run, const Marathon__Submission *given,
     run->condition_count = run->each_count = 0;
     add_conditions(run, given, true);
     add_conditions(run, given, false);
+    run->node_access = needs_host_network(given) ? NODE_ACCESS_NETWORK
+                                                 : member_find_node_access_of_run(given->run);
     set_kind(run, given);
     run->shown = show_fixed(run, given);
 }

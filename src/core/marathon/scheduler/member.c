@@ -18,6 +18,8 @@
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/asker.h"
+#include "marathon/state/findings.h"
+#include "model/node_access.h"
 #include "model/project.h"
 
 bool member_would_lose(const struct rest_call *c, const char *maker, const char *user,
@@ -145,6 +147,77 @@ static const char *find_label(const Mesos__V1__TaskInfo *task)
     return NULL;
 }
 
+// ---- node access ----
+
+static const char *find_node_files(const Marathon__Container *container,
+                                   Marathon__Volume *const *volumes, size_t volume_count,
+                                   Marathon__Artifact *const *artifacts, size_t artifact_count)
+{
+    const Marathon__LinuxInfo *info = WIRE_GET(container, linux_info);
+    if (WIRE_GET(info, ipc_info) != NULL && strcmp(info->ipc_info->mode, "PRIVATE") != 0)
+        return NODE_ACCESS_IPC;
+    const char *found = NULL;
+    for (size_t i = 0; found == NULL && i < volume_count; i++)
+        found = node_access_in_path(volumes[i]->host_path, text_is_equal(volumes[i]->mode, "RO"));
+    for (size_t i = 0; found == NULL && i < artifact_count; i++)
+        found = node_access_in_uri(artifacts[i]->uri);
+    return found;
+}
+
+const char *member_find_node_access(const Marathon__App *definition)
+{
+    const Marathon__Container *container = definition->container;
+    if (definition_mode(definition) == NETWORK_HOST)
+        return NODE_ACCESS_NETWORK;
+    return find_node_files(container, WIRE_GET(container, volumes), WIRE_GET(container, n_volumes),
+                           definition->fetch, definition->n_fetch);
+}
+
+const char *member_find_node_access_of_run(const Marathon__Run *run)
+{
+    if (run->n_networks > 0 && text_is_equal(run->networks[0]->mode, "host"))
+        return NODE_ACCESS_NETWORK;
+    return find_node_files(run->container, run->volumes, run->n_volumes, run->artifacts,
+                           run->n_artifacts);
+}
+
+void member_confine_job(const struct marathon *m, Marathon__App *app, struct arena *arena)
+{
+    if (app->n_networks > 0 || !runtime_is_oci(app->container) ||
+        roster_allows_node_access(m->options.roster, app->user))
+        return;
+    WIRE_RESERVE(arena, app, networks, 1);
+    WIRE_PUSH(app, networks, WIRE_NEW(arena, Marathon__Network, marathon__network));
+    app->networks[0]->mode = TEXT("container/bridge");
+}
+
+void member_report_node_access(struct findings *f, const char *noun, const char *id,
+                               const char *owner, const char *access)
+{
+    if (access == NULL || roster_allows_node_access(f->marathon->options.roster, owner))
+        return;
+    char key[TROUBLE_TEXT_SIZE_MAX]; // a cron job's id may be a number
+    text_format(key, sizeof(key), "%s %s", noun, id);
+    findings_raise(f, &(struct trouble){.kind = TROUBLE_NODE_ACCESS,
+                                        .subject = id,
+                                        .key = key,
+                                        .user = owner,
+                                        .values = {noun, access, project_from_owner(owner)}});
+}
+
+static const char *find_unallowed_access(struct rest_call *c, const Marathon__App *app)
+{
+    const char *owner = definition_user(app), *found = member_find_node_access(app);
+    if (found == NULL || roster_allows_node_access(c->marathon->options.roster, owner))
+        return NULL;
+    const char *other_way = definition_mode(app) == NETWORK_HOST
+                                ? "use `networks: [{mode: container/bridge}]` and, for a job, one "
+                                  "node and no ports; or "
+                                : "";
+    return arena_printf(c->arena, "%s (%sask an admin for `mesos project allow %s`)", found,
+                        other_way, project_from_owner(owner));
+}
+
 // ---- the definition ----
 
 // A stored app keeps a finite limit above `mem`, as long as both figures stay as they are.
@@ -191,7 +264,8 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
             return "a health check by the service at a 'port' (a 'portIndex' is fine)";
-    return privileges_find_in_task(task, definition_user(app));
+    found = privileges_find_in_task(task, definition_user(app));
+    return found != NULL ? found : find_unallowed_access(c, app);
 }
 
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
@@ -221,7 +295,8 @@ static bool check_project(struct rest_call *c, const Marathon__App *definition)
     }
     const char *found = member_find_forbidden(c, definition, NULL, false);
     if (found != NULL)
-        marathon_answer_error(c->answer, 403, "A project may not ask for %s", found);
+        marathon_answer_error(c->answer, 403, "A %s may not ask for %s",
+                              user_is_guest(user) ? "guest" : "project", found);
     return found == NULL;
 }
 

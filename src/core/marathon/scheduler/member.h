@@ -8,6 +8,8 @@
 #include "marathon/instances/app.h"
 #include "marathon/state/rest.h"
 
+struct findings;
+
 #define MEMBER_VOLUME                                                                              \
     "a persistent volume of the app itself (write the entry {volume: NAME, containerPath: PATH} "  \
     "instead)"
@@ -38,3 +40,15 @@ bool member_may_pass_queue(struct rest_call *c);
 // persistent volumes pass. `stored` is the definition that would be replaced, or NULL.
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
                                   const Marathon__App *stored, bool allows_volumes);
+
+// ---- node access (model/node_access.h) ----
+
+// These return what the normalized definition asks for, or NULL. They ignore its owner.
+const char *member_find_node_access(const Marathon__App *definition);
+const char *member_find_node_access_of_run(const Marathon__Run *run);
+// Gives the bridge to the app of a job that names no network, if its owner has no node access. Call
+// it before the app is normalized.
+void member_confine_job(const struct marathon *m, Marathon__App *app, struct arena *arena);
+// Raises a trouble if stored work has an `access`, which may be NULL, that its owner may not have.
+void member_report_node_access(struct findings *f, const char *noun, const char *id,
+                               const char *owner, const char *access);

@@ -44,6 +44,8 @@ static struct json_tree *describe(struct arena *arena, const struct json_tree *r
     json_tree_set(row, "user", json_tree_new(arena, JSON_TREE_TEXT, project_to_owner(arena, name)));
     json_tree_set(row, "people", people);
     json_tree_set(row, "service_accounts", logins);
+    json_tree_set(row, "node_access",
+                  json_tree_new_bool(arena, json_tree_is_true(project, "node_access")));
     return row;
 }
 
@@ -53,6 +55,20 @@ static void add_names(struct cli_table *table, const struct json_tree *names)
     JSON_TREE_FOREACH (names, name)
         buf_printf(&text, "%s%s", text.size > 0 ? ", " : "", name->text);
     cli_table_add(table, text.size > 0 ? text.data : "-");
+}
+
+// Scripts read the table, so this goes to standard error.
+static void tell_node_access(const struct json_tree *roster)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
+        if (json_tree_is_true(project, "node_access"))
+            buf_printf(&names, " %s", json_tree_text(project, "name"));
+    JSON_TREE_FOREACH (json_tree_get(roster, "accounts"), guest)
+        if (json_tree_is_true(guest, "node_access"))
+            buf_printf(&names, " @%s", json_tree_text(guest, "name"));
+    if (names.size > 0)
+        fprintf(stderr, "These may use the nodes' paths and network:%s\n", names.data);
 }
 
 static int run_list(struct cli *cli, struct error *err)
@@ -76,6 +92,7 @@ static int run_list(struct cli *cli, struct error *err)
         add_names(table, json_tree_get(row, "service_accounts"));
     }
     cli_table_print_or(table, "There are no projects. An admin runs `mesos project create NAME`.");
+    tell_node_access(roster);
     return 0;
 }
 
@@ -95,6 +112,51 @@ static int send_change(struct cli *cli, const char *target, const ProtobufCMessa
     return 0;
 }
 
+// Whether `text` is the project's name, or ends with it after a hyphen or dot.
+static bool ends_in_name(const char *text, const char *project)
+{
+    size_t size = strlen(text), own = strlen(project);
+    return text_ends_with(text, project) && (size == own || strchr("-.", text[size - own - 1]));
+}
+
+static void warn_of_obstacle(struct cli *cli, const char *noun, const char *id,
+                             const struct json_tree *item, const char *effect)
+{
+    const char *owner = json_tree_text(item, "user");
+    if (!text_is_equal(project_from_owner(owner), cli->words[0]))
+        fprintf(stderr, "Warning: the %s %s of %s %s.\n", noun, cli_clean(cli->arena, id),
+                owner[0] != '\0' ? cli_clean(cli->arena, owner) : "the admins", effect);
+}
+
+// Names what other owners already have among the new project's names.
+static void warn_of_obstacles(struct cli *cli, const char *project)
+{
+    struct json_tree *apps, *volumes;
+    struct error err;
+    if (cli_app_ask(cli, "GET", "/v2/apps", NULL, &apps, &err) != 0 ||
+        cli_app_ask(cli, "GET", "/v2/volumes", NULL, &volumes, &err) != 0) {
+        fprintf(stderr, "Warning: cannot check that the ids below /%s are free: %s\n", project,
+                err.text);
+        return;
+    }
+    JSON_TREE_FOREACH (json_tree_get(apps, "apps"), app) {
+        const char *id = json_tree_text(app, "id"), *rest = id + (id[0] == '/');
+        const char *top = arena_strndup(cli->arena, rest, strcspn(rest, "/"));
+        if (strcmp(top, project) == 0)
+            warn_of_obstacle(cli, "app", id, app,
+                             "is in the project's group. The project can deploy no stack until "
+                             "that app is deleted, or deployed with another id");
+        else if (ends_in_name(top, project))
+            warn_of_obstacle(cli, "app", id, app,
+                             "has a name in the DNS that an app of the project may need");
+    }
+    const char *prefix = arena_printf(cli->arena, "%s.", project);
+    JSON_TREE_FOREACH (json_tree_get(volumes, "volumes"), volume)
+        if (text_starts_with(json_tree_text(volume, "name"), prefix))
+            warn_of_obstacle(cli, "volume", json_tree_text(volume, "name"), volume,
+                             "has a name that a volume of the project may need");
+}
+
 // Also `mesos project create`.
 static int run_add(struct cli *cli, struct error *err)
 {
@@ -104,7 +166,20 @@ static int run_add(struct cli *cli, struct error *err)
     change.has_reuse = change.reuse = change.create && cli_has_flag(cli, "reuse");
     change.add = cli->words + 1;
     change.n_add = cli->word_count - 1;
-    return send_change(cli, path, &change.base, change.create ? "created" : "changed", err);
+    int r = send_change(cli, path, &change.base, change.create ? "created" : "changed", err);
+    if (r == 0 && change.create)
+        warn_of_obstacles(cli, change.name);
+    return r;
+}
+
+// Also `mesos project deny`.
+static int run_allow(struct cli *cli, struct error *err)
+{
+    Meseta__Access__ProjectChange change = MESETA__ACCESS__PROJECT_CHANGE__INIT;
+    change.name = cli->words[0];
+    change.has_node_access = true;
+    change.node_access = strcmp(cli_command_word(cli->command), "allow") == 0;
+    return send_change(cli, path, &change.base, "changed", err);
 }
 
 static int run_remove(struct cli *cli, struct error *err)
@@ -242,7 +317,8 @@ const struct cli_command cli_project_commands[] = {
      .help = "Each ACCOUNT is a user or a service account. The project's work has the user "
              "project:NAME, and needs no Unix account.",
      .words = {ONE("NAME", CLI_TEXT), MANY("ACCOUNT", CLI_TEXT, true)},
-     .flags = {{0, "reuse", NULL, "Inherit what a deleted project of this name has left.", NULL,
+     .flags = {AT_SERVICE,
+               {0, "reuse", NULL, "Inherit what a deleted project of this name has left.", NULL,
                 0}},
      .examples = {{"project create shop ann bob", "a project of two people"}},
      .has_output = true,
@@ -274,6 +350,23 @@ const struct cli_command cli_project_commands[] = {
      .has_output = true,
      .has_ids = true,
      .run = run_remove},
+    {.name = "project allow",
+     .summary = "Let a project or guest use the nodes' paths and network.",
+     .help = "Its work can then read all files that are open to every user of a node, and reach "
+             "the servers on a node's localhost. For a guest's own work, give @NAME.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .examples = {{"project allow shop", "so that its apps can mount an NFS share"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_allow},
+    {.name = "project deny",
+     .summary = "Undo `mesos project allow`.",
+     .help = "Work that uses a node's paths or network keeps running, and `mesos status` names it.",
+     .words = {ONE("NAME", CLI_TEXT)},
+     .examples = {{"project deny shop", "as for a new project"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_allow},
     {.name = "project delete",
      .summary = "Delete an empty project.",
      .help = "The command revokes the project's own service accounts, and destroys no data.",
