@@ -211,6 +211,7 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .external_log_file = flags->daemon.external_log_file,
         .event_stream_count_max = flags->max_operator_event_stream_subscribers,
         .launch_ports = flags->launch_ports,
+        .confines_projects = flags->confine_projects,
         .event_stream_size_max = flags->max_event_stream_size,
         .event_stream_timeout_ns = flags->event_stream_timeout,
         .answers_size_max = flags->max_answers_size,

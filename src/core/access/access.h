@@ -197,6 +197,8 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
 // A named login whose `user` is the project is removed when it leaves, and with the project.
 int access_change_project(struct access *a, const Meseta__Access__ProjectChange *change,
                           struct error *err);
+// Denies node access to each project for which no admin has decided.
+void access_confine_projects(struct access *a);
 int access_delete_project(struct access *a, const char *name, struct error *err);
 
 // ---- Unix groups (groups.c) ----

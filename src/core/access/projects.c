@@ -6,6 +6,7 @@
 #include "access/internal.h"
 #include "auth/guest.h"
 #include "model/project.h"
+#include "wire/shape.h"
 
 enum { PROJECTS_MAX = 2000, ACCOUNTS_OF_PROJECT_MAX = 1000, MEMBERSHIPS_MAX = 50000 };
 
@@ -38,12 +39,17 @@ static struct map copy_accounts(const Meseta__Roster__Roster__Project *project)
     return accounts;
 }
 
+// `change` may be NULL.
 static void store_project(struct access *a, const char *name, const struct map *accounts,
-                          bool node_access)
+                          const Meseta__Access__ProjectChange *change)
 {
+    const Meseta__Roster__Roster__Project *former = access_get(a, ACCESS_PROJECTS, name);
     Meseta__Roster__Roster__Project project = MESETA__ROSTER__ROSTER__PROJECT__INIT;
     project.name = (char *)name;
-    project.has_node_access = project.node_access = node_access;
+    if (WIRE_GET(change, has_node_access))
+        WIRE_SET(&project, node_access, change->node_access);
+    else if (WIRE_GET(former, has_node_access))
+        WIRE_SET(&project, node_access, former->node_access);
     project.accounts = arena_calloc(a->scratch, accounts->count + 1, sizeof(char *));
     MAP_FOREACH (accounts, entry)
         project.accounts[project.n_accounts++] = entry->key;
@@ -56,7 +62,7 @@ void access_leave_projects(struct access *a, const char *account)
         const Meseta__Roster__Roster__Project *project = entry->value;
         struct map accounts = copy_accounts(project);
         if (map_remove(&accounts, account) != NULL)
-            store_project(a, project->name, &accounts, project->node_access);
+            store_project(a, project->name, &accounts, NULL);
         map_free(&accounts);
     }
 }
@@ -144,6 +150,17 @@ static int edit_accounts(const struct access *a, const Meseta__Access__ProjectCh
     return check_size(a, change->name, accounts->count, err);
 }
 
+void access_confine_projects(struct access *a)
+{
+    MAP_FOREACH (&a->tables[ACCESS_PROJECTS], entry) {
+        Meseta__Roster__Roster__Project project = *(Meseta__Roster__Roster__Project *)entry->value;
+        if (project.has_node_access || project.is_deleted)
+            continue;
+        WIRE_SET(&project, node_access, false);
+        access_put(a, ACCESS_PROJECTS, project.name, &project.base);
+    }
+}
+
 // A guest's own work is that of the project "@NAME", which has no record but her account.
 static int change_guest(struct access *a, const Meseta__Access__ProjectChange *change,
                         struct error *err)
@@ -168,13 +185,10 @@ int access_change_project(struct access *a, const Meseta__Access__ProjectChange 
                            : access_check_project(a, change->name, err);
     if (r < 0)
         return r;
-    const Meseta__Roster__Roster__Project *former = access_get(a, ACCESS_PROJECTS, change->name);
-    bool node_access =
-        change->has_node_access ? change->node_access : former != NULL && former->node_access;
-    struct map accounts = copy_accounts(former);
+    struct map accounts = copy_accounts(access_get(a, ACCESS_PROJECTS, change->name));
     r = edit_accounts(a, change, &accounts, err);
     if (r == 0)
-        store_project(a, change->name, &accounts, node_access);
+        store_project(a, change->name, &accounts, change);
     map_free(&accounts);
     for (size_t i = 0; r == 0 && i < change->n_remove; i++)
         if (is_own_login(access_get(a, ACCESS_ACCOUNTS, change->remove[i]), change->name))

@@ -48,7 +48,8 @@ bool roster_has_project(const struct roster *roster, const char *owner); // and 
 // Whether members control the work of this owner: a project, or a member's Unix account.
 bool roster_is_members_owner(const struct roster *roster, const char *owner);
 // Whether work of this owner may use the nodes' paths and network (model/node_access.h). That is
-// false only for a project or guest whom no admin has allowed it. Both arguments may be NULL.
+// false only for a project that is denied it, and for a guest whom no admin has allowed it. Both
+// arguments may be NULL.
 bool roster_allows_node_access(const struct roster *roster, const char *owner);
 // The owner with this namespace (model/project.h), or NULL. `roster` may be NULL.
 const char *roster_find_namespace_owner(const struct roster *roster, const char *name);

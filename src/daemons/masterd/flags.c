@@ -140,6 +140,9 @@ static const struct flag rows[] = {
         "Not in Mesos. The TCP ports of mesos-mpirun and its ranks, as FIRST-LAST or 'any', unless "
         "the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT
         ". Not given: MPI chooses its own."),
+    ROW(confine_projects, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Mesos. Denies the nodes' paths and network to each project until an admin runs "
+        "`mesos project allow`. A denial outlasts this flag. `mesos cluster init` sets it."),
     ROW(agent_silence_timeout, FLAG_DURATION, NULL, FLAG_CLUSTER,
         "Not in Mesos. An agent that has not answered for this long gets no offers, and "
         "mesos-marathon starts stand-ins for its stateless instances. No task is killed. "

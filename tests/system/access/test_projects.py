@@ -45,7 +45,6 @@ def test_a_team_shares_its_work(secure, cluster):
     for words, text in ("Shop", "lowercase"), ("ann", "another name"), ("shop ann eve", "no account"), ("shop vic", "viewer"):
         assert text in refusal(secure, "admin", "project create " + words)
     mesos("admin", "project create shop ann")
-    mesos("admin", "project allow shop")  # the agent has no bridge
     token = mesos("admin", "logins add ci --project=shop -q").strip()
     ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}}
     assert mesos("bob", "project list").splitlines()[1].split() == ["shop", "ann", "ci"]
@@ -126,14 +125,19 @@ def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):
     secure.mesos("admin", "project", "create", "shop")
     token = secure.mesos("admin", "logins", "add", "ci", "--project=shop", "-q").strip()
     ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}, "stdin": json.dumps(app)}
+    secure.mesos("eve", "app", "deploy", "-", **ci)  # as in 0.5.0, until the defaults are adopted
+    secure.mesos("admin", "cluster", "set", "--yes", "master.confine_projects=true")
+    wait_for(problems, 30, "the app in the status")
+    assert "The app /shop/web uses a path of the node" in problems()[0]
+    ci["stdin"] = json.dumps({**app, "id": "/shop/other"})
     assert "mesos project allow shop" in refusal(secure, "eve", "app deploy -", **ci)
     assert "may not" in refusal(secure, "eve", "project allow shop", **ci)
     secure.mesos("admin", "project", "allow", "shop")
     secure.mesos("eve", "app", "deploy", "-", **ci)
     assert json.loads(secure.mesos("bob", "project", "list", "-o", "json"))[0]["node_access"]
     secure.mesos("admin", "project", "deny", "shop")
-    wait_for(problems, 30, "the app in the status")
-    assert "The app /shop/web uses a path of the node" in problems()[0]
+    secure.mesos("admin", "project", "create", "wiki")
+    assert [one["node_access"] for one in json.loads(secure.mesos("bob", "project", "list", "-o", "json"))] == [False, False]
 
     assert "no guest" in refusal(secure, "admin", "project allow @ann")
     secure.mesos("admin", "user", "invite", "carla", "--url=https://dashboard.test")

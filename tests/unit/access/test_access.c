@@ -734,12 +734,16 @@ static void test_node_access_lasts_as_long_as_its_owner(void **state)
     OK(put_account("{'name':'ann'}"));
     OK(invite("code", "'name':'carla'"));
     OK(change_project("{'name':'shop','create':true}"));
+    OK(change_project("{'name':'wiki','create':true}"));
     OK(change_project("{'name':'shop','node_access':true}"));
+    assert_true(roster_allows_node_access(roster, "project:wiki"));
+    access_confine_projects(a);
     OK(change_project("{'name':'@carla','node_access':true}"));
     assert_int_equal(change_project("{'name':'@ann','node_access':true}"), -ENOENT);
     OK(change_project("{'name':'shop','add':['ann']}"));
     OK(put_account("{'name':'carla','role':'member'}"));
-    assert_true(roster_find_project(roster, "project:shop")->node_access);
+    assert_true(roster_allows_node_access(roster, "project:shop"));
+    assert_false(roster_allows_node_access(roster, "project:wiki"));
     assert_true(roster_find_account(roster, "carla")->node_access);
     OK(access_delete_project(a, "shop", &err));
     access_close_account(a, "carla");

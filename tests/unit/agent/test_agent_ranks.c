@@ -240,7 +240,8 @@ int main(void)
     static const char text[] =
         "{\"version\":1,\"authorities\":[\"PEM\"],"
         "\"masters\":[{\"name\":\"m1\",\"key\":\"aa\",\"address\":\"m1:5050\"}],"
-        "\"projects\":[{\"name\":\"shop\"},{\"name\":\"ops\",\"node_access\":true}],"
+        "\"projects\":[{\"name\":\"shop\",\"node_access\":false},{\"name\":\"ops\",\"node_access\":"
+        "true}],"
         "\"accounts\":[{\"name\":\"ann\",\"role\":\"member\"},"
         "{\"name\":\"ci\",\"role\":\"member\",\"user\":\"build\",\"secret_hash\":\"x\"}]}";
     const struct CMUnitTest tests[] = {

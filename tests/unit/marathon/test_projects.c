@@ -168,6 +168,7 @@ static void test_nothing_starts_for_a_removed_guest(void **state)
     "'volumes':[{'hostPath':'" path "','containerPath':'/x','mode':'" mode "'}]"
 #define IMAGE_WITH(more) "'cpus':0.1,'container':{'docker':{'image':'web'}," more "}"
 #define HOST_NETWORK "'networks':[{'mode':'host'}]"
+#define DENIED "'accounts':['ann'],'node_access':false"
 #define ALLOWED "'accounts':['ann'],'node_access':true"
 
 // Asks for an app, a cron job and a batch job with these members.
@@ -198,6 +199,8 @@ static void test_only_an_allowed_project_gets_paths_or_the_network_of_a_node(voi
     };
     struct world w;
     open_shop(&w, state);
+    ask_for_all(&w, "ann", wishes[0], 201, ""); // nobody has decided, as after an upgrade
+    set_project(&w, DENIED);
     for (size_t i = 0; i < ARRAY_COUNT(wishes); i++) {
         ask_for_all(&w, "ann", wishes[i], 403, "mesos project allow shop");
         ask_for_all(&w, "zoe", wishes[i], 403, "mesos project allow shop");
@@ -227,6 +230,7 @@ static void test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed(v
 {
     struct world w;
     open_shop(&w, state);
+    set_project(&w, DENIED);
     as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
     assert_int_equal(mode_of_run(&w, 1), NETWORK_BRIDGE);
     set_project(&w, ALLOWED);
@@ -234,12 +238,12 @@ static void test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed(v
     assert_int_equal(mode_of_run(&w, 2), NETWORK_HOST);
     // A stored cron job that names no network stays usable.
     as(&w, "ann", "POST", "/v1/jobs", "{'id':'x','run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
-    set_project(&w, "'accounts':['ann']");
+    set_project(&w, DENIED);
     as(&w, "ann", "POST", "/v1/jobs/x/runs", "", 201, "");
     close_cluster(&w);
 }
 
-// As after an upgrade.
+// As after adopt-defaults.
 static void test_stored_work_keeps_its_node_access_and_is_named(void **state)
 {
     struct world w;
@@ -255,7 +259,7 @@ static void test_stored_work_keeps_its_node_access_and_is_named(void **state)
     world_pass(&w, 1);
     inspection = inspection_new(w.core);
     NAMES(&w, "");
-    set_project(&w, "'accounts':['ann']");
+    set_project(&w, DENIED);
     NAMES(&w, "node_access /old, node_access old, node_access 1");
     as(&w, "ann", "POST", "/v2/apps/old/restart?force=true", "", 200, "");
     as(&w, "ann", "PUT", "/v2/apps/old?force=true", "{'cmd':'other'}", 403, "project allow shop");

@@ -189,7 +189,7 @@ static void test_a_projects_framework_needs_node_access_for_paths_and_the_networ
     };
     struct scene *c = *state;
     struct stream *s = &c->s[0];
-    set_roster(c, ROSTER_OF_SHOP(""));
+    set_roster(c, ROSTER_OF_SHOP(",\"node_access\":false"));
     join(c, &c->e[0], "agent:a1", 1, "", "");
     assert_string_equal(subscribe(c, s, "ci", "project:shop", ""), "");
     for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {

@@ -408,6 +408,10 @@ void master_access_begin(struct master_server *server)
     } else if (s->founding != NULL) {
         remove_founding(s);
     }
+    if (server->confines_projects) {
+        access_confine_projects(s->core);
+        access_commit(s);
+    }
     access_settings_load(s);
     s->founding = NULL;
     s->founding_arena = arena_free(s->founding_arena);

@@ -29,6 +29,11 @@ static bool is_in_project(const struct json_tree *account, const struct json_tre
                          json_tree_text(project, "name"));
 }
 
+static bool has_node_access(const struct json_tree *project)
+{
+    return !json_tree_has(project, "node_access") || json_tree_is_true(project, "node_access");
+}
+
 static struct json_tree *describe(struct arena *arena, const struct json_tree *roster,
                                   const struct json_tree *project)
 {
@@ -44,8 +49,7 @@ static struct json_tree *describe(struct arena *arena, const struct json_tree *r
     json_tree_set(row, "user", json_tree_new(arena, JSON_TREE_TEXT, project_to_owner(arena, name)));
     json_tree_set(row, "people", people);
     json_tree_set(row, "service_accounts", logins);
-    json_tree_set(row, "node_access",
-                  json_tree_new_bool(arena, json_tree_is_true(project, "node_access")));
+    json_tree_set(row, "node_access", json_tree_new_bool(arena, has_node_access(project)));
     return row;
 }
 
@@ -62,7 +66,7 @@ static void tell_node_access(const struct json_tree *roster)
 {
     AUTO_BUF struct buf names = BUF_INIT;
     JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
-        if (json_tree_is_true(project, "node_access"))
+        if (has_node_access(project) && !json_tree_is_true(project, "is_deleted"))
             buf_printf(&names, " %s", json_tree_text(project, "name"));
     JSON_TREE_FOREACH (json_tree_get(roster, "accounts"), guest)
         if (json_tree_is_true(guest, "node_access"))
@@ -363,7 +367,7 @@ const struct cli_command cli_project_commands[] = {
      .summary = "Undo `mesos project allow`.",
      .help = "Work that uses a node's paths or network keeps running, and `mesos status` names it.",
      .words = {ONE("NAME", CLI_TEXT)},
-     .examples = {{"project deny shop", "as for a new project"}},
+     .examples = {{"project deny shop", "its apps then need named volumes and the bridge"}},
      .has_output = true,
      .has_ids = true,
      .run = run_allow},

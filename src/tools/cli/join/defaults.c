@@ -76,6 +76,10 @@ const struct cluster_default cluster_defaults[] = {
     {"master", "launch_ports", LAUNCH_PORTS_DEFAULT, .effect = "The same for mesos-mpirun."},
     {"master", "filter_gpu_resources", "false", "true", .risk = DEFAULT_OPENS_GPUS,
      .effect = "A node whose GPUs are found stays open to all frameworks."},
+    {"master", "confine_projects", "true", "false",
+     .effect = "A project gets no paths of a node, and not its network, until `mesos project "
+               "allow`. Work that has them keeps running, but cannot be changed. Projects' jobs "
+               "wait for a node with the bridge."},
     {"master", "backup_dir", "/var/backups/meseta",
      .effect = "Each master saves the whole cluster there every hour, with its keys, and keeps the "
                "last 24 backups."},
