@@ -24,7 +24,7 @@ class Server(NamedTuple):
 
 
 class Backend(NamedTuple):
-    """One port of an app with labels, or one route."""
+    """One port of an app, with the routes that lead there."""
 
     name: str
     routes: tuple[str, ...]  # prefixes of "HOST/PATH?"

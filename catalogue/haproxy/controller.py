@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import collections
 import concurrent.futures
 import contextlib
 import os
@@ -13,11 +14,12 @@ import sys
 import time
 
 from acme import Account
+from admission import BUDGET, Admission
 from certificates import READERS, Site
 from config import NETWORK, Setup
 from hosts import Host
 from plan import Plan
-from process import Proxy
+from process import Proxy, is_loadable
 from service import Service
 from task import ENV, Json, fail, join, listen, log, write
 
@@ -43,12 +45,14 @@ class Balancer:
     def __init__(self) -> None:
         self.fixed = open_fixed_ports()
         self.service, self.plan, self.site, self.account = Service(), Plan(), Site(), Account()
+        self.admission = Admission()
         self.hosts: dict[tuple[str, str], Host] = {}  # by name and owner
         self.answer: Json = {}  # the service's last
         self.sent: Json = {}  # the last report
         self.setup: Setup | None = None  # the last that was tried
         self.proxy: Proxy | None = None  # takes new connections
-        self.former: list[subprocess.Popen[bytes]] = []
+        self.size = 0  # of its routes, in kB
+        self.former: dict[subprocess.Popen[bytes], int] = {}  # the same for each, the oldest first
         self.working: set[str] = set()  # backends
 
     def make_report(self) -> Json:
@@ -57,14 +61,16 @@ class Balancer:
             with contextlib.suppress(OSError):
                 self.working = self.proxy.find_working(self.working)
             hosts = {host.name: host.report(self.proxy.setup, self.working) for host in self.hosts.values()}
-        return {**self.account.report(), "hosts": hosts}
+        return {**self.account.report(), "hosts": hosts, "sharesBackends": True}
 
     def take(self, answer: Json, problems: set[str]) -> None:
         self.answer = answer
+        self.admission.choose(answer, problems)
         self.plan.update(answer, problems)
         self.account.take(answer)
         known, self.hosts = self.hosts, {}
-        for wanted in sorted(answer.get("hosts", []), key=lambda host: host["name"]):
+        counts = collections.Counter(host["owner"] for host in answer.get("hosts", []))  # few secrets are read before many
+        for wanted in sorted(answer.get("hosts", []), key=lambda host: (counts[host["owner"]], host["name"])):
             key = wanted["name"], wanted["owner"]
             self.hosts[key] = known.get(key) or Host(wanted["name"], self.site)
             self.hosts[key].take(wanted, self.service)
@@ -76,7 +82,7 @@ class Balancer:
         for host in self.hosts.values():
             if host.secret is not None:
                 host.secret.refresh()
-        choices = {host.name: host.choose() for host in self.hosts.values()}
+        choices = {host.name: host.choose() for _, host in sorted(self.hosts.items())}
         return Setup(
             backends=self.plan.backends,
             masters=sorted(self.answer.get("masters", {}).items()),
@@ -86,34 +92,51 @@ class Balancer:
             challenged=[name for name, one in choices.items() if one.is_ordered and self.account.key],
             thumbprint=self.account.thumbprint)
 
-    def replace_proxy(self, setup: Setup) -> None:
-        old = self.proxy
+    def list_fds(self) -> dict[str | int, int]:
         fds: dict[str | int, int] = {name: one.fileno() for name, one in self.fixed.items()}
         fds.update((port, one.fileno()) for port, one in self.plan.sockets.items())
-        self.proxy = Proxy("haproxy-b" if old is not None and old.name == "haproxy-a" else "haproxy-a", setup, self.plan.servers, fds)
-        log(f"Serving {len(setup.backends)} ports of apps with {self.proxy.name}.cfg")
+        return fds
+
+    def make_room(self) -> None:
+        """Ends the oldest former processes, until one more process fits."""
+        while self.former and (len(self.former) >= FORMER_MAX or sum(self.former.values()) + self.size + self.admission.size > 2 * BUDGET):
+            oldest = next(iter(self.former))
+            del self.former[oldest]
+            oldest.kill()
+            oldest.wait()
+
+    def replace_proxy(self, setup: Setup) -> None:
+        old = self.proxy
+        if ENV["INGRESS"]:
+            self.make_room()
+        name = "haproxy-b" if old is not None and old.name == "haproxy-a" else "haproxy-a"
+        self.proxy = Proxy(name, setup, self.plan.servers, self.list_fds())
+        log(f"Serving {len(setup.backends)} ports of apps with {name}.cfg")
         if old is not None:
             old.retire()
-            self.former.append(old.process)
-        for process in self.former[:-FORMER_MAX] if ENV["INGRESS"] else []:
-            process.terminate()
+            self.former[old.process] = self.size
+        self.size = self.admission.size
 
     def apply(self, problems: set[str]) -> None:
-        self.former = [process for process in self.former if process.poll() is None]
-        self.setup = self.make_setup()
+        self.former = {process: size for process, size in self.former.items() if process.poll() is None}
+        setup = self.setup = self.make_setup()
         try:
             if self.proxy is not None:
-                self.proxy.update(self.plan.servers)
-                if self.proxy.setup == self.setup:
-                    return
+                self.proxy.update(self.plan.find_servers_of(self.proxy.setup.backends, self.proxy.servers or {}))
         except OSError as error:
             log(error)
         try:
-            self.replace_proxy(self.setup)
+            if self.proxy is None or self.proxy.servers is None or self.proxy.setup != setup:
+                self.replace_proxy(setup)
+            self.admission.confirm()
         except OSError as error:
-            if self.proxy is None:
+            if self.admission.find_refused(setup, lambda trial: is_loadable(trial, self.plan.servers, self.list_fds())):
+                self.take(self.answer, problems)
+                self.apply(problems)
+            elif self.proxy is None:
                 fail(str(error))
-            problems.add(f"{error}. The earlier routes stay")
+            else:
+                problems.add(f"{error}. The earlier routes stay")
 
     def has_news(self) -> bool:
         if self.proxy is None:
@@ -147,7 +170,7 @@ class Balancer:
         READERS.shutdown(wait=False, cancel_futures=True)
         self.service.close()
         self.account.close()
-        for process in self.former + ([self.proxy.process] if self.proxy else []):
+        for process in [*self.former, *([self.proxy.process] if self.proxy else [])]:
             process.terminate()
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from certificates import Certificate, Secret, Site, parse
 from config import NETWORK, Setup, make_origin
-from plan import list_routes, make_route_backend
+from plan import list_admitted, list_routes, name_backend
 from service import Service
 from task import ENV, Json
 
@@ -18,6 +18,10 @@ RENEWAL_SHARE = 1 / 3  # of its life is left when a certificate is renewed
 WARNING_SHARE = 1 / 10  # likewise, when people are told to replace it
 CLOCK_SKEW_S = 300
 NO_SOURCE = "It has no certificate. An admin lets the ingress order them with: mesos package update haproxy --set email=ADDRESS"
+LEFT_OUT = {  # each goes on from "The balancer on NODE"
+    "memory": "has no memory for this route. Remove others, or ask an admin for: mesos package update haproxy --set mem=MB",
+    "load": "leaves this route out, since HAProxy refuses it. The balancer's stderr says why",
+}
 
 
 class Choice(NamedTuple):
@@ -50,7 +54,7 @@ class Host:
     def take(self, wanted: Json, service: Service) -> None:
         former = self.choose().certificate if self.wanted else None
         self.wanted = wanted
-        name = min((route["secret"] for route in wanted["routes"] if "secret" in route), default=None)
+        name = min((route["secret"] for route in list_admitted(wanted) if "secret" in route), default=None)
         if name != (self.secret.name if self.secret else None):
             self.ordered = self.ordered or former  # it serves until the new source has a certificate
             self.secret = Secret(self.name, name, functools.partial(service.read_secret, wanted["owner"], name)) if name else None
@@ -60,7 +64,7 @@ class Host:
                 self.ordered, self.issuer = parse(wanted["ordered"]["pem"].encode()), wanted["ordered"]["issuer"]
 
     def choose(self) -> Choice:
-        if not any(route["tls"] for route in list_routes(self.wanted)):
+        if not any(route["tls"] for route in list_admitted(self.wanted)):
             return Choice()
         if self.secret is not None:
             return Choice(self.secret.certificate or self.ordered, self.secret.problem)
@@ -93,6 +97,8 @@ class Host:
         routes = {}
         for route in list_routes(self.wanted):
             routes[route["path"]] = {"url": make_origin(self.name, route["tls"]) + route["path"].rstrip("/"), "version": route["version"]}
-            if make_route_backend(self.wanted, route).name not in working:
+            if "leftOut" in route:
+                routes[route["path"]].update(leftOut=route["leftOut"], problem=LEFT_OUT[route["leftOut"]])
+            elif name_backend(self.wanted, route) not in working:
                 routes[route["path"]]["problem"] = explain_outage(self.wanted, route)
         return {**self.report_certificate(running), "routes": routes}

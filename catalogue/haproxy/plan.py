@@ -3,9 +3,11 @@
 
 from __future__ import annotations
 
+import collections
 import hashlib
 import ipaddress
 import os
+import re
 import socket
 from typing import NamedTuple
 
@@ -37,11 +39,37 @@ def list_routes(host: Json) -> list[Json]:
     return [{"path": "/", "tls": True, "version": 0, "tasks": []}] if host["isDashboard"] else list(host["routes"])
 
 
-def make_route_backend(host: Json, route: Json) -> Backend:
+def list_admitted(host: Json) -> list[Json]:
+    return [route for route in list_routes(host) if "leftOut" not in route]
+
+
+def list_prefixes(host: Json, route: Json) -> tuple[str, ...]:
     """The service has checked the letters of the name and the path."""
     prefix = host["name"] + route["path"]
-    name = DASHBOARD if host["isDashboard"] else f"route:{host['name'][:40]}:{hashlib.sha256(prefix.encode()).hexdigest()[:32]}"
-    return Backend(name, (prefix,) if route["path"] == "/" else (prefix + "/", prefix + "?"), 308 if route["tls"] else 0)
+    return (prefix,) if route["path"] == "/" else (prefix + "/", prefix + "?")
+
+
+def name_backend(host: Json, route: Json) -> str:
+    """Routes with the same key `backend` share one. An earlier service sends no such key."""
+    if host["isDashboard"]:
+        return DASHBOARD
+    key = route.get("backend", host["name"] + route["path"])
+    words = re.sub(r"[^A-Za-z0-9.-]", "_", key[:40])
+    return f"route:{words}:{hashlib.sha256(key.encode()).hexdigest()[:32]}" + (":tls" if route["tls"] else "")
+
+
+def read_routes(answer: Json) -> list[Wish]:
+    """One wish for each backend."""
+    pairs = {list_prefixes(host, route): (host, route)  # a rollback may have doubled a route
+             for host in answer.get("hosts", []) for route in list_admitted(host)}
+    prefixes: dict[str, list[str]] = collections.defaultdict(list)
+    samples = {}
+    for own, (host, route) in sorted(pairs.items()):
+        name = name_backend(host, route)
+        prefixes[name] += own
+        samples[name] = host["name"], route
+    return [Wish(who, Backend(name, tuple(prefixes[name]), 308 if route["tls"] else 0), route["tasks"])
+            for name, (who, route) in samples.items()]
 
 
 def read_labels(answer: Json, problems: set[str]) -> list[Wish]:
@@ -116,12 +144,17 @@ class Plan:
 
     def update(self, answer: Json, problems: set[str]) -> None:
         labelled = read_labels(answer, problems)
-        routed = [Wish(host["name"], make_route_backend(host, route), route["tasks"])
-                  for host in answer.get("hosts", []) for route in list_routes(host)]
+        routed = read_routes(answer)
         wishes = labelled + routed
         self.backends = sorted(self.settle_claims(labelled, problems))
-        self.backends += sorted({wish.backend.name: wish.backend for wish in routed}.values())  # a rollback may have doubled a route
+        self.backends += sorted(wish.backend for wish in routed)
         # A new leader may not know a task's health at first. The task then stays as it was.
         self.tasks = {task["id"] for wish in wishes for task in wish.tasks
                       if task.get("ready", self.tasks is None or task["id"] in self.tasks)}
         self.servers = {wish.backend.name: self.find_servers(wish, problems) for wish in wishes}
+
+    def find_servers_of(self, running: list[Backend], present: Servers) -> Servers:
+        """The servers for a process with other backends. A backend whose routes have moved keeps its own while that process runs."""
+        gone = [backend for backend in running if backend.name not in self.servers and backend.name.startswith("route:")]
+        wanted = {route for backend in self.backends for route in backend.routes} if gone else set()
+        return {**{one.name: present.get(one.name, set()) for one in gone if wanted.intersection(one.routes)}, **self.servers}

@@ -53,6 +53,15 @@ def fill_slots(backend: Backend, slots: dict[str, Slot], wanted: set[Server]) ->
     return changes
 
 
+def is_loadable(setup: Setup, servers: Servers, fds: dict[str | int, int]) -> bool:
+    """Whether HAProxy accepts that configuration. It does not start."""
+    with private_files(make_files(setup)) as files:
+        write("trial.map", make_map(setup))
+        write("trial.cfg", make_config("trial", setup, servers, fds, files))
+        return subprocess.run(["haproxy", "-c", "-q", "-f", "trial.cfg"], env={"PATH": ENV["PATH"]}, pass_fds=[*fds.values()],
+                              check=False).returncode == 0
+
+
 class Proxy:
     """Raises OSError if HAProxy does not start."""
 

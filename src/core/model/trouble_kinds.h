@@ -685,6 +685,15 @@
       "The list says why. For a certificate, the name must lead to port 80 of the balancers. "     \
       "After a fix, `mesos ingress renew` orders it at once.",                                     \
       "mesos ingress list")                                                                        \
+    K(ROUTES_DO_NOT_FIT, "routes_do_not_fit", CRITICAL, "app",                                     \
+      "The balancer on {1} leaves out routes of {0}, since it has no memory for them.",            \
+      "Remove routes or instances of that owner, or give the balancers more memory: `mesos "       \
+      "package update haproxy --set mem=MB`.",                                                     \
+      "mesos ingress list")                                                                        \
+    K(ROUTES_DO_NOT_LOAD, "routes_do_not_load", CRITICAL, "app",                                   \
+      "The balancer on {1} leaves out routes of {0}, since HAProxy refuses them.",                 \
+      "The balancer's stderr says why. Change or remove the routes that the list shows as failed.",\
+      "mesos ingress list")                                                                        \
     K(AGENT_RESTS, "agent_rests", WARNING, "agent",                                                \
       "Agent {0} is quarantined, since many programs fail only there.",                            \
       "Fix what fails there. Then `mesos node resume` gives it work again.",                       \

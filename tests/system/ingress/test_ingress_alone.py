@@ -66,3 +66,32 @@ def test_a_balancer_says_why_it_cannot_start(tmp_path, lacking, options, words):
     script = (PACKAGE.parent / "service.sh").read_text() + (PACKAGE / "start.sh").read_text()
     done = subprocess.run(["/bin/sh", "-c", script], cwd=tmp_path, env={**OPTIONS, **options, "PATH": str(tmp_path)}, check=False)
     assert done.returncode == 1 and words in (tmp_path / "mesos-failure.txt").read_text()
+
+
+# Prints the routes that are left out after each response: by a balancer that starts, and again when it runs.
+REFUSING = """
+import contextlib, controller
+def host(name, owner, *paths):
+    return {"name": name, "owner": owner, "isDashboard": False, "apps": [],
+            "routes": [{"path": path, "version": 1, "tls": False, "tasks": []} for path in paths]}
+with contextlib.closing(controller.Balancer()) as balancer:
+    for hosts in ([host("a.test", "ann", "/"), host("b.test", "bob", "/bad"), host("c.test", "cat", "/")],
+                  [host("a.test", "ann", "/", "/bad"), host("c.test", "cat", "/", "/new")]):
+        balancer.take({"apps": [], "hosts": hosts}, set())
+        balancer.apply(set())
+        print([name + path for name, one in balancer.make_report()["hosts"].items() for path, route in one["routes"].items()
+               if route.get("leftOut") == "load"], sorted(one.routes[0] for one in balancer.proxy.setup.backends))
+"""
+
+
+@pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy")
+def test_routes_that_do_not_load_are_left_out(tmp_path):
+    """No known route does that, so a script before HAProxy refuses the path /bad."""
+    (tmp_path / "haproxy").write_text(f'#!/bin/sh\nfor last; do :; done\ngrep -q /bad "${{last%.cfg}}.map" && exit 1\n'
+                                      f'exec {shutil.which("haproxy")} "$@"\n')
+    (tmp_path / "haproxy").chmod(0o755)
+    env = {**OPTIONS, "EMAIL": "", "PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(PACKAGE), "ADDRESS": "127.0.0.1",
+           "PORT0": "0", "HTTP_PORT": "0", "HTTPS_PORT": "0", "CONNECTIONS": "10", "TIMEOUT": "1", "RETRIES": "1",
+           "MARATHON_APP_RESOURCE_CPUS": "0.1", "MARATHON_APP_RESOURCE_MEM": "128.0"}
+    output = subprocess.check_output([sys.executable, "-Bc", REFUSING], cwd=tmp_path, env=env, text=True, timeout=120)
+    assert output.splitlines() == ["['b.test/bad'] ['a.test/', 'c.test/']", "['a.test/bad'] ['a.test/', 'c.test/', 'c.test/new/']"]

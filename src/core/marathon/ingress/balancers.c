@@ -83,7 +83,8 @@ static void put_certificate(const struct host *host, const struct balancer *b,
     json_object_close(w);
 }
 
-static void put_host(const struct host *host, const struct balancer *b, struct json_writer *w)
+static void put_host(struct routing *r, const struct host *host, const struct balancer *b,
+                     struct json_writer *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     json_object_open(w);
@@ -101,7 +102,7 @@ static void put_host(const struct host *host, const struct balancer *b, struct j
         JSON_KEY_I64(w, "version", one->app->current.configured_at);
         JSON_KEY_BOOL(w, "tls", one->route->tls);
         DOC_KEY_OPTIONAL(w, "secret", one->route->certificate);
-        endpoints_put_tasks(one, w);
+        endpoints_put_tasks(r, one, w);
         json_object_close(w);
     }
     json_array_close(w);
@@ -143,11 +144,15 @@ void ingress_exchange(struct marathon *m, const char *task_id, const char *prefi
         i != NULL ? balancers_take_report(m, task_id, instance_node_name(i), report) : NULL;
     answer_open(answer, 200, &w);
     endpoints_put_labelled(m, prefix, &w);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct routing r = {arena, .shares_backends = json_tree_is_true(report, "sharesBackends")};
     DOC_OPEN_ARRAY(&w, "hosts");
     MAP_FOREACH (&m->ingress->hosts, entry)
         if (((const struct host *)entry->value)->is_exclusive)
-            put_host(entry->value, b, &w);
+            put_host(&r, entry->value, b, &w);
     json_array_close(&w);
+    map_free(&r.backends);
+    map_free(&r.targets);
     if (m->options.roster != NULL)
         put_masters(m->options.roster, &w);
     if (b != NULL && b->can_order)

@@ -60,36 +60,98 @@ static bool admits_ingress(const Marathon__App *definition, int32_t port)
     return false;
 }
 
-// During an update, an old instance listens where its own definition says.
-static void put_routed(const struct instance *i, const Marathon__IngressRoute *current,
+// An instance that may get requests. During an update, an old instance listens where its own
+// definition says.
+struct target {
+    const struct instance *instance;
+    const Marathon__App *definition;
+    bool is_first_old; // no earlier target has its definition, and that is not the current one
+    struct target *next;
+};
+
+// Lists an app's targets once for all its routes.
+static const struct target *find_targets(struct routing *r, const struct app *app)
+{
+    struct target *head = map_get(&r->targets, app->id), *last;
+    if (head != NULL)
+        return head->next;
+    head = last = arena_zalloc(r->arena, sizeof(*head));
+    map_put(&r->targets, app->id, head);
+    const Marathon__App **parsed = arena_calloc(r->arena, app->version_count + 1, sizeof(void *));
+    bool has_only_silent = silent_are_last_resort(app);
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (!is_listed(i, has_only_silent))
+            continue;
+        struct target target = {.instance = i, .definition = app->current.definition};
+        const struct kept_version *kept =
+            instance_is_outdated(i) ? app_version_at(app, i->version) : NULL;
+        if (kept != NULL) {
+            const Marathon__App **old = &parsed[kept - app->versions];
+            target.is_first_old = *old == NULL;
+            *old = *old != NULL ? *old : app_parse(kept->text, r->arena);
+            target.definition = *old;
+        }
+        if (target.definition != NULL)
+            last = last->next = arena_dup(r->arena, &target, sizeof(target));
+    }
+    return head->next;
+}
+
+static const Marathon__IngressRoute *find_route(const struct target *t,
+                                                const Marathon__IngressRoute *current)
+{
+    const Marathon__IngressRoute *own =
+        t->definition != t->instance->app->current.definition
+            ? ingress_route_find(t->definition, current->host, current->path)
+            : NULL;
+    return own != NULL ? own : current;
+}
+
+static void put_target(const struct target *t, const Marathon__IngressRoute *current,
                        struct json_writer *w)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct kept_version *kept =
-        instance_is_outdated(i) ? app_version_at(i->app, i->version) : NULL;
-    const Marathon__App *definition =
-        kept != NULL ? app_parse(kept->text, arena) : i->app->current.definition;
-    if (definition == NULL)
-        return;
-    const Marathon__IngressRoute *route =
-        ingress_route_find(definition, current->host, current->path);
-    route = route != NULL ? route : current;
-    int at = ingress_route_port_index(definition, route);
+    const struct instance *i = t->instance;
+    const Marathon__IngressRoute *route = find_route(t, current);
+    int at = ingress_route_port_index(t->definition, route);
     open_task(i, w);
-    if (i->address_count == 2 && admits_ingress(definition, route->port))
+    if (i->address_count == 2 && admits_ingress(t->definition, route->port))
         put_endpoint(i->addresses[1], route->port, true, w); // the first is the bridge's
     else if (at >= 0 && (size_t)at < i->port_count)
         put_port(i, (size_t)at, w);
     close_task(w);
 }
 
-void endpoints_put_tasks(const struct host_route *served, struct json_writer *w)
+static int32_t number_port(const Marathon__IngressRoute *route)
 {
-    bool has_only_silent = silent_are_last_resort(served->app);
+    return route->has_port ? route->port : -1 - route->port_index;
+}
+
+// Routes with the same key have the same endpoints. All apps without instances share the key "".
+static const char *make_backend_key(struct routing *r, const struct host_route *served)
+{
+    const struct target *t = find_targets(r, served->app);
+    if (t == NULL && served->app->current.spec.instances == 0)
+        return "";
+    int32_t port = number_port(served->route);
+    const char *key = arena_printf(r->arena, "%s %d", served->app->id, port);
+    for (; t != NULL; t = t->next)
+        if (t->is_first_old && number_port(find_route(t, served->route)) != port)
+            key = arena_printf(r->arena, "%s %lld:%d", key, (long long)t->instance->configured_at,
+                               number_port(find_route(t, served->route)));
+    return key;
+}
+
+void endpoints_put_tasks(struct routing *r, const struct host_route *served, struct json_writer *w)
+{
+    if (r->shares_backends) {
+        const char *key = make_backend_key(r, served);
+        JSON_KEY_STRING(w, "backend", key);
+        if (map_put(&r->backends, key, r) != NULL)
+            return;
+    }
     DOC_OPEN_ARRAY(w, "tasks");
-    LIST_FOREACH ((struct list *)&served->app->instances, struct instance, in_app, i)
-        if (is_listed(i, has_only_silent))
-            put_routed(i, served->route, w);
+    for (const struct target *t = find_targets(r, served->app); t != NULL; t = t->next)
+        put_target(t, served->route, w);
     json_array_close(w);
 }
 

@@ -86,9 +86,16 @@ struct balancer *balancers_take_report(struct marathon *m, const char *task_id, 
 void balancers_prune(struct marathon *m); // forgets those that have ended or fallen silent
 void balancers_free(struct marathon *m);
 
-// ---- endpoints.c: each writes a key and its value ----
+// ---- endpoints.c: they write keys and their values ----
 void endpoints_put_labelled(const struct marathon *m, const char *prefix, struct json_writer *w);
-void endpoints_put_tasks(const struct host_route *served, struct json_writer *w);
+// What one response has worked out for its routes. The caller frees the maps.
+struct routing {
+    struct arena *arena;
+    bool shares_backends; // the balancer needs the tasks only once for each key `backend`
+    struct map backends;  // the keys that were written
+    struct map targets;   // by the app's id
+};
+void endpoints_put_tasks(struct routing *r, const struct host_route *served, struct json_writer *w);
 
 // ---- orders.c ----
 void orders_take_outcome(struct marathon *m, const struct json_tree *outcome);

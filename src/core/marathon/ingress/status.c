@@ -21,6 +21,8 @@ struct status {
     const char *url;
     int64_t expires_at;
     bool is_renewing; // a person has asked for that, or a balancer lacks the newest certificate
+    const char *left_out_on; // the node whose balancer has left the route out; or NULL
+    bool is_refused;         // by HAProxy; otherwise for lack of memory
 };
 
 static void merge(struct status *all, struct status one)
@@ -70,6 +72,12 @@ static struct status judge_balancer(const struct balancer *b, const struct host 
         return (struct status){
             PENDING,
             .message = arena_printf(arena, "The balancer on %s has not loaded it", b->node)};
+    if (json_tree_has(route, "leftOut"))
+        return (struct status){FAILED,
+                               .message = arena_printf(arena, "The balancer on %s %s", b->node,
+                                                       json_tree_text(route, "problem")),
+                               .left_out_on = b->node,
+                               .is_refused = strcmp(json_tree_text(route, "leftOut"), "load") == 0};
     struct status status = {.state = READY};
     if (served == NULL || served->route->tls)
         status = judge_certificate(host, told, arena);
@@ -176,7 +184,11 @@ static void find_trouble(struct findings *f, const struct host *host)
         .user = host_is_dashboard(host) ? NULL : host->owner,
         .wait_ns = status.state == PENDING ? PENDING_WAIT_NS : FAILED_WAIT_NS,
     };
-    if (status.state == READY) {
+    if (status.left_out_on != NULL) { // one trouble stands for all host names of the owner
+        trouble.kind = status.is_refused ? TROUBLE_ROUTES_DO_NOT_LOAD : TROUBLE_ROUTES_DO_NOT_FIT;
+        trouble.key = trouble.subject = host->owner;
+        trouble.values[0] = status.left_out_on;
+    } else if (status.state == READY) {
         trouble.kind = TROUBLE_HOST_NOT_RENEWED;
         trouble.values[0] = marathon_time(status.expires_at, time);
     }
