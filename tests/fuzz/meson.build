@@ -54,6 +54,7 @@ fuzz_targets = {
   'port_aliases': [container_dep],
   'project_texts': [auth_dep],
   'recordio_feed': [wire_dep],
+  'owner_limits': [marathon_dep],
   'room': [marathon_dep],
   'run_file': [container_dep],
   'runs': [marathon_dep],

@@ -30,7 +30,7 @@ ROOMS = {
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
     "scheduler": (BASE[:6], "blame_place.h claims.h launch.h member.h secret_use.h offers.h pack.h packer.h placing.h quotas.h "
-                            "silent.h spread.h status.h sticky.h vacancy.h yield.h"),
+                            "silent.h spread.h status.h sticky.h task_size.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),
     "apps": (BASE + ["ingress", "names"], "apps.h"),

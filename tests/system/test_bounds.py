@@ -407,12 +407,28 @@ def make_table():
         for what, limit, beyond, flag in rows)
 
 
+def make_owner_table():
+    """From the service's own table. tests/unit/marathon/test_owner_limits.c tries its rows."""
+    with open(os.path.join(ROOT, "src/core/marathon/state/owner_limits.c"), encoding="utf-8") as file:
+        rows = re.findall(r'\[LIMIT_\w+\] = \{"(\w+)",\s+(\d+)( \* MB)?,\s+"(.*?)"(.*?)\},', file.read(), re.S)
+    return "| name | `standard` | counts | without `standard` |\n|---|--:|---|---|\n" + "".join(
+        "| `%s` | %s | %s | %s |\n" % (name, "{:,}{}".format(int(amount), " MiB" if unit else ""), what,
+                                     "the same" if "old_status" in rest else "no limit") for name, amount, unit, what, rest in rows)
+
+
 TABLE = re.compile(r"(?<=<!-- bounds -->\n).*?(?=<!-- end of bounds -->)", re.S)
+OWNER_TABLE = re.compile(r"(?<=<!-- owners -->\n).*?(?=<!-- end of owners -->)", re.S)
+
+
+def fill_page(text):
+    return OWNER_TABLE.sub(lambda _: make_owner_table(), TABLE.sub(lambda _: make_table(), text))
 
 
 def test_the_page_has_this_table():
     with open(PAGE, encoding="utf-8") as file:
-        assert TABLE.search(file.read()).group() == make_table(), "run: .venv/bin/python tests/system/test_bounds.py"
+        text = file.read()
+    assert TABLE.search(text) and OWNER_TABLE.search(text)
+    assert text == fill_page(text), "run: .venv/bin/python tests/system/test_bounds.py"
 
 
 # ---- the test ----
@@ -475,5 +491,5 @@ if __name__ == "__main__":
     with open(PAGE, encoding="utf-8") as page:
         text = page.read()
     with open(PAGE, "w", encoding="utf-8") as page:
-        page.write(TABLE.sub(lambda _: make_table(), text))
+        page.write(fill_page(text))
     sys.exit(0)

@@ -40,6 +40,7 @@
 #include "marathon/state/event.h"
 #include "marathon/state/former.h"
 #include "marathon/state/listing.h"
+#include "marathon/state/owner_limits.h"
 #include "marathon/store.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/reservation_parts.h"
@@ -92,6 +93,10 @@ struct marathon *marathon_new(const struct marathon_options *options,
     m->options.principal = arena_strdup(m->arena, options->principal);
     m->options.env_prefix = arena_strdup(m->arena, options->env_prefix);
     m->options.user = arena_strdup(m->arena, options->user);
+    m->options.owner_limits = arena_strdup(m->arena, options->owner_limits);
+    struct owner_limits *limits = arena_zalloc(m->arena, sizeof(*limits));
+    CHECK(owner_limits_parse(options->owner_limits, limits, NULL) == 0);
+    m->limits = limits;
     m->rules = (struct definition_rules){
         .role = m->options.role,
         .default_network = m->options.default_network,

@@ -111,6 +111,7 @@ struct marathon_options {
     bool keeps_members_to_queue; // --members_queue_only
     bool has_personal_groups;    // --personal_groups
     bool has_owned_domains;      // --owned_domains
+    const char *owner_limits;    // --owner_limits, which must be valid; NULL: not given
     uint64_t app_log_size;       // --app_log_size
     uint64_t auto_mem_limit;     // --auto_mem_limit
     bool serves_names;           // it has --dns_port

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "base/variables.h"
+#include "marathon/state/owner_limits.h"
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
@@ -101,6 +102,10 @@ static const struct flag rows[] = {
         "Not in Marathon. In a secure cluster, keeps the names below a host name for its owner, "
         "and the DNS names of the group /NAME for the owner of that group. `mesos cluster init` "
         "sets it."),
+    ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
+        "owner: 'standard', and any changes, as in standard,routes=2000. "
+        "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
@@ -359,7 +364,8 @@ static int check(struct marathon_flags *f, struct error *err)
         return error_set(err, -EINVAL, "Flag 'app_log_size' must be 0B, or at least 64KB");
     if (f->mail_program != NULL && f->mail_program[0] != '/')
         return error_set(err, -EINVAL, "Flag 'mail_program' must be an absolute path");
-    if (launch_ports_check_flag(f->launch_ports, err) < 0)
+    if (launch_ports_check_flag(f->launch_ports, err) < 0 ||
+        owner_limits_parse(f->owner_limits, &(struct owner_limits){0}, err) < 0)
         return -EINVAL;
     if (strcmp(f->default_runtime, "oci") != 0 && strcmp(f->default_runtime, "mesos") != 0)
         return error_set(err, -EINVAL, "Flag 'default_runtime' must be 'oci' or 'mesos', not '%s'",

@@ -83,6 +83,7 @@ struct marathon_flags {
     bool personal_groups;
     char *compatibility_level;
     bool owned_domains;
+    char *owner_limits;
     char *default_runtime;
     char *run_order;
     int64_t run_history_age;

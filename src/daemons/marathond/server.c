@@ -625,6 +625,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                     ? COMPATIBILITY_AS_0_4
                                     : COMPATIBILITY_AS_0_5;
     options.has_owned_domains = flags->owned_domains;
+    options.owner_limits = flags->owner_limits;
     options.auto_mem_limit = flags->auto_mem_limit;
     options.app_log_size = flags->app_log_size;
     options.serves_names = flags->dns_port != 0;

@@ -152,7 +152,7 @@ static void test_an_owner_has_a_hundred_ports(void **state)
         buf_printf(&app, "{'containerPort':1,'publishedPort':%d}%s", port,
                    port < 100 ? "," : "]}}");
     as(&w, "ann", "POST", "/v2/apps", app.data, 201, "");
-    as(&w, "ann", "POST", "/v2/apps", APP("/more", 31000, ""), 422, "may publish 100");
+    as(&w, "ann", "POST", "/v2/apps", APP("/more", 31000, ""), 422, "may have 100");
     as(&w, "bob", "POST", "/v2/apps", APP("/his", 31000, ""), 201, "");
     as(&w, "zoe", "POST", "/v2/apps",
        "{'id':'/plain','cmd':'x','networks':[{'mode':'container/bridge'}],"

@@ -9,6 +9,7 @@
 
 #include "base/codes.h"
 #include "base/text.h"
+#include "marathon/apps/app_limits.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/host_ports.h"
 #include "marathon/apps/show.h"
@@ -19,6 +20,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/state/owner_limits.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/reservation.h"
 
@@ -183,8 +185,7 @@ static bool is_deployment_of(const struct deployment *d, const char *user)
     return false;
 }
 
-// The member's own account, or the project for which she asks.
-static const char *find_owner(const struct marathon *m, const struct change_set *set)
+const char *change_find_owner(const struct marathon *m, const struct change_set *set)
 {
     const struct app *app = set->count > 0 ? deployed_find(m, set->changes[0].id) : NULL;
     if (app != NULL)
@@ -202,11 +203,14 @@ static bool check_member(const struct marathon *m, const struct change_set *set,
     // She must be able to give resources back. That can get stuck too, so admins keep some places.
     size_t extra = only_shrinks(m, set) ? (most - places) / 2 : 0;
     MAP_FOREACH (&m->apps->deployments, entry)
-        own += is_deployment_of(entry->value, find_owner(m, set));
-    if (2 * own >= most + 2 * extra) {
+        own += is_deployment_of(entry->value, change_find_owner(m, set));
+    // An owner takes half of what the others leave, so she and her project cannot take all places.
+    bool has_share = m->limits->is_standard && own > 0 && own + all >= places + 2 * extra;
+    if (has_share || 2 * own >= most + 2 * extra) {
         marathon_answer_error(answer, 403,
                               "%zu deployments of your apps are running, which is the most for a "
-                              "member: wait for some to end, roll one back, or delete its apps",
+                              "member: wait for some to end, roll one back, or delete its apps. An "
+                              "admin can raise max_running_deployments",
                               own);
         return false;
     }
@@ -403,8 +407,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
         answer_invalid(answer, err.text);
         return false;
     }
-    if (plan_ports(m, set, &err) < 0 || host_ports_assign(m, set, &err) < 0 ||
-        plan_keep_volumes(m, set, &err) < 0 ||
+    host_ports_assign(m, set);
+    if (plan_ports(m, set, &err) < 0 || plan_keep_volumes(m, set, &err) < 0 ||
         (set->keeps_tasks && plan_keep_tasks(m, set, &err) < 0)) {
         marathon_answer_error(answer, 422, "%s", err.text);
         if (err.cause != CODE_NONE)
@@ -413,6 +417,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     }
     plan_daemons(m, set);
     plan_changes(m, set);
+    if (!app_limits_check(m, set, answer))
+        return false;
     bool has_hosts = concerns_ingress(m, set);
     if (has_hosts && !check_hosts(m, set, answer))
         return false;
@@ -441,6 +447,7 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
         ingress_follow_apps(m);
     if (set->replaces_groups)
         group_drop_replaced(m);
+    app_limits_charge(m, set);
     add_steps(d, set);
     map_put(&m->apps->deployments, d->id, d);
     marathon_keep(m, &stored_deployment, d->id);

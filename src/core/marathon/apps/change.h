@@ -37,10 +37,15 @@ struct change_set {
     bool keeps_tasks;          // restart nothing; 422 if that is impossible
     struct deployment *undone; // the deployment that it rolls back; NULL: none
     bool replaces_groups;      // an app replaces an empty group; set by plan.c
+    // These are set by app_limits.c.
+    const char *owner;            // whose limits apply; NULL: none do
+    struct json_tree *new_groups; // the ids of the groups that become hers
 };
 // Applies the changes and starts a deployment, whose id goes into the response. Returns false if
 // nothing was changed; the response then says why.
 bool change_make(struct marathon *m, struct change_set *set, struct marathon_answer *answer);
+// Returns the member's own account, or the project for which she asks.
+const char *change_find_owner(const struct marathon *m, const struct change_set *set);
 // While so many run, a member can at most delete and scale down. The rest is kept for admins.
 size_t change_places_for_members(const struct marathon *m);
 // Rolls the deployment back by starting a new one.

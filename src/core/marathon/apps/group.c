@@ -36,6 +36,7 @@ void group_drop(struct marathon *m, struct app_group *group)
     map_remove(&m->apps->enforcing, group->id);
     map_remove(&m->apps->groups, group->id);
     mem_free(group->id);
+    mem_free(group->owner);
     mem_free(group->dependencies);
     mem_free(group);
 }
@@ -66,6 +67,13 @@ void group_set_dependencies(struct marathon *m, struct app_group *group, const c
     history_note(m, group->id, group->dependencies, HISTORY_GROUP);
     mem_free(group->dependencies);
     group->dependencies = mem_strdup(dependencies);
+    marathon_keep(m, &stored_group, group->id);
+}
+
+void group_set_owner(struct marathon *m, struct app_group *group, const char *owner)
+{
+    mem_free(group->owner);
+    group->owner = mem_strdup(owner);
     marathon_keep(m, &stored_group, group->id);
 }
 
@@ -118,9 +126,16 @@ static char *write_group(const struct marathon *m, const char *id)
     const struct app_group *group = map_get(&m->apps->groups, id);
     if (group == NULL)
         return NULL;
-    return mem_printf("{\"dependencies\":%s,\"version\":%lld%s}", group->dependencies,
-                      (long long)group->version,
-                      map_has(&m->apps->enforcing, id) ? ",\"enforceRole\":true" : "");
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    DOC_KEY_RAW(&w, "dependencies", group->dependencies);
+    JSON_KEY_I64(&w, "version", group->version);
+    if (map_has(&m->apps->enforcing, id))
+        JSON_KEY_BOOL(&w, "enforceRole", true);
+    DOC_KEY_OPTIONAL(&w, "owner", group->owner);
+    json_object_close(&w);
+    return buf_take(&text);
 }
 
 static int read_group(struct marathon *m, const struct stored_record *record, struct error *err)
@@ -134,6 +149,8 @@ static int read_group(struct marathon *m, const struct stored_record *record, st
     group->dependencies =
         dependencies->type == JSON_TREE_ARRAY ? doc_print(dependencies) : mem_strdup("[]");
     group->version = json_tree_integer(record->json, "version");
+    mem_free(group->owner);
+    group->owner = mem_strdup(doc_filled(json_tree_text(record->json, "owner")));
     if (json_tree_is_true(record->json, "enforceRole"))
         group_enforce_role(m, record->id, true);
     return 0;

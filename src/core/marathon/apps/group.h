@@ -10,6 +10,7 @@ struct app_group {
     char *id;
     char *dependencies; // a JSON list
     int64_t version;
+    char *owner; // against whose limits it counts; NULL: nobody's
 };
 
 // ---- group.c ----
@@ -20,6 +21,7 @@ void group_drop_replaced(struct marathon *m); // drops the groups at or below an
 // Sets `enforceRole` of a top-level group: new apps in the group must have its name as their role.
 void group_enforce_role(struct marathon *m, const char *id, bool is_on);
 void group_set_dependencies(struct marathon *m, struct app_group *group, const char *dependencies);
+void group_set_owner(struct marathon *m, struct app_group *group, const char *owner);
 // What a change did to groups, without those that later changes have touched.
 struct group_changes {
     struct map replaced; // id -> its former dependencies, as JSON
@@ -37,6 +39,11 @@ void history_note(struct marathon *m, const char *id, const char *before,
 // Gives the group of that service its own history, unless it has that already.
 void history_open_stack(struct marathon *m, const char *service_id);
 void history_prune_stacks(struct marathon *m); // drops the history of each stack without services
+// These three take the id of any group. One that is no stack has an empty history.
+size_t history_measure_stack(const struct marathon *m, const char *id); // in bytes
+// Returns when its oldest version was replaced, or INT64_MAX if it has no version.
+int64_t history_date_stack(const struct marathon *m, const char *id);
+size_t history_shorten_stack(struct marathon *m, const char *id); // drops that; returns its bytes
 void history_begin(struct marathon *m);
 void history_free(struct marathon *m);
 void show_versions(const struct marathon *m, const char *group, int64_t present,

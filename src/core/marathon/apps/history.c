@@ -23,6 +23,7 @@ struct past_item {
 struct past {
     int64_t version; // of the change
     size_t count, capacity;
+    size_t size; // of the items' texts
     struct past_item *items;
 };
 
@@ -89,6 +90,13 @@ static void keep(struct marathon *m, const struct journal *h, int64_t version)
     marathon_keep(m, h->stack != NULL ? &stored_stack_past : &stored_past, key);
 }
 
+static void drop_oldest(struct marathon *m, struct journal *h)
+{
+    keep(m, h, h->past[0].version);
+    free_past(&h->past[0]);
+    memmove(h->past, h->past + 1, --h->count * sizeof(*h->past));
+}
+
 static struct past *add(struct marathon *m, struct journal *h, int64_t version)
 {
     if (h->count > 0 && h->past[h->count - 1].version == version)
@@ -96,11 +104,8 @@ static struct past *add(struct marathon *m, struct journal *h, int64_t version)
     map_clear(&h->groups);
     h->past = mem_realloc_array(h->past, h->count + 1, sizeof(*h->past));
     h->past[h->count++] = (struct past){.version = version};
-    while (h->count > m->options.versions_max) {
-        keep(m, h, h->past[0].version);
-        free_past(&h->past[0]);
-        memmove(h->past, h->past + 1, --h->count * sizeof(*h->past));
-    }
+    while (h->count > m->options.versions_max)
+        drop_oldest(m, h);
     return &h->past[h->count - 1];
 }
 
@@ -110,6 +115,7 @@ static void add_item(struct past *past, const char *id, const char *before, bool
         past->capacity = 2 * past->capacity + 4;
         past->items = mem_realloc_array(past->items, past->capacity, sizeof(*past->items));
     }
+    past->size += strlen(id) + (before != NULL ? strlen(before) : 0);
     past->items[past->count++] = (struct past_item){
         .id = mem_strdup(id),
         .before = mem_strdup(before),
@@ -186,6 +192,29 @@ void history_prune_stacks(struct marathon *m)
         mem_free(h);
     }
     map_free(&used);
+}
+
+size_t history_measure_stack(const struct marathon *m, const char *id)
+{
+    const struct journal *h = map_get(&m->history->stacks, id);
+    size_t size = 0;
+    for (size_t i = 0; h != NULL && i < h->count; i++)
+        size += h->past[i].size;
+    return size;
+}
+
+int64_t history_date_stack(const struct marathon *m, const char *id)
+{
+    const struct journal *h = map_get(&m->history->stacks, id);
+    return h == NULL || h->count == 0 ? INT64_MAX : h->past[h->count > 1 ? 1 : 0].version;
+}
+
+size_t history_shorten_stack(struct marathon *m, const char *id)
+{
+    struct journal *h = map_get(&m->history->stacks, id);
+    size_t size = h->past[0].size;
+    drop_oldest(m, h);
+    return size;
 }
 
 // ---- storage ----

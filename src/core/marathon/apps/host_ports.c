@@ -2,14 +2,11 @@
 
 #include "marathon/apps/host_ports.h"
 
-#include <errno.h>
-
 #include "marathon/agents/nodes.h"
-#include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
 #include "model/value.h"
 
-enum { PORT_COUNT = 65536, OWNER_PORTS_MAX = 100, USUAL_FIRST = 31000, USUAL_LAST = 32000 };
+enum { PORT_COUNT = 65536, USUAL_FIRST = 31000, USUAL_LAST = 32000 };
 
 struct port_table {
     bool knows_nodes;
@@ -126,52 +123,15 @@ static void assign(const struct marathon *m, struct port_table *table, const str
     }
 }
 
-// ---- the limit ----
-
-static size_t count_fixed(const Marathon__App *app, const char *owner)
-{
-    size_t count = 0;
-    if (publishes(app) && text_is_equal(definition_user(app), owner))
-        WIRE_FOREACH (app->container, port_mappings, one)
-            count += one->host_port > 0 || one->has_published_port;
-    return count;
-}
-
-static int check_limit(const struct marathon *m, const struct change_set *set, const char *owner,
-                       struct error *err)
-{
-    size_t before = 0;
-    MAP_FOREACH (&m->apps->by_id, entry) {
-        const struct app *app = entry->value;
-        before += app->is_removed ? 0 : count_fixed(app->current.definition, owner);
-    }
-    size_t after = before;
-    for (size_t at = 0; at < set->count; at++) {
-        const struct app *app = app_find(m, set->changes[at].id);
-        after += count_fixed(set->changes[at].definition, owner);
-        after -= app != NULL ? count_fixed(app->current.definition, owner) : 0;
-    }
-    if (after <= OWNER_PORTS_MAX || after <= before)
-        return 0;
-    return error_set(err, -EDQUOT,
-                     "The apps of '%s' would publish %zu ports, and may publish %d. Remove ports "
-                     "that only other services use, or have an admin deploy this",
-                     owner, after, OWNER_PORTS_MAX);
-}
-
-int host_ports_assign(const struct marathon *m, struct change_set *set, struct error *err)
+void host_ports_assign(const struct marathon *m, struct change_set *set)
 {
     AUTO_FREE struct port_table *table = NULL;
     for (size_t at = 0; at < set->count; at++) {
         const struct change *change = &set->changes[at];
         if (!publishes(change->definition))
             continue;
-        const char *owner = definition_user(change->definition);
-        if (set->member != NULL && owner != NULL && check_limit(m, set, owner, err) < 0)
-            return -EDQUOT;
         if (table == NULL)
             table = make_table(m, set);
         assign(m, table, change);
     }
-    return 0;
 }

@@ -7,5 +7,4 @@
 #include "marathon/apps/change.h"
 
 // Completes the definitions. A new `hostPort` that no node offers becomes the `publishedPort`.
-// -EDQUOT: a member's request would give an owner too many fixed ports.
-int host_ports_assign(const struct marathon *m, struct change_set *set, struct error *err);
+void host_ports_assign(const struct marathon *m, struct change_set *set);

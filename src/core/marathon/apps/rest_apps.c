@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/apps/app_limits.h"
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
 #include "marathon/apps/rest_rollout.h"
@@ -160,7 +161,7 @@ static void update_many(struct rest_call *c)
         return;
     struct problems problems = {.arena = c->arena};
     problem_expect(&problems, &root, given, JSON_TREE_ARRAY);
-    if (rest_refuse(c, &problems))
+    if (rest_refuse(c, &problems) || !app_limits_check_count(c, given->count))
         return;
     struct change *changes = arena_calloc(c->arena, given->count + 1, sizeof(*changes));
     struct map seen = MAP_INIT;
@@ -222,6 +223,8 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
 void rest_apps(struct rest_call *c)
 {
     bool is_list = strcmp(c->id, "/") == 0 && c->verb == NULL;
+    if (!app_limits_check_body(c))
+        return;
     if (c->verb != NULL && strcmp(c->verb, "tasks") == 0)
         rest_app_tasks(c);
     else if (c->verb != NULL && strcmp(c->verb, "versions") == 0)

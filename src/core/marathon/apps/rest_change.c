@@ -12,6 +12,7 @@
 #include "marathon/instances/holding.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/scheduler/secret_use.h"
+#include "marathon/scheduler/task_size.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -243,6 +244,13 @@ static bool check_volumes(struct rest_call *c, const struct change *change)
                              next->container->n_volumes);
 }
 
+// An app that is too large already can still be scaled and deleted.
+static bool check_size(struct rest_call *c, const struct change *change)
+{
+    return change->definition == NULL || change->is_scaling ||
+           task_size_check(c, change->id, change->definition);
+}
+
 static void warn_of_predecessor(struct rest_call *c, const struct change *change)
 {
     const char *id = c->marathon->predecessor_id;
@@ -316,7 +324,8 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
     if (!rights_check_changes(c, changes, count) || !check_secrets(c, changes, count))
         return false;
     for (size_t i = 0; i < count; i++) {
-        if (!check_number(c, &changes[i]) || !check_volumes(c, &changes[i]))
+        if (!check_number(c, &changes[i]) || !check_volumes(c, &changes[i]) ||
+            !check_size(c, &changes[i]))
             return false;
         warn_of_predecessor(c, &changes[i]);
     }

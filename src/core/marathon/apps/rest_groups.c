@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "marathon/apps/app_limits.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/rest_group_guards.h"
 #include "marathon/apps/rest_rights.h"
@@ -319,6 +320,8 @@ static bool read_apps(struct group_wish *wish, const char *id, const struct json
 {
     struct place list = {.parent = at, .name = are_pods ? "pods" : "apps"};
     struct place item = {.parent = &list};
+    if (apps->count > 0 && !app_limits_check_count(wish->call, wish->count + apps->count))
+        return false;
     JSON_TREE_FOREACH (apps, one) {
         struct rest_update update = {.given = one, .base = id, .place = &item};
         struct change change;
@@ -661,6 +664,8 @@ static void delete_group(struct rest_call *c)
 void rest_groups(struct rest_call *c)
 {
     bool is_there = group_exists(c->marathon, c->id);
+    if (!app_limits_check_body(c))
+        return;
     if (c->verb != NULL && !rest_is(c, "GET"))
         rest_refuse_method(c, "GET");
     else if (rest_is(c, "POST"))

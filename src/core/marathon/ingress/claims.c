@@ -5,9 +5,8 @@
 #include "auth/guest.h"
 #include "base/text.h"
 #include "marathon/ingress/parts.h"
+#include "marathon/state/owner_limits.h"
 #include "model/project.h"
-
-enum { HOSTS_PER_OWNER_MAX = 1000 };
 
 struct review {
     struct marathon *marathon;
@@ -15,6 +14,8 @@ struct review {
     struct marathon_answer *answer;
     struct map granted; // host name -> struct granted: the claims that will stand after the change
     struct map added;   // the host names that have no record yet, as keys
+    const char *owner;  // whose records were counted last; NULL: nobody's
+    int64_t held;       // their number
 };
 
 struct granted {
@@ -57,20 +58,19 @@ static bool refuse_owner(struct review *r, const char *id, const char *host, con
     return false;
 }
 
-static bool check_count(struct review *r, const char *id, const struct claim *claim)
+static bool check_count(struct review *r, const struct claim *claim)
 {
-    map_put(&r->added, claim->host, r);
-    size_t count = r->added.count;
-    MAP_FOREACH (&r->marathon->ingress->hosts, entry) {
-        const struct host *host = entry->value;
-        count += host->is_exclusive && strcmp(host->owner, claim->owner) == 0;
+    if (!text_is_equal(r->owner, claim->owner)) {
+        r->owner = claim->owner;
+        r->held = 0;
+        MAP_FOREACH (&r->marathon->ingress->hosts, entry) {
+            const struct host *host = entry->value;
+            r->held += host->is_exclusive && strcmp(host->owner, claim->owner) == 0;
+        }
     }
-    if (count > HOSTS_PER_OWNER_MAX)
-        marathon_answer_error(r->answer, 409,
-                              "%s: '%s' would have more than %d host names. `mesos ingress free` "
-                              "gives up an unused name",
-                              id, claim->owner, HOSTS_PER_OWNER_MAX);
-    return count <= HOSTS_PER_OWNER_MAX;
+    map_put(&r->added, claim->host, r);
+    return owner_limit_check(r->marathon, LIMIT_HOST_NAMES, claim->owner, r->held,
+                             r->held + (int64_t)r->added.count, r->answer);
 }
 
 static bool check_rivals(struct review *r, const char *id, const struct claim *claim)
@@ -96,7 +96,7 @@ static bool check_claim(struct review *r, const char *id, const struct claim *cl
 {
     const struct host *host = map_get(&r->marathon->ingress->hosts, claim->host);
     if (host == NULL || host_has_lapsed(r->marathon, host))
-        return (claim->is_label || check_count(r, id, claim)) && check_rivals(r, id, claim);
+        return (claim->is_label || check_count(r, claim)) && check_rivals(r, id, claim);
     if (!host_admits(host, claim))
         return refuse_owner(r, id, host->name, host->owner);
     if (!map_has(&r->granted, host->name))

@@ -33,8 +33,9 @@ struct version {
     int64_t configured_at; // `lastConfigChangeAt`; a task with another one is outdated
     struct arena *arena;   // of the rest; NULL: there is no definition yet
     Marathon__App *definition;
-    char *shown;   // the definition's members as JSON, because clients often list all apps
-    char *stored;  // its stored form
+    char *shown;  // the definition's members as JSON, because clients often list all apps
+    char *stored; // its stored form
+    size_t stored_size;
     uint64_t hash; // of the definition without its number of instances; for stamps
     struct spec spec;
     struct health_plan *health; // NULL: it has no checks
@@ -129,6 +130,7 @@ void version_clear(struct version *version); // frees what it holds
 // Adds the current version to the kept ones. `text` is a JSON object with a member "definition".
 // `is_scaling`: only the number has changed.
 void app_keep_version(struct app *app, const char *text, bool is_scaling);
+size_t app_drop_version(struct app *app, size_t at); // not the newest; returns its bytes
 // Marks the kept versions from `time` on that have its configuration, as a release that was given
 // up before its instances were replaced.
 void app_mark_unfinished(struct app *app, int64_t time);

@@ -2,6 +2,7 @@
 //
 // An app's versions: the parsed form of one, and the texts of those that are kept.
 
+#include "base/check.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
@@ -32,6 +33,7 @@ void version_define(struct version *version, const Marathon__App *definition)
     version->definition = copy;
     version->shown = definition_show_members(arena, copy);
     version->stored = definition_store(arena, copy);
+    version->stored_size = strlen(version->stored);
     spec_read(arena, copy, &version->spec);
     version->health = health_plan_new(copy, 0);
     version->hash = hash_definition(version->definition);
@@ -61,6 +63,17 @@ static void append(struct app *app, int64_t time, char *text)
     app->versions[app->version_count++] = (struct kept_version){.time = time, .text = text};
 }
 
+size_t app_drop_version(struct app *app, size_t at)
+{
+    CHECK(at + 1 < app->version_count);
+    size_t size = strlen(app->versions[at].text);
+    keep(app, app->versions[at].time);
+    mem_free(app->versions[at].text);
+    memmove(app->versions + at, app->versions + at + 1,
+            (--app->version_count - at) * sizeof(*app->versions));
+    return size;
+}
+
 // Drops the oldest version that only scaled, or else the oldest. So scaling pushes no definition
 // out. The newest version stays.
 static void drop_version(struct app *app)
@@ -68,11 +81,7 @@ static void drop_version(struct app *app)
     size_t at = 0;
     while (at + 1 < app->version_count && !text_ends_with(app->versions[at].text, SCALING_MARK))
         at++;
-    at = at + 1 < app->version_count ? at : 0;
-    keep(app, app->versions[at].time);
-    mem_free(app->versions[at].text);
-    memmove(app->versions + at, app->versions + at + 1,
-            (--app->version_count - at) * sizeof(*app->versions));
+    app_drop_version(app, at + 1 < app->version_count ? at : 0);
 }
 
 void app_keep_version(struct app *app, const char *text, bool is_scaling)

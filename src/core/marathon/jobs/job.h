@@ -149,6 +149,14 @@ void schedule_read(const struct marathon *m, const Marathon__Job *definition,
                    struct schedule *ret_schedule);
 const Marathon__Schedule *job_schedule(const Marathon__Job *definition); // NULL: none
 
+// ---- job_limits.c ----
+struct rest_call;
+// `definition` has its owner. Returns false after it has answered.
+bool job_check_limits(struct rest_call *c, const Marathon__Job *definition);
+// Returns why the job's owner may not have one more run with that app, or NULL.
+const char *job_judge_run(const struct job *job, const Marathon__App *definition,
+                          struct arena *arena);
+
 // ---- job_chronos.c ----
 // Converts a job in Chronos' format to the normalized form. Returns NULL if there are problems.
 Marathon__Job *chronos_read(struct marathon *m, struct problems *p, const struct json_tree *given);
@@ -164,7 +172,6 @@ void show_schedule(const struct job *job, struct json_writer *w);
 void show_job_run(struct job_run *run, size_t *looks, struct json_writer *w);
 
 // ---- job_wait.c ----
-struct rest_call;
 bool job_run_lacks_room(const struct job_run *run); // it waits, though it has seen the offers
 // Returns the oldest run that waits for its user's limit, or NULL.
 struct job_run *job_find_run_at_limit(const struct job *job);

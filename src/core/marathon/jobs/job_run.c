@@ -143,6 +143,13 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
         job->validity = definition != NULL ? JOB_VALID : JOB_INVALID;
     if (definition == NULL)
         return NULL;
+    const char *excess = job_judge_run(job, definition, arena);
+    if (excess != NULL && problems != NULL)
+        problem_add(problems, NULL, "%s", excess);
+    else if (excess != NULL)
+        job_note_miss(job, marathon_now_ms(m), true);
+    if (excess != NULL)
+        return NULL;
     int64_t launch_ms = job->definition->run->max_launch_delay * 1000;
     struct job_run *run = job_run_new(job, id);
     run->created_at = marathon_now_ms(m);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/definition/job_app.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/jobs/job.h"
@@ -11,6 +12,7 @@
 #include "marathon/recovery/loss.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/scheduler/secret_use.h"
+#include "marathon/scheduler/task_size.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
@@ -179,7 +181,11 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
             definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL));
     member_sign(c, &definition->run->user, &definition->labels, &definition->n_labels);
     const Marathon__Run *run = definition->run;
-    return check_member(c, definition) && secrets_check_run(c, run) &&
+    struct problems p = {.arena = c->arena};
+    Marathon__App *app = job_app_make(&p, run, "/job");
+    WIRE_SHARE(app, labels, definition, labels);
+    return task_size_check(c, definition->id, app) && check_member(c, definition) &&
+           job_check_limits(c, definition) && secrets_check_run(c, run) &&
            volumes_check_use(c, definition->id, run->user, run->volumes, run->n_volumes);
 }
 

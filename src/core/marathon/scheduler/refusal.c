@@ -8,12 +8,12 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/scheduler/task_size.h"
 #include "model/validate.h"
 
 enum {
-    // Together these two stay below the master's limit for a request, 64 MiB.
+    // With POD_SIZE_MAX, this stays below the master's limit for a request, 64 MiB.
     ROUND_SIZE_MAX = 16 * 1024 * 1024, // a round ends with the launch that reaches it
-    POD_SIZE_MAX = 32 * 1024 * 1024,
     // A container counts as at least this, so a round stays below the master's number of tasks too.
     CONTAINER_SIZE_MIN = 4096,
 };

@@ -21,6 +21,7 @@ struct marathon {
     struct arena *arena; // of the options and the parts
     struct marathon_options options;
     struct definition_rules rules;
+    const struct owner_limits *limits; // the parsed option
     struct prng prng;
     struct instant now;
     struct timers timers;

@@ -6,6 +6,7 @@
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
 #include "marathon/state/asker.h"
+#include "marathon/state/owner_limits.h"
 #include "marathon/volumes/volume_parts.h"
 #include "model/value.h"
 
@@ -122,18 +123,13 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
 bool volumes_check_count(struct rest_call *c, const char *user)
 {
     const struct marathon *m = c->marathon;
-    size_t count = 0;
+    int64_t count = 0;
     user = doc_filled(user) != NULL ? user : m->options.user;
     MAP_FOREACH (&m->volumes->copies, entry) {
         const struct volume_copy *copy = entry->value;
         count += copy->state != COPY_REMOVING && strcmp(copy->user, user) == 0;
     }
-    if (count < VOLUMES_PER_USER_MAX)
-        return true;
-    marathon_answer_error(c->answer, 409,
-                          "'%s' has %d volumes and copies, which is the limit. Remove some", user,
-                          VOLUMES_PER_USER_MAX);
-    return false;
+    return owner_limit_check(m, LIMIT_VOLUMES, user, count, count + 1, c->answer);
 }
 
 // ---- placing ----

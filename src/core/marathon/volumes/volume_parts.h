@@ -11,8 +11,6 @@
 // The master's list, and its offers, may lack the result of an operation for this long.
 #define VOLUME_LAG_NS (10 * NS_PER_S)
 
-enum { VOLUMES_PER_USER_MAX = 1000 }; // with their further copies
-
 enum copy_state { COPY_NEW, COPY_MADE, COPY_REMOVING };
 
 struct volume_copy {

@@ -66,6 +66,9 @@ const struct cluster_default cluster_defaults[] = {
      .effect = "A member can no longer take a host name below or above another owner's name, or an "
                "id such as /web-shop, if shop is a project or another user. She keeps the names "
                "and groups that she has."},
+    {"marathon", "owner_limits", "standard",
+     .effect = "Members can store only so much for each owner, such as 300 apps and 1,000 routes. "
+               "An owner keeps what she has, but only the newest 16MB of earlier versions."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",
