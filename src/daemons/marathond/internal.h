@@ -49,9 +49,10 @@ struct marathon_server {
     struct api_members *members;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     struct env_hook turn;
-    struct membership_follower roster_follower; // steps the core
-    struct timer timer;                         // the core's next deadline
-    struct timer late;                          // looks for writes that take too long
+    enum { STEP_AT_ONCE, STEP_PUT_OFF, STEP_OVERDUE } pace; // see put_step_off
+    struct membership_follower roster_follower;             // steps the core
+    struct timer timer;                                     // the core's next deadline
+    struct timer late;                                      // looks for writes that take too long
     struct list effects;            // struct effect: collected since the core's last write
     struct list batches;            // struct batch: writes in flight, in order
     size_t unconfirmed_count;       // users' changes among them

@@ -25,6 +25,7 @@
 #include "net/http_origin.h"
 #include "wire/wire.h"
 
+#define LONG_TURN_NS (20 * NS_PER_MS)
 #define WRITE_PATIENCE_NS (5 * NS_PER_S) // after this, waiting clients get 503
 
 // ---- effects ----
@@ -313,6 +314,20 @@ static void step(struct marathon_server *server, struct instant now)
         timer_set(env_timers(server->env), &server->timer, next);
 }
 
+// A large change makes both its request and the next step long. So a turn that is long already
+// leaves the step to the next turn, once, and other input is read in between.
+static bool put_step_off(struct marathon_server *server, struct instant now)
+{
+    if (server->pace == STEP_AT_ONCE && marathon_next(server->core) <= now.mono &&
+        env_turn_ns(server->env) > LONG_TURN_NS) {
+        server->pace = STEP_PUT_OFF;
+        env_timer_set(server->env, &server->timer, 0);
+    } else if (server->pace == STEP_OVERDUE) {
+        server->pace = STEP_AT_ONCE;
+    }
+    return server->pace == STEP_PUT_OFF;
+}
+
 static void end_turn(struct env_hook *hook, struct instant now)
 {
     struct marathon_server *server = CONTAINER_OF(hook, struct marathon_server, turn);
@@ -320,7 +335,7 @@ static void end_turn(struct env_hook *hook, struct instant now)
     if (server->failed)
         return;
     bool must_wait = replica_must_wait(server->replica);
-    if (server->recovered && !must_wait)
+    if (server->recovered && !must_wait && !put_step_off(server, now))
         step(server, now);
     store_flush(server->store);
     if (server->is_refused && !must_wait && list_is_empty(&server->batches)) {
@@ -344,7 +359,10 @@ void server_touch(struct marathon_server *server)
 static void on_timer(struct timer *timer, struct instant now)
 {
     (void)now;
-    server_touch(CONTAINER_OF(timer, struct marathon_server, timer));
+    struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, timer);
+    if (server->pace == STEP_PUT_OFF)
+        server->pace = STEP_OVERDUE;
+    server_touch(server);
 }
 
 // ---- leadership ----

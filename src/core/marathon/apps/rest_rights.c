@@ -288,7 +288,7 @@ static bool is_as_it_stands(struct rest_call *c, const struct app *app, const Ma
 {
     if (app == NULL || !text_is_equal(definition_user(next), app_user(app)))
         return false;
-    Marathon__App a = *definition_copy(c->arena, app->current.definition), b = *next;
+    Marathon__App a = *app->current.definition, b = *next;
     member_sign(c, &a.user, &a.labels, &a.n_labels);
     member_sign(c, &b.user, &b.labels, &b.n_labels);
     return plan_is_scaling_only(&a, &b);
@@ -353,10 +353,10 @@ static void sign_if_changed(struct rest_call *c, const struct change *change)
     member_sign(c, &next->user, &next->labels, &next->n_labels);
     if (app == NULL || app_is_barred(app))
         return;
-    Marathon__App *present = definition_copy(c->arena, app->current.definition);
-    Marathon__App alike = *present;
+    Marathon__App alike = *app->current.definition;
     member_sign(c, &alike.user, &alike.labels, &alike.n_labels);
     if (plan_is_scaling_only(&alike, next)) {
+        Marathon__App *present = definition_copy(c->arena, app->current.definition);
         next->labels = present->labels;
         next->n_labels = present->n_labels;
     }

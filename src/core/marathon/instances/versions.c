@@ -2,12 +2,15 @@
 //
 // An app's versions: the parsed form of one, and the texts of those that are kept.
 
+#include <stdlib.h>
+
 #include "base/check.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
 #define SCALING_MARK ",\"scaling\":true}"       // ends the text of a version that only scaled
 #define UNFINISHED_MARK "{\"unfinished\":true," // begins the text of a release that was given up
+#define CONFIGURED_KEY ",\"configured\":"
 
 // ---- a parsed version ----
 
@@ -55,6 +58,14 @@ static void keep(const struct app *app, int64_t time)
     marathon_keep(app->marathon, &stored_version, id);
 }
 
+// Returns `start`, that many bytes of `text`, and `end`. printf is slow with texts of this size.
+static char *frame(const char *start, const char *text, size_t size, const char *end)
+{
+    char *whole = mem_alloc(strlen(start) + size + strlen(end) + 1);
+    stpcpy(mempcpy(stpcpy(whole, start), text, size), end);
+    return whole;
+}
+
 // Takes `text` over.
 static void append(struct app *app, int64_t time, char *text)
 {
@@ -90,8 +101,7 @@ void app_keep_version(struct app *app, const char *text, bool is_scaling)
     const struct kept_version *origin = app_version_find(app, app->current.configured_at);
     const char *start = origin != NULL && version_is_unfinished(origin) ? UNFINISHED_MARK : "{";
     append(app, app->current.time,
-           mem_printf("%s%.*s%s", start, (int)strlen(text) - 2, text + 1,
-                      is_scaling ? SCALING_MARK : "}"));
+           frame(start, text + 1, strlen(text) - 2, is_scaling ? SCALING_MARK : "}"));
     keep(app, app->current.time);
     while (app->version_count > app->marathon->options.versions_max)
         drop_version(app);
@@ -141,11 +151,13 @@ bool version_is_unfinished(const struct kept_version *version)
     return text_starts_with(version->text, UNFINISHED_MARK);
 }
 
+// The member follows the definition, so the text is searched from its end, and not parsed.
 int64_t version_read_configured(const struct kept_version *version)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct json_tree *stored = doc_parse(arena, version->text);
-    return stored != NULL ? json_tree_integer(stored, "configured") : 0;
+    for (const char *at = strchr(version->text, '\0'); at > version->text; at--)
+        if (text_starts_with(at, CONFIGURED_KEY))
+            return strtoll(at + strlen(CONFIGURED_KEY), NULL, 10);
+    return 0;
 }
 
 // Takes `text` over.
@@ -164,7 +176,7 @@ void app_mark_unfinished(struct app *app, int64_t time)
         struct kept_version *one = &app->versions[at];
         if (one->time >= time && !version_is_unfinished(one) &&
             version_read_configured(one) == configured)
-            rewrite(app, one, mem_printf(UNFINISHED_MARK "%s", one->text + 1));
+            rewrite(app, one, frame(UNFINISHED_MARK, one->text + 1, strlen(one->text) - 1, ""));
     }
 }
 

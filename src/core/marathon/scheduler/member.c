@@ -14,6 +14,7 @@
 #include "marathon/definition/check.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
+#include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/task.h"
@@ -271,10 +272,12 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
 const char *member_find_forbidden(struct rest_call *c, const Marathon__App *definition,
                                   const Marathon__App *stored, bool allows_volumes)
 {
-    struct version version = {0};
     if (!asker_is_member(c) && !owner_is_project(definition_user(definition)))
         return NULL;
-    version_define(&version, definition);
+    // A sample task needs neither a copy of the definition nor its texts.
+    struct version version = {.definition = (Marathon__App *)(uintptr_t)definition,
+                              .health = health_plan_new(definition, 0)};
+    spec_read(c->arena, definition, &version.spec);
     const char *found = find_forbidden(c, &version, stored, allows_volumes);
     version_clear(&version);
     return found;
