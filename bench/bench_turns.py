@@ -45,15 +45,17 @@ def thread_ms(pid):
 
 # ---- measuring ----
 
-def probe(port, pid, pipe):
+def probe(port, pid, pipe, context, path):
     """Asks for /health on and on. Whoever writes to the pipe gets the longest turn, and the longest wait, since last time."""
     for number in programs.END_SIGNALS:
         signal.signal(number, signal.SIG_DFL)
-    question = b"GET /health HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
+    question = f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode()
     connection, turn, wait = None, 0, 0
     while True:
         try:
-            connection = connection or socket.create_connection(("127.0.0.1", port))
+            if connection is None:
+                connection = socket.create_connection(("127.0.0.1", port))
+                connection = context.wrap_socket(connection) if context else connection
             cpu, began = thread_ms(pid), time.monotonic()
             connection.sendall(question)
             if connection.recv(4096):
@@ -73,10 +75,10 @@ def probe(port, pid, pipe):
 class Prober:
     """Tells the longest turn of a daemon while something is done."""
 
-    def __init__(self, port, pid, rows):
+    def __init__(self, port, pid, rows, context=None, path="/health"):
         self.pipe, other = multiprocessing.Pipe()
         self.pid, self.rows = pid, rows
-        self.process = multiprocessing.Process(target=probe, args=(port, pid, other), daemon=True)
+        self.process = multiprocessing.Process(target=probe, args=(port, pid, other, context, path), daemon=True)
         self.process.start()
 
     def __enter__(self):
@@ -88,12 +90,12 @@ class Prober:
 
     def measure(self, name, action, *arguments, rest=0.05, **named):
         """What `action` gives. `rest`: seconds in which the daemon may still be at it after that came back."""
-        self._ask()
+        self.take()
         cpu, began = thread_ms(self.pid), time.monotonic()
         result = action(*arguments, **named)
         took = time.monotonic() - began
         time.sleep(rest)
-        turn, wait = self._ask()
+        turn, wait = self.take()
         row = {"name": name, "turn_ms": round(turn, 1), "health_ms": round(wait, 1), "took_ms": round(1000 * took, 1),
                "cpu_ms": round(thread_ms(self.pid) - cpu, 1)}
         self.rows.append(row)
@@ -101,7 +103,8 @@ class Prober:
               f"{'   too long' if turn > TARGET_MS else ''}", flush=True)
         return result
 
-    def _ask(self):
+    def take(self):
+        """The longest turn and the longest wait since the last call."""
         self.pipe.send(True)
         return self.pipe.recv()
 

@@ -147,6 +147,9 @@ ROWS = [
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("an app on a cluster full of scavenger jobs", "", [
         ("the longest wait beyond their grace period, s", "preempt", figure("longest_s"), 2, False)]),
+    ("a member at all her limits", "", [
+        ("the longest turn of a daemon, ms", "limits", figure("longest_turn_ms"), 100, False),
+        ("failed requests for another member's site", "limits", figure("failed_requests"), 0, False)]),
     ("a secure cluster", "", [
         ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True),
         ("a volume's move, to tar over ssh, time", "volumes", figure("time_ratio"), 1.3, False),
