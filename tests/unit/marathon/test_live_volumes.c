@@ -810,9 +810,8 @@ static void test_an_instance_that_lacks_one_volume_has_a_way_out(void **state)
     story_end(&s);
 }
 
-static void test_replacing_an_unreachable_instance_makes_no_choice(void **state)
+static void replace_an_unreachable_instance(bool fails_over)
 {
-    (void)state;
     struct story s;
     struct world *w = story_begin(&s, true, 3);
     change(&s, "POST", "/v2/apps", DB_WITH(3, 100), 201);
@@ -823,10 +822,19 @@ static void test_replacing_an_unreachable_instance_makes_no_choice(void **state)
     story_restore(&s);
     story_pass(&s, 100);
     change(&s, "PUT", "/v2/apps/db?force=true", "{'instances':2,'cmd':'y'}", 200);
+    if (fails_over)
+        story_restart(&s);
     world_return_agent(w, w->tasks[0].agent);
     story_pass(&s, 40);
     assert_non_null(strstr(show_troubles(w), arena_printf(w->arena, "volume use %s", volume)));
     story_end(&s);
+}
+
+static void test_replacing_an_unreachable_instance_makes_no_choice(void **state)
+{
+    (void)state;
+    replace_an_unreachable_instance(false);
+    replace_an_unreachable_instance(true);
 }
 
 int main(void)

@@ -258,6 +258,8 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
     orphans_note_gone(m, app_id, task);
     if (r != NULL) {
         r->is_live = false;
+        if (r->is_doubted && r->was_live && task->is_killed && !r->is_stray)
+            reservation_keep(r);
         r->was_live &= !task->is_killed;
     }
     free_task(task);

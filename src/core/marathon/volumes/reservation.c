@@ -456,6 +456,8 @@ static char *write_record(const struct reservation *r)
         JSON_KEY_I64(&w, "left", r->left_in);
     if (r->is_doubted)
         JSON_KEY_BOOL(&w, "doubted", true);
+    if (r->is_doubted && r->was_live && !r->is_stray)
+        JSON_KEY_BOOL(&w, "wasLive", true);
     if (r->is_spare)
         JSON_KEY_BOOL(&w, "spare", true);
     if (r->is_stray)
@@ -497,6 +499,7 @@ static void read_record(struct reservation *r, const struct json_tree *stored)
     r->since = json_tree_integer(stored, "since");
     r->left_in = json_tree_integer(stored, "left");
     r->is_doubted = json_tree_is_true(stored, "doubted");
+    r->was_live = json_tree_is_true(stored, "wasLive");
     r->is_spare = json_tree_is_true(stored, "spare");
     r->is_loaded = true;
     r->volumes = mem_calloc(volumes->count + 1, sizeof(*r->volumes));

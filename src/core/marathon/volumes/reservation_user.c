@@ -56,6 +56,8 @@ bool reservation_changes_user(const struct app *app, const Marathon__App *defini
 
 void reservation_note_task(struct reservation *r, const char *user)
 {
+    if (r->is_doubted && !r->was_live && !r->is_stray)
+        reservation_keep(r);
     r->is_live = r->was_live = true;
     if (!r->is_stray || r->user != NULL || r->volume_count == 0)
         return;
