@@ -25,6 +25,7 @@
 // For the first result of a check. The next start must still fit into the leader's three minutes.
 #define CHECK_NS (120 * NS_PER_S)
 #define END_NS (5 * NS_PER_S)
+#define RETRY_NS (5 * NS_PER_S) // after a write has failed
 
 enum step {
     STEP_ADOPT,        // the values are in effect, and become the good ones
@@ -49,6 +50,7 @@ static struct {
     struct settings_part part;
     struct settings_asker *asker;
     struct timer timer;
+    struct timer retry;
     int64_t began; // monotonic
     bool is_ready, has_left;
     char *fault;
@@ -171,8 +173,10 @@ static void on_saved(struct env_work *work)
     struct saving *s = CONTAINER_OF(work, struct saving, work);
     follow.saving = NULL;
     if (s->err.code != 0) {
-        log_error("%s", s->err.text);
+        if (!text_is_equal(follow.failure, s->err.text))
+            log_error("%s", s->err.text);
         set_refusal(s->err.text, NULL);
+        env_timer_set(follow.env, &follow.retry, RETRY_NS);
     } else if (s->step == STEP_ADOPT) {
         arena_free(follow.arena);
         follow.arena = TAKE_PTR(s->arena);
@@ -187,6 +191,15 @@ static void on_saved(struct env_work *work)
     }
     drop_saving(work);
     settings_follow_report();
+}
+
+// Writes the values in effect again. Once that works, the report has no failure, and so the leader
+// sends any newer values again.
+static void on_retry_due(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+    save(STEP_ADOPT, settings_own()->values);
 }
 
 // ---- new values ----
@@ -265,6 +278,7 @@ void settings_follow_take(const char *text, size_t size)
         return;
     }
     Meseta__Settings__Values *values = (Meseta__Settings__Values *)(void *)message;
+    env_timer_cancel(follow.env, &follow.retry);
     values->former_parts = list_broken_parts(arena, values);
     follow.revision = values->revision;
     follow.is_forced = values->is_forced;
@@ -335,6 +349,7 @@ void settings_follow_start(struct env *env, const struct settings_part *part)
     follow.part = *part;
     follow.began = env_refresh_now(env).mono;
     follow.timer.run = on_look_due;
+    follow.retry.run = on_retry_due;
     if (part->send == NULL)
         follow.asker = settings_asker_new(env, settings_follow_take);
     env_timer_set(env, &follow.timer, 0);
@@ -346,6 +361,7 @@ void settings_follow_stop(void)
     if (follow.env == NULL)
         return;
     env_timer_cancel(follow.env, &follow.timer);
+    env_timer_cancel(follow.env, &follow.retry);
     follow.asker = settings_asker_free(follow.asker);
     if (follow.saving != NULL && env_work_await(follow.env, &follow.saving->work, END_NS))
         drop_saving(&follow.saving->work);

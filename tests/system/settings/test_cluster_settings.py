@@ -3,12 +3,14 @@
 
 import json
 import pathlib
+import shutil
 import socket
 import subprocess
 
 import pytest
 
 from harness import ROOT, find_port, make_task, wait_for
+from lib.small_disk import Disk
 from secure import run_secure
 
 secure = pytest.fixture(run_secure)
@@ -154,6 +156,23 @@ def test_nodes_catch_up_and_local_flags_win(secure, cluster):
     assert "aHVzaDpodXNo" not in shown + secure.leader.read_log() + off.read_log()
     file = pathlib.Path(secure["a1"].path("settings", "agent.json"))
     assert "aHVzaDpodXNo" in file.read_text() and file.stat().st_mode & 0o077 == 0
+
+
+def test_a_setting_arrives_once_a_full_disk_is_freed(secure, cluster):
+    secure.start(people=())
+    disk, machine = Disk(cluster, "1m"), secure.join("agent")
+    shutil.copytree(machine.folder, disk.inside + "/member")
+    secure.mesos("admin", "cluster", "set", "gc_delay=2days")
+    agent = machine.start_agent(prefix=disk.prefix, membership=disk.path + "/member")
+    wait_applied(secure, agent=2)
+    agent.stop()
+    secure.mesos("admin", "cluster", "set", "gc_delay=3days")
+    disk.fill()
+    agent.start()
+    assert "No space left" in wait_problem(secure, "settings_not_applied")["text"]
+    disk.free()
+    wait_applied(secure, agent=2)
+    assert flag_of(agent, "gc_delay") == "3days"
 
 
 def test_a_value_that_does_not_start_is_taken_back(secure):
