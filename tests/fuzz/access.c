@@ -173,7 +173,7 @@ static void take_line(struct world *w, const char *line)
         if (body != NULL)
             settle(w, calls[i].call(w, body));
     }
-    access_tidy(w->access, w->now);
+    access_tidy(w->access, w->now, true);
     settle(w, 0);
 }
 
@@ -187,7 +187,7 @@ static void take_record(struct world *w, const char *key, const uint8_t *value, 
     access_put_roster(w->copy, &roster);
     MAP_FOREACH (access_table(w->copy, ACCESS_TOKENS), entry)
         CHECK(access_token_state(w->copy, entry->value, w->now) != NULL);
-    access_tidy(w->copy, w->now);
+    access_tidy(w->copy, w->now, true);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

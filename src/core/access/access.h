@@ -93,7 +93,8 @@ int access_check_lifetime(int64_t seconds, struct error *err);
 int access_change_settings(struct access *a, const Meseta__Access__Settings *settings,
                            struct error *err);
 // Drops the authorities, revoked keys, tokens and sessions that nobody needs any more.
-void access_tidy(struct access *a, int64_t now);
+// Unless `is_clock_steady`, no token, session or revoked key is dropped for its age.
+void access_tidy(struct access *a, int64_t now, bool is_clock_steady);
 
 // ---- tokens (tokens.c) ----
 

@@ -229,10 +229,11 @@ static void drop_ended(struct access *a, enum access_table table, int64_t now)
     }
 }
 
-void access_tidy(struct access *a, int64_t now)
+void access_tidy(struct access *a, int64_t now, bool is_clock_steady)
 {
-    drop_authorities(a, now);
-    drop_ended(a, ACCESS_TOKENS, now);
-    drop_ended(a, ACCESS_REVOKED, now);
-    access_drop_ended_sessions(a, now);
+    int64_t past = is_clock_steady ? now : 0;
+    drop_authorities(a, now); // a node whose authority goes too early renews its certificate
+    drop_ended(a, ACCESS_TOKENS, past);
+    drop_ended(a, ACCESS_REVOKED, past);
+    access_drop_ended_sessions(a, past);
 }

@@ -24,14 +24,23 @@
 #define PATIENCE_NS (5 * NS_PER_S)
 #define PAUSE_MIN_NS (2 * NS_PER_S)
 #define PAUSE_MAX_NS (60 * NS_PER_S)
+#define DATES_PAUSE_MAX_NS (300 * NS_PER_S)
 #define NEW_AUTHORITY_NS (3 * NS_PER_S) // the agents spread their requests over this time
 
 enum { CLOCKS_APART_MAX_S = 60, ADDRESSES_MAX = 8 };
 
 struct plan {
-    int64_t at;         // when it is due, in seconds since 1970
-    int64_t not_before; // monotonic; so a clock that is ahead causes no flood of renewals
-    int64_t forced_at;  // monotonic; when it is due whatever its dates are. 0: never
+    int64_t begins, expires; // of the certificate, in seconds since 1970
+    int64_t at;              // when it is due, in seconds since 1970
+    int64_t not_before;      // monotonic; so a clock that is ahead causes no flood of renewals
+    int64_t forced_at;       // monotonic; when it is due whatever its dates are. 0: never
+};
+
+// Attempts to replace a certificate that is not valid by this machine's clock. While a clock is
+// wrong, the next certificate is no better, so the pause between them grows.
+struct retry {
+    int64_t not_before; // monotonic
+    int64_t pause_ns;   // 0: the certificate is valid
 };
 
 struct addresses {
@@ -52,6 +61,7 @@ struct renewer {
     struct door *door;
     struct mover *mover;
     struct plan plans[MEMBER_KIND_COUNT];
+    struct retry retries[MEMBER_KIND_COUNT];
     struct timer timer; // not set during an attempt
     int64_t pause_ns;   // after the next failure
     int64_t renewed_at; // monotonic
@@ -129,6 +139,8 @@ static void plan_next(struct renewer *n, enum member_kind kind, bool is_fresh)
     int64_t wait = life > 0 ? life / 6 + env_jitter(life / 6) : 0;
     int64_t least = wait > 2 ? time_from_s(wait) : PAUSE_MIN_NS;
     n->plans[kind] = (struct plan){
+        .begins = facts.issued - PKI_CLOCK_SLACK_S,
+        .expires = facts.expires,
         .at = facts.issued + wait,
         .not_before = is_fresh ? time_add(env_now(n->door->env).mono, least / 2) : 0,
     };
@@ -191,6 +203,28 @@ static void notice_new_addresses(struct renewer *n)
             force_both(n);
     }
     n->seen = present;
+}
+
+// A clock may be set at any time, so each look checks the dates.
+static void check_dates(struct renewer *n, enum member_kind kind, struct instant now)
+{
+    const struct plan *plan = &n->plans[kind];
+    struct retry *retry = &n->retries[kind];
+    int64_t seconds = now.wall / NS_PER_S;
+    if (n->door->keys[kind] == NULL || (seconds >= plan->begins && seconds < plan->expires)) {
+        *retry = (struct retry){0};
+        return;
+    }
+    if (now.mono < retry->not_before)
+        return;
+    if (retry->pause_ns == 0 && seconds < plan->begins)
+        log_warning("The certificate of this %s is not valid yet, so a clock is or was wrong. "
+                    "Asking for a new certificate",
+                    member_kind_name(kind));
+    retry->pause_ns = retry->pause_ns == 0 ? PAUSE_MIN_NS : 2 * retry->pause_ns;
+    retry->pause_ns = retry->pause_ns < DATES_PAUSE_MAX_NS ? retry->pause_ns : DATES_PAUSE_MAX_NS;
+    retry->not_before = now.mono + retry->pause_ns;
+    force(n, kind, 0);
 }
 
 static bool is_due(const struct renewer *n, enum member_kind kind, struct instant now)
@@ -481,6 +515,8 @@ static void on_timer(struct timer *timer, struct instant now)
         return;
     n->kind = door->machine.kind;
     notice_new_addresses(n);
+    check_dates(n, MEMBER_KIND_MASTER, now);
+    check_dates(n, MEMBER_KIND_AGENT, now);
     if (mover_look(n->mover))
         return;
     if (!is_due(n, n->kind, now))

@@ -350,8 +350,8 @@ static void take_answer(struct link *link, const char *data, size_t size)
                                    "agents of Apache Mesos"
                  : status == 426 ? ". The master speaks TLS only (--ssl_enabled)"
                  : status == 401 && tls_is_on() && tls_active_settings()->is_of_member
-                     ? ". This machine's certificate has expired, or the machine was removed; see "
-                       "the log of mesos-door"
+                     ? ". This machine's certificate has expired or is not valid yet, or the "
+                       "machine was removed; see the clocks, and the log of mesos-door"
                  : status == 401 ? ". The master knows no such principal, or another secret of it "
                                    "(--credential)"
                                  : "");

@@ -547,7 +547,8 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
         return fail(err, "make a key");
     // Two authorities that are trusted side by side need different names.
     text_format(name, sizeof(name), "Meseta authority %.16s", fingerprint);
-    if (!begin_certificate(own, key, now - DAY_S, now + AUTHORITY_LIFETIME_S) ||
+    // It is valid since 1970, because `now` may be from a clock that is far ahead.
+    if (!begin_certificate(own, key, 0, now + AUTHORITY_LIFETIME_S) ||
         !add_to_subject(own, NID_commonName, name) ||
         !add_extension(own, own, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
         !add_extension(own, own, NID_key_usage, "critical,keyCertSign,cRLSign") ||

@@ -164,7 +164,7 @@ static int put_account(const char *wish)
 static size_t tidy_at(int64_t time)
 {
     now = time;
-    access_tidy(a, now);
+    access_tidy(a, now, true);
     settle(0);
     return roster_message(roster)->n_authorities;
 }

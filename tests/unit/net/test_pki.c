@@ -131,7 +131,7 @@ static void test_the_authority_of_a_site(void **state)
     check_refused(authority.certificate, other.key, NOW, "does not belong");
     check_refused(leaf, key, NOW, "is no authority");
     check_refused(authority.certificate, authority.key, authority.expires, "has expired");
-    check_refused(authority.certificate, authority.key, NOW - 2 * DAY, "not yet valid");
+    check_refused(authority.certificate, authority.key, -DAY, "not yet valid"); // it begins in 1970
     check_refused(key, key, NOW, "not in PEM format");
 }
 

@@ -18,7 +18,8 @@ import { DataTable } from '../parts/table.js';
 const LIVE = { topics: [], every: 15000 };
 
 /** @type {Record<string, [string, string]>} */
-const CERTIFICATES = { valid: ['good', t('Valid')], outdated: ['warn', t('Outdated')], expired: ['bad', t('Expired')] };
+const CERTIFICATES = { valid: ['good', t('Valid')], outdated: ['warn', t('Outdated')], expired: ['bad', t('Expired')],
+  future: ['bad', t('Not valid yet')] };
 /** @type {Record<string, string>} */
 const RANKS = { admin: t('Admin'), member: t('Member'), viewer: t('Viewer') };
 

@@ -102,6 +102,7 @@ export default {
   'Executors': 'Executores',
   'Expected start': 'Início previsto',
   'Expired': 'Vencido',
+  'Not valid yet': 'Ainda não válido',
   'Expires': 'Vence em',
   'Failed|tasks': 'Falharam',
   'Failover timeout': 'Prazo de failover',

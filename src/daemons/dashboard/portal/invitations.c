@@ -62,12 +62,14 @@ static int end_sessions(struct portal *portal, struct http_request *r, struct js
     return 0;
 }
 
-static void list_sessions(const struct access *core, struct json_writer *w)
+static void list_sessions(const struct access *core, int64_t now, struct json_writer *w)
 {
     json_key(w, "sessions");
     json_array_open(w);
     MAP_FOREACH (access_table(core, ACCESS_SESSIONS), entry) {
         const Meseta__Access__Session *session = entry->value;
+        if (now >= session->expires)
+            continue; // it is dropped only under a steady clock
         json_object_open(w);
         json_key_string(w, "user", session->user);
         json_key_bool(w, "is_invitation", access_is_invitation(session));
@@ -101,7 +103,7 @@ void portal_serve_sessions(void *ctx, struct http_request *r)
     else if (is_removal)
         result = end_sessions(portal, r, &w, &err);
     else
-        list_sessions(access->core, &w);
+        list_sessions(access->core, access_now(access), &w);
     json_object_close(&w);
     if (result < 0)
         access_refuse(r, NULL, &err);

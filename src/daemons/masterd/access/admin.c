@@ -212,9 +212,14 @@ static void put_machine(struct master_access *s, struct json_writer *w, const vo
     if (machine->master != NULL && find_end(s, machine->master) < end)
         end = find_end(s, machine->master);
     json_key_i64(w, "expires", end);
+    int64_t renewed = machine->agent->renewed;
+    if (machine->master != NULL && machine->master->renewed > renewed)
+        renewed = machine->master->renewed;
     const char *state = "valid";
     if (end < access_now(s))
         state = "expired";
+    else if (renewed - PKI_CLOCK_SLACK_S > access_now(s))
+        state = "future";
     else if (strcmp(older->authority, access_signer(s->core)->fingerprint) != 0)
         state = "outdated";
     json_key_string(w, "certificate", state);

@@ -17,6 +17,8 @@
 #include "net/http_origin.h"
 #include "wire/json_tree.h"
 
+#define STEADY_NS (3600 * NS_PER_S)
+
 enum { BODY_SIZE_MAX = 64 * 1024, WARNING_S = 30 * ACCESS_DAY_S };
 
 int64_t access_now(const struct master_access *s)
@@ -336,14 +338,23 @@ static void warn_of_authority(struct master_access *s)
                                    : "The authority expires within 30 days, or has expired");
 }
 
+// A clock that has just jumped, or with which the machine has just started, may soon be corrected.
+static bool watch_clock(struct master_access *s, struct instant now)
+{
+    int64_t lag_ns = now.wall - now.mono;
+    if (s->steady_since == 0 || trouble_clocks_are_apart(lag_ns - s->clock_lag_ns))
+        s->steady_since = now.mono;
+    s->clock_lag_ns = lag_ns;
+    return now.mono - s->steady_since >= STEADY_NS;
+}
+
 static void do_chores(struct timer *timer, struct instant now)
 {
-    (void)now;
     struct master_access *s = CONTAINER_OF(timer, struct master_access, chores);
     env_timer_set(s->server->env, &s->chores, NS_PER_S);
     if (s->server->failed || replica_must_wait(s->server->replica))
         return;
-    access_tidy(s->core, access_now(s));
+    access_tidy(s->core, access_now(s), watch_clock(s, now));
     access_tend_groups(s);
     access_tend_seats(s);
     access_tend_authority(s);

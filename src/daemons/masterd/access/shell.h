@@ -30,6 +30,8 @@ struct master_access {
     struct list commits;                      // not durable yet, the oldest first
     struct timer chores;
     int64_t next_warning;
+    int64_t clock_lag_ns; // the wall clock minus the monotonic one, at the last chores
+    int64_t steady_since; // monotonic: the first chores, or the last jump of the wall clock
 
     struct last_quorum *last_quorum; // NULL outside a secure cluster
 

@@ -354,6 +354,10 @@ static void put_place(const struct roll_call *roll, const struct json_tree *item
         status_put_line(
             cli, "", NULL,
             "Its certificate has expired, so a master refuses it until mesos-door runs there.");
+    if (machine != NULL && has(item, "part", "agent") && has(machine, "certificate", "future"))
+        status_put_line(cli, "", NULL,
+                        "Its certificate is not valid yet, since a master's clock is or was wrong. "
+                        "A master refuses it until mesos-door has renewed it there.");
     if (strcmp(name, address.host) != 0)
         name = arena_printf(cli->arena, "%s (%s)", name, address.host);
     status_put_line(cli, "", NULL, arena_printf(cli->arena, "On %s:", name));
