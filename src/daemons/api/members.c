@@ -182,6 +182,8 @@ static void respond_status(struct api_members *m, struct http_request *r)
         json_key_string(&w, "conflict", conflict.data);
     if (member_unused_file(m->member) != NULL)
         json_key_string(&w, "unused_file", member_unused_file(m->member));
+    if (member_cluster_id(m->member)[0] != '\0')
+        json_key_string(&w, "cluster", member_cluster_id(m->member));
     json_key_bool(&w, "has_quorum",
                   leader != NULL && !(member_leads(m->member) && member_must_wait(m->member)));
     json_key_bool(&w, "removed", status.is_removed);

@@ -12,7 +12,8 @@
 
 bool cli_group_is_service(const struct cli *cli);
 // Whether the group that `mesos group status` would show has a leader.
-bool cli_group_serves(struct cli *cli);
+// `ret_cluster` gets the id of that group's cluster, or "" if it tells none.
+bool cli_group_serves(struct cli *cli, const char **ret_cluster);
 // Downloads a backup from the leader. The caller frees the bytes.
 int cli_group_fetch_backup(struct cli *cli, bool of_service, struct buf *ret_bytes,
                            struct error *err);

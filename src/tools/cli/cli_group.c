@@ -304,14 +304,17 @@ bool cli_group_is_service(const struct cli *cli)
     return is_service(cli);
 }
 
-bool cli_group_serves(struct cli *cli)
+bool cli_group_serves(struct cli *cli, const char **ret_cluster)
 {
     struct address member;
     struct error ignored;
     if (find_member(cli, is_service(cli), STATUS_WAIT_NS, &member, &ignored) != 0)
         return false;
     const struct json_tree *view = probe_view(cli, &member);
-    return view != NULL && json_tree_is_true(view, "has_quorum");
+    if (view == NULL || !json_tree_is_true(view, "has_quorum"))
+        return false;
+    *ret_cluster = json_tree_text(view, "cluster");
+    return true;
 }
 
 int cli_group_fetch_backup(struct cli *cli, bool of_service, struct buf *ret_bytes,

@@ -258,14 +258,17 @@ static bool is_own_group(struct cli *cli, const struct target *t, const struct b
     return id[0] != '\0' && memmem(framework->value, framework->size, id, strlen(id)) != NULL;
 }
 
-// A directory without a note, or masters that do not answer, leave that open.
-static bool is_other_cluster(struct cli *cli, const struct target *t)
+// Whether the group that has named the cluster `id` is not that of the directory. For a group that
+// names none, the masters are asked. A directory without a note leaves it open.
+static bool is_other_cluster(struct cli *cli, const struct target *t, const char *id)
 {
     const struct cluster_claim own = find_own_cluster(cli, t);
     struct error ignored;
-    const char *id = "";
-    return own.id[0] != '\0' && cli_knows_master(cli) &&
-           cli_find_cluster_id(cli, &id, &ignored) == 0 && id[0] != '\0' && strcmp(id, own.id) != 0;
+    if (own.id[0] == '\0')
+        return false;
+    if (id[0] == '\0' && (!cli_knows_master(cli) || cli_find_cluster_id(cli, &id, &ignored) != 0))
+        return false;
+    return strcmp(id, own.id) != 0;
 }
 
 // Only the group of the `backup` counts, or else that of the directory. These commands must also
@@ -276,8 +279,10 @@ static bool group_serves(struct cli *cli, const struct target *t, const struct b
     pid_t child = fork();
     if (child == 0) {
         alarm(LOOK_SECONDS);
-        bool serves = cli_group_serves(cli) &&
-                      (backup != NULL ? is_own_group(cli, t, backup) : !is_other_cluster(cli, t));
+        const char *id;
+        bool serves =
+            cli_group_serves(cli, &id) &&
+            (backup != NULL ? is_own_group(cli, t, backup) : !is_other_cluster(cli, t, id));
         _exit(serves ? EXIT_SUCCESS : EXIT_FAILURE);
     }
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
@@ -469,8 +474,9 @@ int cli_group_reset(struct cli *cli, struct error *err)
     int r = check_reset(cli, &t, err);
     if (r == 0 && !cli_has_flag(cli, "force") && !group_serves(cli, &t, NULL))
         r = error_set(err, CLI_ERROR_FAILED,
-                      "No quorum of other members answers, so %s may get no copy, and start "
-                      "empty. Start the others first. If this state must go anyway, add --force",
+                      "No quorum of this cluster's other members answers, so %s may get no copy, "
+                      "and start empty. Start the others first, and check the address that this "
+                      "command asks. If this state must go anyway, add --force",
                       t.daemon);
     if (r == 0)
         r = cli_confirm(cli, err, "Set the state of %s in %s aside?", t.daemon, work_dir);

@@ -430,6 +430,9 @@ def test_a_restore_of_one_member_is_not_called_done(cluster, is_service):
     note = work_dir / ("marathon.cluster" if is_service else "registry.cluster")
     note.write_text("0a1b2c3d-0000-4000-8000-000000000000")  # the group that answers is of another cluster
     assert b"No quorum" in cli.run(reset).stderr
+    if is_service:  # no master tells that
+        alone = command_line.Cli(cluster, "127.0.0.1:%d" % find_port())
+        assert b"No quorum" in alone.run([*reset, "--service=" + group.wait_leader().address]).stderr
     note.unlink()
     note = work_dir / ("marathon.db.in-zookeeper" if is_service else "registry.db.in-zookeeper")
     note.touch()

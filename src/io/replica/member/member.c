@@ -415,6 +415,11 @@ static void note_cluster(struct member *m)
     transfer_note_cluster_later(m->env, &m->options, cluster_claim_text(&claim, text));
 }
 
+const char *member_cluster_id(const struct member *m)
+{
+    return m->noted.id;
+}
+
 static store_loaded_fn on_log_read;
 
 static void end_turn(struct env_hook *hook, struct instant instant)

@@ -62,6 +62,8 @@ bool member_is_down(const struct member *member, const struct group_member *one)
 bool member_is_stranger(const struct member *member, const struct group_member *one);
 // The name of the file that this process has brought, if the group was there before it. Else NULL.
 const char *member_unused_file(const struct member *member);
+// The id of the cluster whose state the group keeps; "" while that is not known.
+const char *member_cluster_id(const struct member *member);
 // See group_put_conflict.
 bool member_put_conflict(const struct member *member, struct buf *out);
 struct member_links *member_links_of(struct member *member);
