@@ -19,6 +19,7 @@
 #include "daemon_main.h"
 #include "dashboard/dashboard.h"
 #include "flag_check.h"
+#include "masterd/cluster_note.h"
 #include "masterd/flags.h"
 #include "masterd/places.h"
 #include "masterd/server.h"
@@ -189,7 +190,7 @@ static int read_rate_limits(const struct master_flags *flags, struct arena *aren
 }
 
 static int serve(struct env *env, const struct master_flags *flags, struct replica *replica,
-                 const struct name_list *roles, struct error *err)
+                 struct cluster_note *note, const struct name_list *roles, struct error *err)
 {
     const struct own_address address = find_address(flags, replica);
     const char *ip = address.ip;
@@ -205,7 +206,10 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .trusts_driver_addresses = flags->trust_driver_addresses,
         .move = {flags->join_mesos, flags->mesos_credential, flags->mesos_registry, flags->work_dir,
                  strcmp(flags->registry, "in_memory") == 0},
-        .identity = {.given = flags->cluster_id, .before = master_place_find_former(flags)},
+        .identity = {.given = flags->cluster_id,
+                     .before = master_place_find_former(flags),
+                     .is_in_zookeeper = master_place_is_zookeeper(flags)},
+        .note = note,
         .cluster = flags->cluster,
         .log_dir = flags->daemon.log_dir,
         .external_log_file = flags->daemon.external_log_file,
@@ -280,11 +284,15 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     struct name_list roles = split(role_text);
     struct replica *replica = NULL;
     master_place_take_roster(flags);
+    struct cluster_note *note = NULL;
+    if (master_place_is_zookeeper(flags) && flags->work_dir != NULL && flags->work_dir[0] != '\0')
+        note = cluster_note_open(env, flags->work_dir, flags->place.zk);
     int r = check_roles(&roles, err);
     if (r == 0)
         r = master_place_open(env, flags, &replica, err);
     if (r == 0)
-        r = serve(env, flags, replica, &roles, err);
+        r = serve(env, flags, replica, note, &roles, err);
+    cluster_note_free(note);
     replica_free(replica);
     mem_free(roles.names);
     return r;

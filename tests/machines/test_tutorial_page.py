@@ -34,7 +34,7 @@ def test_the_tutorial(lab, release, variant):
 
 @pytest.mark.parametrize("release", disks.RELEASES)
 def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
-    """Its reader has sudo, gives the machine's real address, and starts services that run already."""
+    """Its reader has sudo, gives the machine's real address, and starts services that run already. She leaves dataDir as it is."""
     machine = lab.boot("debian", release, is_bare=True)
     machine.put(os.path.join(disks.ROOT, "tests/system/tutorial_framework.py"), "/home/ann/")
     output = machine.check("""
@@ -63,6 +63,37 @@ def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
     assert "TASK_FINISHED for task 'cluster-test'" in output
     assert output.count(" is TASK_FINISHED") == 2 and output.count("is TASK_RUNNING at " + machine.address) == 2, output
     assert machine.check("mesos task logs cluster-test", user="ann").splitlines()[-1] == "Hello"
+
+    def run_task():
+        machine.wait("mesos agent list | grep -w active", timeout=300)
+        assert "TASK_FINISHED" in machine.check(
+            "timeout 120 mesos-execute --master=$(mesos-resolve $(cat /etc/mesos/zk)) --name=again --command=true 2>&1", user="ann")
+
+    cluster_id, weights = machine.check("mesos cluster-id"), "curl -sf %s:5050/weights" % machine.address
+    machine.check(weights + """ -X PUT -d '[{"role": "kept", "weight": 2}]'""")
+    machine.reboot()
+    run_task()
+    assert "kept" in machine.check(weights)
+
+    # An earlier release of the package has left ZooKeeper running in /tmp.
+    machine.check("""
+        service zookeeper stop
+        install -d -o zookeeper /tmp/zookeeper
+        mv /var/lib/zookeeper/version-2 /tmp/zookeeper/
+        sed -i 's|^dataDir=.*|dataDir=/tmp/zookeeper|' /etc/zookeeper/conf/zoo.cfg
+        chmod -x /usr/libexec/meseta/zookeeper-data
+        service zookeeper start
+        chmod +x /usr/libexec/meseta/zookeeper-data
+        grep -x dataDir=/tmp/zookeeper /etc/zookeeper/conf/zoo.cfg""")
+    machine.reboot()
+    run_task()
+    assert "kept" in machine.check(weights)
+
+    # The master and the agent run on meanwhile.
+    machine.check("service zookeeper stop; rm -r /var/lib/zookeeper/version-2; service zookeeper start")
+    machine.wait("{ mesos status || true; } | grep 'ZooKeeper has lost the registry'", timeout=300)
+    run_task()
+    assert machine.check("mesos cluster-id") == cluster_id
 
 
 def test_the_translation_has_the_same_commands():

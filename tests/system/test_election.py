@@ -13,7 +13,7 @@ import pytest
 
 import harness
 import zookeeper
-from harness import BIN, PATIENCE, find_port, get, make_task, post, wait_for
+from harness import BIN, PATIENCE, find_port, get, make_task, post, wait_for, wait_for_text
 from lib.election import start_master
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
@@ -492,6 +492,8 @@ def test_zookeeper_comes_back_without_its_data(cluster, zk):
     scheduler = scheduler_of(cluster, leader)
     task = start_task(scheduler)
     own = leader.get("/meseta/leader").json()["cluster"]
+    for master in masters:
+        wait_for_text(master.flags["work_dir"] + "/registry.zookeeper", own)
     zk.nodes[0].kill()
     wait_for(lambda: not leader.is_running(), 20, "the leader to end")
     shutil.rmtree(os.path.join(zk.nodes[0].directory, "data", "version-2"))
@@ -499,12 +501,9 @@ def test_zookeeper_comes_back_without_its_data(cluster, zk):
     wait_for(zk.nodes[0].serves, 120, "ZooKeeper to serve")
     masters.remove(leader)
     assert wait_leader(masters, 30) is masters[0]
-    wait_for(lambda: "restart it with --cluster_id=" + own in agent.read_log(), 30, "the agent to name the way out")
-    log = masters[0].read_log()
-    masters[0].stop()
-    masters[0].flags["cluster_id"] = own
-    masters[0].restart()
     cluster.wait_registered(agent, masters[0], 30)
+    assert masters[0].get("/meseta/leader").json()["cluster"] == own
+    log = masters[0].read_log()
     scheduler = scheduler_of(cluster, masters[0], scheduler)
     assert reconcile(scheduler, task) == "TASK_RUNNING"
     end_task(scheduler, task)

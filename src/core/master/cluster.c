@@ -7,6 +7,9 @@
 #include "base/log.h"
 #include "base/text.h"
 
+// The other masters have started by then, also after a power cut.
+enum { PROVISIONAL_S = 24 * 3600 };
+
 // FNV-1a. It must never change: see make_id.
 static uint64_t hash_text(const char *text)
 {
@@ -46,7 +49,7 @@ int master_cluster_settle(const struct master_item *items, size_t count,
             return r;
     }
     bool has_id = stored.id[0] != '\0';
-    if (has_id && options->given == NULL && stored.former[0] != '\0') {
+    if (has_id && options->given == NULL && stored.former[0] != '\0' && stored.begun_at == 0) {
         stored.former[0] = '\0'; // it may have been another cluster's, given by mistake
         *ret_claim = stored;
         return MASTER_CLUSTER_IS_NEW;
@@ -55,20 +58,41 @@ int master_cluster_settle(const struct master_item *items, size_t count,
         *ret_claim = stored;
         return 0;
     }
+    bool is_lost = count == 0 && options->noted != NULL && options->noted[0] != '\0';
     if (options->given != NULL) {
         text_format(claim.id, sizeof(claim.id), "%s", options->given);
         memcpy(claim.former, stored.id, sizeof(claim.former));
     } else if (options->is_in_memory) {
         strcpy(claim.id, CLUSTER_IN_MEMORY);
+    } else if (is_lost) {
+        text_format(claim.id, sizeof(claim.id), "%s", options->noted);
     } else if (count == 0 && options->before.id[0] != '\0') {
         claim = options->before;
     } else {
         make_id(items, count, options->seed, claim.id);
     }
+    if (count == 0 && options->is_in_zookeeper && options->given == NULL)
+        claim.begun_at = options->now_s;
+    claim.lost_at = is_lost ? options->now_s : stored.lost_at;
     if (has_id)
         log_warning("--cluster_id changes this cluster's id from %s to %s. Agents and frameworks "
                     "that know either id belong to it, until a master leads without the flag",
                     stored.id, claim.id);
     *ret_claim = claim;
     return MASTER_CLUSTER_IS_NEW;
+}
+
+bool master_cluster_is_provisional(const struct cluster_claim *claim, int64_t now_s)
+{
+    return claim->begun_at != 0 && claim->former[0] == '\0' &&
+           now_s - PROVISIONAL_S < claim->begun_at;
+}
+
+struct cluster_claim master_cluster_resume(const struct cluster_claim *claim, const char *id,
+                                           int64_t now_s)
+{
+    struct cluster_claim next = {.begun_at = claim->begun_at, .lost_at = now_s};
+    text_format(next.id, sizeof(next.id), "%s", id);
+    memcpy(next.former, claim->id, sizeof(next.former));
+    return next;
 }

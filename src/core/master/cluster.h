@@ -11,7 +11,9 @@
 struct master_cluster_options {
     const char *given;           // --cluster_id, or NULL; it replaces a stored id
     struct cluster_claim before; // of the registry that this master kept elsewhere before
-    bool is_in_memory;
+    const char *noted;           // the id that this master has noted for its --zk; "" or NULL: none
+    bool is_in_memory, is_in_zookeeper;
+    int64_t now_s; // since 1970
     uint64_t seed;
 };
 
@@ -21,3 +23,9 @@ enum { MASTER_CLUSTER_IS_NEW = 1 };
 int master_cluster_settle(const struct master_item *items, size_t count,
                           const struct master_cluster_options *options,
                           struct cluster_claim *ret_claim, struct error *err);
+
+// Whether the id may still give way to that of a cluster which ZooKeeper has lost.
+bool master_cluster_is_provisional(const struct cluster_claim *claim, int64_t now_s);
+// The claim that follows then. Clients may have learned the provisional id, so it stays valid.
+struct cluster_claim master_cluster_resume(const struct cluster_claim *claim, const char *id,
+                                           int64_t now_s);

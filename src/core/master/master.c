@@ -335,6 +335,7 @@ struct master *master_free(struct master *m)
     master_overlay_free(m->overlay);
     troubles_free(m->troubles);
     master_map_free_all(&m->backups);
+    master_map_free_all(&m->clocks);
     allocator_free(m->allocator);
     arena_free(m->scratch);
     arena_free(m->arena);

@@ -518,6 +518,7 @@ struct master {
     struct member_limits *member_limits; // see member_limits.h; NULL: none
     struct troubles *troubles;           // see troubles.h
     struct map backups;                  // their schedules (troubles.c)
+    struct map clocks;                   // agent id -> int64_t, if its clock is off (clocks.c)
 };
 
 // ---- for the endpoints ----

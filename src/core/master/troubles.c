@@ -9,6 +9,7 @@
 
 #include "auth/roster_address.h"
 #include "base/utf8.h"
+#include "master/clocks.h"
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/services.h"
@@ -59,6 +60,7 @@ static const char *agent_source(const struct agent *a)
 void master_troubles_forget_agent(struct agent *a)
 {
     troubles_drop_source(a->master->troubles, agent_source(a));
+    master_clocks_forget(a->master, a->id);
 }
 
 // An agent speaks only of itself. The work that fills its disk or leaves a GPU idle is shown only
@@ -66,6 +68,10 @@ void master_troubles_forget_agent(struct agent *a)
 static bool admit_from_agent(void *ctx, struct trouble *trouble)
 {
     const struct agent *a = ctx;
+    if (trouble->kind == TROUBLE_CLOCKS_APART) { // the survey decides whose clock is wrong
+        master_clocks_note(a->master, a->id, trouble);
+        return false;
+    }
     trouble->subject = master_node_name(a);
     bool is_of_work =
         trouble->kind == TROUBLE_AGENT_DISK_FILLED || trouble->kind == TROUBLE_GPU_IDLE;
@@ -85,6 +91,7 @@ void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *rep
     struct master *m = a->master;
     const struct trouble_source source = {agent_source(a), AGENT_REPORT_MAX, admit_from_agent, a};
     struct error err;
+    master_clocks_forget(m, a->id);
     if (troubles_take_report(m->troubles, &source, (const char *)report->data, report->len, m->now,
                              &err) < 0)
         log_warning("Ignoring the troubles of agent %s: %s", a->id, err.text);

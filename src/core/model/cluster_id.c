@@ -81,6 +81,10 @@ void cluster_entry_encode(const struct cluster_claim *claim, struct buf *out)
     entry.name = name;
     entry.cluster_id = copy.id;
     entry.former_cluster_id = copy.former[0] != '\0' ? copy.former : NULL;
+    entry.has_begun_at = claim->begun_at != 0;
+    entry.begun_at = claim->begun_at;
+    entry.has_lost_at = claim->lost_at != 0;
+    entry.lost_at = claim->lost_at;
     wire_encode(&entry.base, out);
 }
 
@@ -94,7 +98,7 @@ int cluster_entry_decode(const void *value, size_t size, struct cluster_claim *r
     if (r < 0)
         return error_wrap(err, r, "Cannot read registry entry " CLUSTER_KEY);
     const Meseta__Registry__MinimumCapability *entry = (const void *)message;
-    struct cluster_claim claim = {0};
+    struct cluster_claim claim = {.begun_at = entry->begun_at, .lost_at = entry->lost_at};
     if (entry->cluster_id != NULL && take_id(entry->cluster_id, claim.id) == NULL)
         return error_set(err, -EBADMSG,
                          "Cannot read registry entry " CLUSTER_KEY ": it has no cluster's id");

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/error.h"
@@ -23,7 +24,10 @@ enum { CLUSTER_ID_SIZE = UUID_TEXT_SIZE, CLUSTER_CLAIM_SIZE = 2 * CLUSTER_ID_SIZ
 // none: all zeros.
 struct cluster_claim {
     char id[CLUSTER_ID_SIZE];
-    char former[CLUSTER_ID_SIZE]; // the id that an operator has replaced by this one
+    char former[CLUSTER_ID_SIZE]; // the id that this one has replaced
+    // Only the registry's entry has these times, in seconds since 1970.
+    int64_t begun_at; // the registry began empty in ZooKeeper; 0: elsewhere, or with --cluster_id
+    int64_t lost_at;  // a master noticed that ZooKeeper had lost the registry; 0: no open loss
 };
 
 bool cluster_id_is_valid(const char *text); // NULL and CLUSTER_IN_MEMORY are not

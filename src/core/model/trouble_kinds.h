@@ -64,6 +64,12 @@
       "The certificate of {1} on {0} has ended at {2}, and was not renewed.",                      \
       "Start mesos-door on that machine; if it runs, its status says what stops the renewal.",     \
       "sudo systemctl start mesos-door; systemctl status mesos-door")                              \
+    K(CERTIFICATE_NOT_YET_VALID, "certificate_not_yet_valid", CRITICAL, "machine",                 \
+      "The certificate of {1} on {0} is not valid before {2}. That machine's clock is behind, "    \
+      "or the issuer's clock was ahead.",                                                          \
+      "Set the wrong clock. In a secure cluster, mesos-door then renews the certificate. "         \
+      "Otherwise get a new certificate.",                                                          \
+      "timedatectl")                                                                               \
     K(DOOR_DOWN, "door_down", WARNING, "machine",                                                  \
       "mesos-door does not run on {0}. Nobody can log in there, and its certificates are not "     \
       "renewed.",                                                                                  \
@@ -127,6 +133,17 @@
       "Master {0} sees a state that competes with its own: {1}.",                                  \
       "Decide which state shall count, and start the other masters afresh.",                       \
       "mesos group status")                                                                        \
+    K(REGISTRY_LOST, "registry_lost", WARNING, "master",                                           \
+      "ZooKeeper has lost the registry, as the masters noticed at {1}. Agents, tasks and volumes " \
+      "are kept. The quotas, weights, maintenance, drains and node labels are gone, and so is "    \
+      "any state that mesos-marathon had there.",                                                  \
+      "Keep ZooKeeper's dataDir on a disk, and not in /tmp. Restore its data, or set those "       \
+      "things again. Then `mesos group accept-loss --registry` ends this.",                        \
+      "")                                                                                          \
+    K(LEADER_CLOCK_WRONG, "leader_clock_wrong", WARNING, "master",                                 \
+      "The clock of the leading master {0} differs from that of most other nodes by {1} seconds.", \
+      "Turn time synchronization on there.",                                                       \
+      "sudo timedatectl set-ntp true")                                                             \
     K(MASTER_VERSION_DIFFERS, "master_version_differs", WARNING, "master",                         \
       "Master {0} runs release {1}, and the leader runs {2}.",                                     \
       "Finish the upgrade: install the same release on all masters, and restart them one by "      \
@@ -269,6 +286,12 @@
       "The master refuses agent {0}: {1}",                                                         \
       "Change the settings that this names, and restart the agent.",                               \
       "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_OF_OTHER_CLUSTER, "agent_of_other_cluster", WARNING, "agent",                          \
+      "Agent {0} stays away, since it belongs to the cluster {1}, and this is the cluster {2}.",   \
+      "If the masters have lost their state, restore a backup, or restart them with "              \
+      "`--cluster_id` and the agent's cluster. Otherwise correct the agent's `--master`, or move " \
+      "the agent as docs/troubleshooting/cluster-id.md shows.",                                    \
+      "")                                                                                          \
     K(MAINTENANCE_OVERDUE, "maintenance_overdue", WARNING, "agent",                                \
       "The maintenance of {0} was to end at {1}, and the machine is still down.",                  \
       "If the work on it is done, `mesos maintenance stop` lets it take tasks again. Otherwise "   \

@@ -127,7 +127,14 @@ static void judge_own_certificate(struct troubles *set, const struct machine_fac
 void trouble_judge_machine(struct troubles *set, const struct machine_facts *f, struct instant now)
 {
     judge_disk(set, f, now);
-    if (f->expires != 0 && f->certificate_file == NULL)
+    char start[TROUBLE_TIME_SIZE];
+    if (f->expires != 0 && f->begins > now.wall / NS_PER_S)
+        troubles_raise(
+            set,
+            &(struct trouble){TROUBLE_CERTIFICATE_NOT_YET_VALID, f->subject,
+                              .values = {f->program, trouble_time_text(f->begins, start)}},
+            now);
+    else if (f->expires != 0 && f->certificate_file == NULL)
         judge_members_certificate(set, f, now);
     else if (f->expires != 0)
         judge_own_certificate(set, f, now);
@@ -138,15 +145,21 @@ void trouble_judge_machine(struct troubles *set, const struct machine_facts *f, 
 
 // ---- the rest ----
 
-void trouble_judge_clock(struct troubles *set, const char *subject, int64_t apart_ns,
-                         int64_t wait_ns, struct instant now)
+bool trouble_clocks_are_apart(int64_t apart_ns)
 {
-    if (apart_ns > -CLOCKS_APART_MAX_NS && apart_ns < CLOCKS_APART_MAX_NS)
+    return apart_ns <= -CLOCKS_APART_MAX_NS || apart_ns >= CLOCKS_APART_MAX_NS;
+}
+
+void trouble_judge_clock(struct troubles *set, enum trouble_kind kind, const char *subject,
+                         int64_t apart_ns, int64_t wait_ns, struct instant now)
+{
+    if (!trouble_clocks_are_apart(apart_ns))
         return;
     char seconds[24];
     long long whole = apart_ns / NS_PER_S;
     snprintf(seconds, sizeof(seconds), "%lld", ((whole < 0 ? -whole : whole) + 5) / 10 * 10);
-    const struct trouble trouble = {TROUBLE_CLOCKS_APART, subject, .values = {seconds},
+    const struct trouble trouble = {kind, subject,
+                                    .values = {seconds, whole < 0 ? TROUBLE_CLOCK_BEHIND : "ahead"},
                                     .wait_ns = wait_ns};
     troubles_raise(set, &trouble, now);
 }

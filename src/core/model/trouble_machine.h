@@ -37,9 +37,9 @@ struct machine_facts {
     bool disk_hangs;
     bool names_full_disk; // an agent: its obstacle says that the disk is full
 
-    const char *certificate_file; // NULL: mesos-door renews it
-    int64_t issued, expires;      // seconds since 1970; `expires` is 0 without a certificate
-    bool was_renewed;             // this process has seen it replaced by one that ends later
+    const char *certificate_file;    // NULL: mesos-door renews it
+    int64_t begins, issued, expires; // seconds since 1970; `expires` is 0 without a certificate
+    bool was_renewed;                // this process has seen it replaced by one that ends later
     bool lacks_door;
 };
 
@@ -47,8 +47,11 @@ void trouble_judge_machine(struct troubles *set, const struct machine_facts *fac
                            struct instant now);
 // `apart_ns` is the clock of `subject` minus that of the leading master. The measurement must have
 // been repeated within `wait_ns`, since a late message looks like a clock that is off.
-void trouble_judge_clock(struct troubles *set, const char *subject, int64_t apart_ns,
-                         int64_t wait_ns, struct instant now);
+// The trouble's values are the seconds, and "ahead" or TROUBLE_CLOCK_BEHIND.
+#define TROUBLE_CLOCK_BEHIND "behind"
+void trouble_judge_clock(struct troubles *set, enum trouble_kind kind, const char *subject,
+                         int64_t apart_ns, int64_t wait_ns, struct instant now);
+bool trouble_clocks_are_apart(int64_t apart_ns);
 // Raises the trouble that an agent's obstacle is, if it is one. `obstacle` may be NULL.
 void trouble_judge_obstacle(struct troubles *set, const char *host, const char *key, unsigned cause,
                             const char *obstacle, const char *work_dir, struct instant now);

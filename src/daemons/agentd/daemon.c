@@ -535,7 +535,7 @@ static int start_link(struct agent_daemon *d, struct error *err)
                            &callbacks, d, &d->link, err);
     if (r < 0)
         return r;
-    agent_link_stay_with(d->link, agent_cluster_id(d->agent));
+    agent_link_stay_with(d->link, agent_cluster_id(d->agent), d->agent->info->hostname);
     d->door_feed = door_feed_new(d->env, d->link);
     return own_login_new(d->env, "credential", d->flags->credential, agent_locking_take_login,
                          d->link, &d->login, err);

@@ -39,8 +39,8 @@ static void judge_link(struct agent_troubles *t, const char *host, struct instan
     if (agent->state == AGENT_REGISTERED) {
         t->away_since = 0;
         if (t->has_clock)
-            trouble_judge_clock(t->set, host, time_add(now.wall - now.mono, -t->masters_lag),
-                                CLOCK_WAIT_NS, now);
+            trouble_judge_clock(t->set, TROUBLE_CLOCKS_APART, host,
+                                time_add(now.wall - now.mono, -t->masters_lag), CLOCK_WAIT_NS, now);
         return;
     }
     if (agent->state == AGENT_TERMINATING)

@@ -165,6 +165,7 @@ void checkup_raise(struct checkup *c, struct troubles *set, const char *subject,
         facts.certificate_file = dates.file;
         if (dates.file != NULL && c->hides_paths)
             facts.certificate_file = TROUBLE_ANY_CERTIFICATE_FILE;
+        facts.begins = dates.begins;
         facts.issued = dates.begins + (dates.file == NULL ? PKI_CLOCK_SLACK_S : 0);
         facts.expires = dates.ends;
         facts.was_renewed = dates.ends > c->first_end;

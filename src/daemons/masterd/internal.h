@@ -75,6 +75,7 @@ struct master_server {
     struct instant started;
     struct instant elected; // with leads
     struct master_cluster_options identity;
+    struct master_identity *keeper;
     struct cluster_claim claim; // once `recovered`
     bool has_noted_cluster;     // in the work_dir
     char *work_dir;             // NULL: none

@@ -11,7 +11,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/internal.h"
+#include "masterd/identity.h"
+#include "masterd/troubles/troubles.h"
 #include "net/membership.h"
 #include "net/roster_feed.h"
 #include "replica/follow/master_list.h"
@@ -38,7 +39,9 @@ struct leader_board {
     uint64_t version; // counts the answer's changes
     int64_t quiet_until;
     char tag[40];
-    char *state;         // the id of the leader and the masters, to notice a change
+    char *state;                   // the id of the leader and the masters, to notice a change
+    char cluster[CLUSTER_ID_SIZE]; // likewise, and the next
+    bool is_provisional;
     char *answer;        // JSON
     char *header;        // the value of MASTERS_HEADER; NULL: this master has no peers
     struct list waiters; // oldest first
@@ -78,6 +81,8 @@ static void write_answer(struct leader_board *b, const char *self, const char *l
         json_key_string(&w, "cluster", claim->id);
         if (claim->former[0] != '\0')
             json_key_string(&w, "former_cluster", claim->former);
+        if (b->is_provisional)
+            json_key_bool(&w, "provisional", true);
     }
     json_object_close(&w);
     mem_free(b->answer);
@@ -97,8 +102,12 @@ void master_leader_update(struct master_server *server)
     AUTO_BUF struct buf state = BUF_INIT;
     buf_printf(&state, "%s ", leader);
     master_list_put(&masters, &state);
-    if (text_is_equal(state.data, b->state))
+    bool is_provisional = master_identity_is_provisional(server);
+    if (text_is_equal(state.data, b->state) && strcmp(b->cluster, server->claim.id) == 0 &&
+        b->is_provisional == is_provisional)
         return;
+    memcpy(b->cluster, server->claim.id, sizeof(b->cluster));
+    b->is_provisional = is_provisional;
     mem_free(b->state);
     b->state = buf_take(&state);
     b->header = masters.count > 0 && leader == self ? b->state : NULL;
@@ -187,6 +196,8 @@ static void leader_endpoint(void *ctx, struct http_request *r)
     struct master_server *server = ctx;
     struct leader_board *b = server->board;
     master_leader_update(server);
+    if (!server->knows_agents) // this request has no login
+        master_troubles_meet_agent(server, r);
     if (!text_is_equal(http_query(r, "seen"), b->tag) || b->waiter_count >= b->waiter_max) {
         respond(b, r);
         return;

@@ -22,6 +22,7 @@
 #include "master/troubles.h"
 #include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
+#include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
 #include "net/http_origin.h"
 #include "net/link.h"
@@ -507,6 +508,7 @@ static void accept_link(void *ctx, struct http_request *r)
     }
     if (!master_require_recovery(server, r) || !master_require_listed_agent(server, r))
         return;
+    master_troubles_meet_agent(server, r);
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
     struct agent_link *l = mem_zalloc(sizeof(*l));
     l->age = master_number_link(server->core);

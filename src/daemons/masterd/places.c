@@ -110,10 +110,16 @@ static void warn_of_mesos_log(const char *work_dir)
                     log);
 }
 
+bool master_place_is_zookeeper(const struct master_flags *flags)
+{
+    const struct replica_options o = describe(flags);
+    return o.zk != NULL && o.members == NULL && !o.is_in_memory;
+}
+
 struct cluster_claim master_place_find_former(const struct master_flags *flags)
 {
     const struct replica_options o = describe(flags);
-    if (o.zk == NULL || o.members != NULL || o.is_in_memory || o.work_dir == NULL)
+    if (!master_place_is_zookeeper(flags) || o.work_dir == NULL)
         return (struct cluster_claim){0};
     AUTO_FREE char *path = mem_printf("%s/%s", o.work_dir, o.file_name);
     return registry_read_cluster(path);

@@ -16,6 +16,7 @@ void master_place_take_roster(struct master_flags *flags);
 // Opens the place that the checked flags name, and logs which it is.
 int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err);
+bool master_place_is_zookeeper(const struct master_flags *flags);
 // For a master with ZooKeeper: the cluster that it led alone before, if registry.db is still there.
 // It blocks.
 struct cluster_claim master_place_find_former(const struct master_flags *flags);

@@ -17,6 +17,7 @@
 #include "masterd/access/permits.h"
 #include "masterd/access/secret_routes.h"
 #include "masterd/access/secure.h"
+#include "masterd/identity.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"
@@ -238,6 +239,9 @@ static void begin_serving(struct master_server *server)
 {
     log_info("The cluster's id is %s", server->claim.id);
     server->recovered = true;
+    if (server->claim.lost_at != 0)
+        master_identity_log_loss(server);
+    master_identity_look_soon(server);
     master_access_begin(server);
     master_troubles_look_soon(server);
     master_leader_update(server);
@@ -280,6 +284,8 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
             note_size(server, items[i].key, true, items[i].size);
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
+        server->identity.noted = master_identity_noted(server);
+        server->identity.now_s = env_now(server->env).wall / NS_PER_S;
         result = master_access_recover(server, copy, count, &own);
         if (result == 0)
             result = master_move_recover(server, copy, count, &own);
@@ -330,6 +336,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
         log_info("No master leads");
     }
     master_standby_update(server->move->standby);
+    master_identity_look_soon(server);
     master_troubles_look_soon(server);
     master_leader_update(server);
 }
@@ -599,6 +606,7 @@ int master_server_new(const struct master_server_options *options,
         server->work_dir = mem_strdup(options->move.work_dir);
     server->identity.is_in_memory = options->move.is_in_memory;
     server->identity.seed = env_random_u64();
+    master_identity_new(server, options->note);
     server->cluster = mem_strdup(options->cluster);
     server->log_dir = mem_strdup(options->log_dir);
     server->external_log_file = mem_strdup(options->external_log_file);
@@ -700,6 +708,7 @@ struct master_server *master_server_free(struct master_server *server)
     CHECK(server->magic == MASTER_SERVER_MAGIC);
     replica_stop(server->replica);
     master_troubles_free(server);
+    master_identity_free(server);
     api_members_free(server->members);
     master_access_free(server);
     env_timer_cancel(server->env, &server->timer);

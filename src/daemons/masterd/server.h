@@ -47,6 +47,7 @@ struct master_server_options {
     struct master_options master; // `port` is filled in
     struct master_move_options move;
     struct master_cluster_options identity; // its text outlives the server; `seed` is filled in
+    struct cluster_note *note;              // outlives the server; may be NULL
     bool is_advertised;                     // others reach us at master.ip, which need not be ours
     bool trusts_driver_addresses;           // --trust_driver_addresses
     const char *cluster;                    // shown by /state; NULL: none

@@ -451,12 +451,13 @@ const struct cli_command cli_group_commands[] = {
      .needs_no_master = true,
      .run = cli_group_reset},
     {.name = "group accept-loss",
-     .summary = "Acknowledge a loss of state, once your work is restored (mesos-marathon).",
+     .summary = "Acknowledge a loss of state, once your work is restored.",
      .help =
          "mesos-marathon cannot know what is missing after it has lost its state. This command "
          "clears the problems state_lost and undefined_app_down. It starts, ends and deletes "
          "nothing. Restore your apps and jobs first, as docs/troubleshooting/lost-state.md shows.",
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE,
+               {0, "registry", NULL, "Clear the masters' problem registry_lost instead.", NULL, 0}},
      .examples = {{"group accept-loss", "the apps and jobs are defined again"}},
      .has_output = true,
      .run = cli_group_accept_loss},

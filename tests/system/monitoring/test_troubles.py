@@ -19,25 +19,9 @@ from harness import BIN, ROOT, wait_for, wait_for_text
 from lib.certificates import make_certificate
 from lib.small_disk import Disk, fill_up_to
 from lib.status import SERVICE
+from lib.wrong_clock import Clock
 
 DOMAIN = {"fault_domain": {"region": {"name": "r"}, "zone": {"name": "z"}}}
-
-# Linux has no namespace for the wall clock.
-WRONG_CLOCK = """
-#define _GNU_SOURCE
-#include <stdlib.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-
-int clock_gettime(clockid_t id, struct timespec *now)
-{
-    int r = syscall(SYS_clock_gettime, id, now);
-    if (id == CLOCK_REALTIME && access(WRONG, F_OK) == 0)
-        now->tv_sec -= 300;
-    return r;
-}
-"""
 
 
 def read_list(daemon, **options):
@@ -173,23 +157,40 @@ def test_a_certificate_that_ends_soon_is_named_until_it_is_replaced(cluster):
     assert "\nmesos_certificate_end_timestamp_seconds " in master.get("/metrics").text
 
 
+def wait_clocks(leader, wanted):
+    wait_for(lambda: {(one["kind"], one["subject"], one["values"][0]) for one in read_list(leader) if "clock" in one["kind"]} == wanted,
+             40, lambda: "%s among %s" % (wanted, read_list(leader)))
+
+
 @pytest.mark.rest
 def test_clocks_apart(cluster):
-    wrong, library = pathlib.Path(cluster.path("wrong")), cluster.path("clock.so")
-    subprocess.run(["cc", "-shared", "-fPIC", '-DWRONG="%s"' % wrong, "-o", library, "-x", "c", "-"], input=WRONG_CLOCK, text=True,
-                   check=True)
+    clock = Clock(cluster, -300)
     masters = Masters(cluster, election_timeout=CALM)
     leader = masters.wait_whole()
-    standby = masters.others(leader)[0]
-    wrong.touch()
-    standby.stop()
-    standby.environment = {"LD_PRELOAD": library}
-    standby.restart()
-    cluster.start_agent(leader, hostname="n1", environment=standby.environment)
-    wait_for(lambda: {(one["subject"], one["values"][0]) for one in read_list(leader) if one["kind"] == "clocks_apart"} ==
-             {("n1", "300"), (standby.address, "300")}, 40, lambda: "both clocks among %s" % read_list(leader))
-    wrong.unlink()
+    standby, other = masters.others(leader)
+
+    def set_clock(master):
+        master.stop()
+        master.environment = clock.environment
+        master.restart()
+    set_clock(standby)
+    cluster.start_agent(leader, hostname="n1", environment=clock.environment)
+    wait_clocks(leader, {("clocks_apart", "n1", "300"), ("clocks_apart", standby.address, "300")})
+    set_clock(other)
+    wait_clocks(leader, {("leader_clock_wrong", leader.address, "300")})
+    clock.set(0)
     wait_quiet(leader)
+
+
+@pytest.mark.rest
+def test_the_leaders_clock_is_wrong(cluster):
+    clock = Clock(cluster, 300)
+    master = cluster.start_master(environment=clock.environment)
+    for name, environment in ("own", clock.environment), ("n1", None), ("n2", None):
+        cluster.start_agent(master, hostname=name, environment=environment)
+    wait_clocks(master, {("leader_clock_wrong", master.address, "300")})
+    clock.set(0)
+    wait_quiet(master)
 
 
 def test_a_failing_schedule_of_backups_is_named(cluster):

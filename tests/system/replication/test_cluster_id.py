@@ -50,6 +50,9 @@ def test_a_reinstalled_standby_that_runs_alone_gets_nobody(cluster):
     for log, who in (task.agent.log_path, "agent"), (cluster.path("marathon.log"), "framework"):
         wait_for_text(log, "%s leads the cluster %s, but this %s belongs to the cluster %s" % (lone.address, other, who, own), 30)
 
+    wait_for(lambda: [one["values"] for one in lone.get("/troubles").json()["troubles"] if one["kind"] == "agent_of_other_cluster"] ==
+             [[own, other]], 30, "the lone master to name the agent")
+
     # They also know it after a restart.
     service.kill()
     service.start()

@@ -354,9 +354,9 @@ static void a_certificate_is_judged_by_who_renews_it(void **state)
 static void clocks_may_be_a_little_apart(void **state)
 {
     (void)state;
-    trouble_judge_clock(set, "n1", -29 * NS_PER_S, 0, at(1));
+    trouble_judge_clock(set, TROUBLE_CLOCKS_APART, "n1", -29 * NS_PER_S, 0, at(1));
     assert_null(first_of(set));
-    trouble_judge_clock(set, "n1", -298 * NS_PER_S, 0, at(1));
+    trouble_judge_clock(set, TROUBLE_CLOCKS_APART, "n1", -298 * NS_PER_S, 0, at(1));
     assert_non_null(strstr(json_tree_text(first_of(set), "text"), "by 300 seconds"));
 }
 

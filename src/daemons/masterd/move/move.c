@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "masterd/identity.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/views/v0.h"
 #include "proto/old_registry.pb-c.h"
@@ -146,7 +147,9 @@ int master_move_recover(struct master_server *server, const struct master_item *
     if (r < 0)
         return error_wrap(err, r, "Cannot read registry entry %s", import_key);
     const Meseta__Old__Import *mark = (Meseta__Old__Import *)message;
-    if (count == 0 && move->copy == NULL && move->guards_mesos_log) {
+    // A master that has noted a cluster's id has moved before, and ZooKeeper has lost its data.
+    bool has_moved = master_identity_noted(server)[0] != '\0';
+    if (count == 0 && move->copy == NULL && move->guards_mesos_log && !has_moved) {
         return error_set(
             err, -ESTALE,
             "--work_dir has the registry of Apache Mesos: its quotas, weights and agents "

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The leader asks each standby for /troubles/own. The answer is a report of the troubles of that
-// machine (model/trouble.h), with the master's release, its settings and its time.
+// machine (model/trouble.h), with the master's release, settings, time and noted cluster.
 
 #include <string.h>
 
@@ -9,6 +9,8 @@
 #include "auth/acls.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "master/clocks.h"
+#include "masterd/identity.h"
 #include "masterd/troubles/shell.h"
 #include "net/address.h"
 #include "net/http_ask.h"
@@ -37,6 +39,7 @@ struct peer {
     struct error silence; // why there was none
     char version[64];     // "": not known
     struct buf differing; // "--acls, --roles"
+    bool has_clock;
     int64_t apart_ns;
 };
 
@@ -109,6 +112,8 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
     json_key_string(&w, "version", MESETA_VERSION);
     json_key_i64(&w, "now_ms", env_now(t->server->env).wall / NS_PER_MS);
     json_key_string(&w, "report", report.data);
+    if (master_identity_noted(t->server)[0] != '\0')
+        json_key_string(&w, "cluster", master_identity_noted(t->server));
     if (!must_hide) {
         json_key(&w, "settings");
         json_tree_put(&w, make_settings(t, http_arena(r)));
@@ -151,10 +156,11 @@ static int read_answer(struct peer *peer, struct instant now, struct error *err)
     text_format(peer->version, sizeof(peer->version), "%s", json_tree_text(json, "version"));
     settings_put_differences(make_settings(peer->troubles, arena), json_tree_get(json, "settings"),
                              &peer->differing);
+    master_identity_hear_master(peer->troubles->server, json_tree_text(json, "cluster"));
     int64_t took = now.mono - peer->asked.mono;
     int64_t theirs = time_from_ns(json_tree_number(json, "now_ms") * (double)NS_PER_MS);
-    if (took < TIMEOUT_NS)
-        peer->apart_ns = time_add(theirs, took / 2 - now.wall);
+    peer->has_clock = took < TIMEOUT_NS;
+    peer->apart_ns = time_add(theirs, took / 2 - now.wall);
     return 0;
 }
 
@@ -164,7 +170,7 @@ static void on_answered(void *ctx, const struct error *err)
     peer->is_asked = false;
     peer->silence = err != NULL ? *err : (struct error){0};
     peer->version[0] = '\0';
-    peer->apart_ns = 0;
+    peer->has_clock = false;
     buf_clear(&peer->differing);
     if (err != NULL || read_answer(peer, env_now(peer->troubles->server->env), &peer->silence) < 0)
         troubles_drop_source(peer->troubles->set, peer->address);
@@ -266,11 +272,12 @@ static void judge_peer(const struct peer *peer, struct instant now)
         trouble.wait_ns = SILENCE_WAIT_NS;
         troubles_raise(set, &trouble, now);
     }
-    trouble_judge_clock(set, peer->address, peer->apart_ns, CONFIRMED_NS, now);
 }
 
 void troubles_peers_judge(struct master_troubles *t, struct instant now)
 {
+    struct master_clock clocks[PEERS_MAX];
+    size_t clock_count = 0;
     t->round++;
     list_peers(t);
     MAP_FOREACH (&t->peers, entry) {
@@ -286,7 +293,10 @@ void troubles_peers_judge(struct master_troubles *t, struct instant now)
         if (!peer->is_asked && now.mono - peer->asked.mono >= ASK_NS)
             ask(peer, now);
         judge_peer(peer, now);
+        if (peer->has_clock)
+            clocks[clock_count++] = (struct master_clock){peer->address, peer->apart_ns};
     }
+    master_clocks_judge(t->server->core, t->name, clocks, clock_count, CONFIRMED_NS, now);
 }
 
 void troubles_peers_free(struct master_troubles *t)

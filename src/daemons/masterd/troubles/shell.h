@@ -22,6 +22,9 @@ struct master_troubles {
     struct master_survey survey;
     int64_t spent_ns; // on this survey
 
+    // cluster.c
+    struct map foreign_agents; // name -> struct foreign_agent
+
     // masters.c
     struct map candidates; // address -> whether ZooKeeper lists it now; all that it ever has
 
@@ -29,6 +32,10 @@ struct master_troubles {
     struct map peers; // address -> struct peer
     uint64_t round;
 };
+
+// ---- cluster.c ----
+void troubles_cluster_judge(struct master_troubles *t, struct instant now); // only on the leader
+void troubles_cluster_free(struct master_troubles *t);
 
 // ---- masters.c ----
 void troubles_masters_close(struct master_troubles *t);

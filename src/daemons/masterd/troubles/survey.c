@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "masterd/access/secure.h"
 #include "masterd/flags.h"
+#include "masterd/identity.h"
 #include "masterd/troubles/shell.h"
 #include "net/membership.h"
 #include "replica/member/member.h"
@@ -37,6 +38,7 @@ static void judge_leader(struct master_troubles *t, struct instant now)
         troubles_raise(t->set, &trouble, now);
     }
     master_access_judge(server, now);
+    troubles_cluster_judge(t, now);
     troubles_peers_judge(t, now);
 }
 
@@ -182,6 +184,15 @@ static void take_backup(void *ctx, struct http_request *r)
     http_respond_status(r, 202);
 }
 
+// It needs the rights of a backup, like the route above.
+static void accept_loss(void *ctx, struct http_request *r)
+{
+    struct master_server *server = ((struct master_troubles *)ctx)->server;
+    if (master_require_recovery(server, r) && master_require_admin(r) &&
+        api_pass(r, ACTION_VIEW_FLAGS))
+        master_identity_accept_loss(server, r);
+}
+
 static const struct api_route routes[] = {
     {"/troubles", ACTION_LOOK, "GET,HEAD", list_troubles,
      "What is wrong, and what helps. Only the leader has the whole list."},
@@ -195,6 +206,8 @@ static const struct api_route routes[] = {
 static const struct api_route changing_routes[] = {
     {"/troubles/backup", ACTION_VIEW_ROLE, "POST", take_backup,
      "Where a schedule of backups says how a round went."},
+    {"/troubles/loss", ACTION_VIEW_ROLE, "DELETE", accept_loss,
+     "Accepts that ZooKeeper has lost the registry, which clears that problem."},
     {0},
 };
 
@@ -233,6 +246,7 @@ void master_troubles_free(struct master_server *server)
     env_timer_cancel(server->env, &t->timer);
     env_hook_cancel(&t->step);
     troubles_masters_close(t);
+    troubles_cluster_free(t);
     troubles_peers_free(t);
     checkup_free(t->checkup);
     mem_free(t->name);

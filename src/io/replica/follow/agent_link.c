@@ -237,6 +237,7 @@ static const struct link_callbacks link_callbacks = {
 static void add_headers(struct agent_link *l)
 {
     link_set_authorization(l->link, l->authorization);
+    leader_watch_introduce(l->watch, l->link);
     if (l->own_roster != NULL)
         announce_roster(l);
 }
@@ -395,8 +396,9 @@ struct agent_link *agent_link_free(struct agent_link *l)
     return NULL;
 }
 
-void agent_link_stay_with(struct agent_link *l, const char *cluster)
+void agent_link_stay_with(struct agent_link *l, const char *cluster, const char *host)
 {
+    leader_watch_name_agent(l->watch, host);
     leader_watch_stay_with(l->watch, cluster, "agent",
                            "drain the agent and restart it with --cluster_id=");
 }

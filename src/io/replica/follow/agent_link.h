@@ -32,7 +32,7 @@ int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeo
                    struct agent_link **ret_link, struct error *err);
 struct agent_link *agent_link_free(struct agent_link *link);
 // From now on, the leader of another cluster is not followed. `cluster` may change in place.
-void agent_link_stay_with(struct agent_link *link, const char *cluster);
+void agent_link_stay_with(struct agent_link *link, const char *cluster, const char *host);
 // Sets the Authorization header for the next connection to the master.
 void agent_link_set_authorization(void *link, const char *value); // an own_login_fn
 void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *message);

@@ -6,6 +6,8 @@
 #include <signal.h>
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "net/link.h"
 #include "net/membership.h"
 #include "replica/follow/foreign_master.h"
 #include "replica/follow/list_watch.h"
@@ -23,6 +25,7 @@ struct leader_watch {
     bool has_address;
     struct address address;
     const char *cluster; // the client's, or ""
+    struct buf agent;    // the value of AGENT_HEADER; empty for other clients
     struct foreign_warning warning;
 };
 
@@ -48,7 +51,7 @@ static void on_other(void *ctx, const struct address *master, const struct clust
 static void watch_list(struct leader_watch *w)
 {
     w->list = list_watch_new(w->env, &w->given, report, w);
-    list_watch_stay_with(w->list, w->cluster, on_other);
+    list_watch_stay_with(w->list, w->cluster, w->agent.data, on_other);
 }
 
 void leader_watch_stay_with(struct leader_watch *w, const char *cluster, const char *who,
@@ -57,7 +60,20 @@ void leader_watch_stay_with(struct leader_watch *w, const char *cluster, const c
     w->cluster = cluster;
     w->warning = (struct foreign_warning){.who = who, .to_move = to_move};
     if (w->list != NULL)
-        list_watch_stay_with(w->list, cluster, on_other);
+        list_watch_stay_with(w->list, cluster, w->agent.data, on_other);
+}
+
+void leader_watch_name_agent(struct leader_watch *w, const char *host)
+{
+    text_percent_encode(&w->agent, host);
+}
+
+void leader_watch_introduce(const struct leader_watch *w, struct link *link)
+{
+    if (w->agent.size == 0)
+        return;
+    link_add_header(link, CLUSTER_HEADER, w->cluster);
+    link_add_header(link, AGENT_HEADER, w->agent.data);
 }
 
 static void on_first_due(struct timer *timer, struct instant now)
@@ -113,6 +129,7 @@ struct leader_watch *leader_watch_free(struct leader_watch *w)
         env_timer_cancel(w->env, &w->first);
         election_free(w->election);
         list_watch_free(w->list);
+        buf_free(&w->agent);
         mem_free(w);
     }
     return NULL;

@@ -41,6 +41,10 @@ struct leader_watch *leader_watch_free(struct leader_watch *watch);
 // foreign_warning). All three must outlive the watch.
 void leader_watch_stay_with(struct leader_watch *watch, const char *cluster, const char *who,
                             const char *to_move);
+// For an agent, once and before leader_watch_stay_with: its requests name it and its cluster.
+void leader_watch_name_agent(struct leader_watch *watch, const char *host);
+struct link;
+void leader_watch_introduce(const struct leader_watch *watch, struct link *link); // does so there
 // Logs that the client has connected to the leader of another cluster, and has left it again.
 void leader_watch_met_other(struct leader_watch *watch, const struct address *address,
                             const struct cluster_claim *claim);

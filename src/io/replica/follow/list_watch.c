@@ -77,6 +77,7 @@ struct list_watch {
     struct entry *reported; // It is set during on_leader.
     struct tls_trust *trust;
     const char *cluster; // the client's, or ""
+    const char *agent;   // NULL: the client is no agent
     list_watch_other_fn *on_other;
     struct master_list members; // as that leader or its followers name them
     struct env_hook review;
@@ -283,8 +284,12 @@ static void ask(struct entry *e, bool may_be_held)
     mem_free(TAKE_PTR(e->location));
     buf_clear(&e->body);
     AUTO_FREE char *held = mem_printf(LEADER_PATH "?seen=%s", e->view.tag);
+    const struct http_header headers[] = {{CLUSTER_HEADER, e->watch->cluster},
+                                          {AGENT_HEADER, e->watch->agent}};
     const struct http_call_options options = {
         .method = "GET",
+        .headers = headers,
+        .header_count = e->watch->agent != NULL ? ARRAY_COUNT(headers) : 0,
         .target = e->is_held      ? held
                   : e->is_foreign ? "/redirect"
                                   : LEADER_PATH,
@@ -506,8 +511,10 @@ struct list_watch *list_watch_new(struct env *env, const struct master_list *giv
     return w;
 }
 
-void list_watch_stay_with(struct list_watch *w, const char *cluster, list_watch_other_fn *on_other)
+void list_watch_stay_with(struct list_watch *w, const char *cluster, const char *agent,
+                          list_watch_other_fn *on_other)
 {
+    w->agent = agent;
     w->cluster = cluster;
     w->on_other = on_other;
 }

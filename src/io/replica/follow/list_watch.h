@@ -16,10 +16,10 @@ typedef void list_watch_fn(void *ctx, const struct address *leader);
 struct list_watch *list_watch_new(struct env *env, const struct master_list *given,
                                   list_watch_fn *on_leader, void *ctx);
 // From now on, the leader of another cluster is passed to `on_other` and does not count. `cluster`
-// is read at each answer.
+// is read at each answer. `agent` is the value of AGENT_HEADER, or NULL; it must outlive the watch.
 typedef void list_watch_other_fn(void *ctx, const struct address *master,
                                  const struct cluster_claim *claim);
-void list_watch_stay_with(struct list_watch *watch, const char *cluster,
+void list_watch_stay_with(struct list_watch *watch, const char *cluster, const char *agent,
                           list_watch_other_fn *on_other);
 // NULL is fine; returns NULL. Do not call it from the callback.
 struct list_watch *list_watch_free(struct list_watch *watch);

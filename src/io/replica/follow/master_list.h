@@ -7,8 +7,8 @@
 //   {"self": ID, "leader": ID or "", "masters": ["m1:5050", ...], "tag": TAG}
 //
 // A master names itself as the leader only once it serves. It then adds "cluster", and perhaps
-// "former_cluster" (model/cluster_id.h). With `seen`, it holds the response until
-// the tag changes, or for LEADER_HOLD_NS.
+// "former_cluster" (model/cluster_id.h) and "provisional" (masterd/identity.h). With `seen`, it
+// holds the response until the tag changes, or for LEADER_HOLD_NS.
 
 #pragma once
 
@@ -27,6 +27,8 @@
 #define MASTERS_HEADER "Meseta-Masters"
 // A leader sends its cluster_claim_text to them. A scheduler sends its own id with SUBSCRIBE.
 #define CLUSTER_HEADER "Meseta-Cluster"
+// An agent sends its host name and CLUSTER_HEADER, so that another cluster's leader can name it.
+#define AGENT_HEADER "Meseta-Agent"
 
 enum { MASTER_LIST_MAX = 16, MASTER_ID_SIZE = ADDRESS_HOST_SIZE + 8, LEADER_VIEW_SIZE_MAX = 16384 };
 
