@@ -181,7 +181,8 @@ static void on_check(uv_check_t *check)
     }
 }
 
-static void seed_maps(void)
+// Seeds the maps' hash when the program or library is loaded, so before any map is filled.
+__attribute__((constructor)) static void seed_maps(void)
 {
     map_seed(env_random_u64());
 }
@@ -219,8 +220,6 @@ int env_new(struct env **ret_env, struct error *err)
     struct sigaction present;
     if (sigaction(SIGPIPE, NULL, &present) == 0 && present.sa_handler == SIG_DFL)
         signal(SIGPIPE, SIG_IGN);
-    static pthread_once_t once = PTHREAD_ONCE_INIT; // another seed would spoil the filled maps
-    CHECK(pthread_once(&once, seed_maps) == 0);
     env->woke = env->now.mono = env_read_clock(CLOCK_MONOTONIC);
     env_refresh_now(env);
     *ret_env = env;

@@ -25,7 +25,7 @@ struct env;
 #define ENV_LINE(line) ENV_TEXT_OF(line)
 #define ENV_PLACE __FILE_NAME__ ":" ENV_LINE(__LINE__)
 
-// The first one calls map_seed. Each ignores SIGPIPE unless that has a handler.
+// Each env ignores SIGPIPE unless that has a handler.
 int env_new(struct env **ret_env, struct error *err);
 // All handles on the loop must be closed first. It does not wait for threads that are at work.
 struct env *env_free(struct env *env);

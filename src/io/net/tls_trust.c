@@ -31,7 +31,7 @@ struct trust {
     struct tls_trust base;
     bool checks_nothing;
     X509_STORE *authorities;
-    // Fingerprints, each followed by a space. A map would not outlast the next env_new().
+    // Fingerprints, each followed by a space.
     struct buf masters; // empty: a master counts by its chain
     struct buf revoked;
     int64_t era;

@@ -24,6 +24,7 @@
 
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/env.h"
@@ -784,9 +785,21 @@ static void test_old_logs(void **state)
     assert_int_equal(path_remove_tree(directory, &err), 0);
 }
 
+// It must run before any other test has made an env.
+static void test_a_map_outlasts_the_first_env(void **state)
+{
+    struct map map = MAP_INIT;
+    map_put(&map, "key", state);
+    assert_int_equal(env_new(&env, NULL), 0);
+    assert_true(map_has(&map, "key"));
+    env_free(TAKE_PTR(env));
+    map_free(&map);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_map_outlasts_the_first_env),
         cmocka_unit_test(test_closed_standard_files),
         cmocka_unit_test_setup_teardown(test_turn, setup, teardown),
         cmocka_unit_test_setup_teardown(test_background, setup, teardown),
