@@ -206,3 +206,20 @@ def test_only_expired_uploads_are_swept(tmp_path):
     (tmp_path / "ann/there.0.0").symlink_to(tmp_path)
     subprocess.run([HELPER, "sweep", tmp_path], check=True)
     assert sorted(os.listdir(tmp_path / "ann")) == [fresh.name, "there.0.0"]
+
+
+def test_spare_uploads_go_only_if_that_makes_room(tmp_path):
+    def put(size):
+        return subprocess.run([HELPER, "put", tmp_path / ("f" * 32), str(size)], input=b"x" * size, capture_output=True, check=False)
+
+    needed, older, newer = (tmp_path / (digit * 32) for digit in "123")
+    for path, size, mode, until in (needed, (10 << 30) - 6, 0o600, 1), (older, 3, 0o400, 2), (newer, 3, 0o400, 3):
+        path.touch()
+        os.truncate(path, size)
+        os.utime(path, (0, time.time() + 60 * until))
+        path.chmod(mode)
+    refused = put(7)
+    assert refused.returncode != 0 and b"The limits are" in refused.stdout + refused.stderr
+    assert older.exists() and newer.exists()
+    assert put(3).returncode == 0
+    assert not older.exists() and newer.exists()

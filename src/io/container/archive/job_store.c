@@ -8,14 +8,18 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/archive/job_files.h"
 #include "model/upload.h"
 
@@ -44,38 +48,8 @@ static int copy_bytes(int in_fd, int out_fd, uint64_t size, struct error *err)
     return 0;
 }
 
-// Removes the oldest spare uploads until one of `size` bytes fits the owner's limits.
-static int make_room(DIR *dir, uint64_t size, struct error *err)
-{
-    for (;;) {
-        uint64_t used = 0, count = 0;
-        AUTO_FREE char *spare = NULL;
-        time_t spare_until = 0;
-        struct stat there;
-        rewinddir(dir);
-        for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
-            if (!upload_is_id(entry->d_name) || fstatat(dirfd(dir), entry->d_name, &there, 0) < 0)
-                continue;
-            used += (uint64_t)there.st_size;
-            count++;
-            if ((there.st_mode & S_IWUSR) != 0 || (spare != NULL && spare_until <= there.st_mtime))
-                continue;
-            mem_free(spare);
-            spare = mem_strdup(entry->d_name);
-            spare_until = there.st_mtime;
-        }
-        if (count < OWNER_COUNT_MAX && used + size <= (uint64_t)OWNER_GB_MAX << 30)
-            return 0;
-        if (spare == NULL || unlinkat(dirfd(dir), spare, 0) < 0)
-            return error_set(err, -EDQUOT,
-                             "You have %" PRIu64 " uploads with %" PRIu64 " MB on this node. The "
-                             "limits are %d and %d GB. Wait for some jobs or cancel them. A job "
-                             "array needs only one upload",
-                             count, used >> 20, OWNER_COUNT_MAX, OWNER_GB_MAX);
-    }
-}
-
-static int check_disk(int fd, uint64_t size, struct error *err)
+// `freed` bytes are about to be deleted.
+static int check_disk(int fd, uint64_t size, uint64_t freed, struct error *err)
 {
     struct statvfs fs;
     if (fstatvfs(fd, &fs) < 0)
@@ -83,9 +57,69 @@ static int check_disk(int fd, uint64_t size, struct error *err)
     uint64_t reserve = (uint64_t)fs.f_blocks * fs.f_frsize / 100 * FREE_PERCENT_MIN;
     if (reserve > (uint64_t)FREE_GB_ENOUGH << 30)
         reserve = (uint64_t)FREE_GB_ENOUGH << 30;
-    if ((uint64_t)fs.f_bavail * fs.f_frsize < size + reserve)
+    if ((uint64_t)fs.f_bavail * fs.f_frsize + freed < size + reserve)
         return error_set(err, -ENOSPC, "This node's disk is too full for the upload");
     return 0;
+}
+
+struct spare {
+    char name[NAME_MAX + 1];
+    time_t until;
+    uint64_t size, disk_size;
+};
+
+static int compare_spares(const void *a, const void *b)
+{
+    time_t x = ((const struct spare *)a)->until, y = ((const struct spare *)b)->until;
+    return (x > y) - (x < y);
+}
+
+// Counts the owner's uploads, and appends a struct spare for each spare one, oldest first.
+static void list_uploads(DIR *dir, uint64_t *ret_count, uint64_t *ret_used, struct buf *spares)
+{
+    struct stat there;
+    *ret_count = *ret_used = 0;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        if (!upload_is_id(entry->d_name) || fstatat(dirfd(dir), entry->d_name, &there, 0) < 0)
+            continue;
+        struct spare spare = {.until = there.st_mtime,
+                              .size = (uint64_t)there.st_size,
+                              .disk_size = (uint64_t)there.st_blocks * S_BLKSIZE};
+        text_format(spare.name, sizeof(spare.name), "%s", entry->d_name);
+        if ((there.st_mode & S_IWUSR) == 0)
+            buf_append(spares, &spare, sizeof(spare));
+        *ret_used += spare.size;
+        ++*ret_count;
+    }
+    if (spares->size > 0)
+        qsort(spares->data, spares->size / sizeof(struct spare), sizeof(struct spare),
+              compare_spares);
+}
+
+// Removes the oldest spare uploads until an upload of `size` bytes fits the owner's limits. It
+// removes nothing if the limits or the disk would refuse that upload all the same.
+static int make_room(DIR *dir, uint64_t size, struct error *err)
+{
+    AUTO_BUF struct buf list = BUF_INIT;
+    uint64_t count, used, freed = 0, freed_on_disk = 0;
+    list_uploads(dir, &count, &used, &list);
+    const struct spare *spares = (const void *)list.data;
+    size_t taken = 0;
+    while (count - taken >= OWNER_COUNT_MAX || used - freed + size > (uint64_t)OWNER_GB_MAX << 30) {
+        if (taken == list.size / sizeof(*spares))
+            return error_set(err, -EDQUOT,
+                             "You have %" PRIu64 " uploads with %" PRIu64 " MB on this node. The "
+                             "limits are %d and %d GB. Wait for some jobs or cancel them. A job "
+                             "array needs only one upload",
+                             count - taken, (used - freed) >> 20, OWNER_COUNT_MAX, OWNER_GB_MAX);
+        freed += spares[taken].size;
+        freed_on_disk += spares[taken++].disk_size;
+    }
+    int r = check_disk(dirfd(dir), size, freed_on_disk, err);
+    for (size_t i = 0; r == 0 && i < taken; i++)
+        if (unlinkat(dirfd(dir), spares[i].name, 0) < 0 && errno != ENOENT)
+            r = error_errno(err, -errno, "Failed to remove a spare upload");
+    return r;
 }
 
 // The file has its full size from the start, so that uploads which are under way count.
@@ -93,7 +127,7 @@ static int put_into(DIR *dir, const char *path, int in_fd, uint64_t size, struct
 {
     (void)flock(dirfd(dir), LOCK_EX);
     int r = make_room(dir, size, err);
-    if (r < 0 || (r = check_disk(dirfd(dir), size, err)) < 0)
+    if (r < 0)
         return r;
     AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
