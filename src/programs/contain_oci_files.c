@@ -226,7 +226,9 @@ static void copy_top(int source, int volume)
 
 static void fill(int source, int volume, const char *path)
 {
-    if (flock(volume, LOCK_EX) == 0 && !needs_filling(volume))
+    if (flock(volume, LOCK_EX) < 0)
+        contain_fail("Failed to lock the volume", path);
+    if (!needs_filling(volume))
         return; // another container has done it
     if (faccessat(volume, COPIED, F_OK, 0) < 0) {
         contain_remove_tree(volume, COPYING);

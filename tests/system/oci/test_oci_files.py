@@ -15,7 +15,7 @@ import pytest
 import pods
 from cli import Cli
 from harness import BIN, wait_for
-from imaged import image, make_base, run, skip_on_overlayfs, start_agent, wait_gone
+from imaged import find_programs, image, make_base, run, skip_on_overlayfs, start_agent, wait_gone
 from lib.node_volumes import Node, describe, make_tar, mount
 from lib.oci_tasks import OWNER, needs_root, oci, save_images, shell, start
 from registry import make_layer, save
@@ -126,6 +126,22 @@ def test_a_closed_volume_stays_closed(cluster, master, images):
                     oci("app", [mount("closed", "/etc")]))
     assert text == "3\nrefused\n", end
     assert volume.stat().st_mode & 0o007 == 0
+
+
+def test_a_volume_is_not_filled_without_its_lock(cluster, master, images):
+    programs = pathlib.Path(cluster.path("failing"))
+    programs.mkdir()
+    for path in pathlib.Path(find_programs(cluster)).iterdir():
+        (programs / path.name).symlink_to(path)
+    helper = programs / "mesos-containerizer"
+    helper.unlink()
+    helper.write_text(f'#!/bin/sh\nexec {sys.executable} {os.path.dirname(__file__)}/fail_flock.py {BIN}/{helper.name} "$@"\n', "utf-8")
+    helper.chmod(0o755)
+    agent = start_agent(cluster, master, images, resources="cpus:2;mem:1000;disk:1000", launcher_dir=str(programs))
+    volume, scheduler = Node(master, agent).create("unlocked", OWNER), cluster.scheduler(master)
+    end, _ = run(cluster, agent, scheduler, shell("true"), oci("app", [mount("unlocked", "/data")]))
+    assert end["state"] == "TASK_FAILED" and "Failed to lock the volume '/data'" in end["message"], end
+    assert os.listdir(volume) == []
 
 
 def list_owners(top):

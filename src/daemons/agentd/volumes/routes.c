@@ -392,8 +392,9 @@ static int lock_state(struct job *job, int *ret_fd)
     int r = volume_check_disk(&item->place, &job->err);
     if (r < 0 || (r = volume_record_open(&item->place, ret_fd, &job->err)) < 0)
         return r;
-    while (flock(*ret_fd, LOCK_EX) < 0 && errno == EINTR) {
-    }
+    while (flock(*ret_fd, LOCK_EX) < 0)
+        if (errno != EINTR)
+            return error_errno(&job->err, -errno, "Failed to lock the volume");
     return volume_read_state(&item->place, &item->state, &job->err);
 }
 
