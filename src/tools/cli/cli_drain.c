@@ -14,6 +14,7 @@
 #include "base/words.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "model/task_state.h"
 
 #define WAY_OUT "--now ends all tasks at once"
 #define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long
@@ -29,7 +30,9 @@ struct survey {
 static void on_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
 {
     struct survey *s = ctx;
-    for (size_t at = 0; list == CLI_TASKS_ACTIVE && at < s->drain->count; at++) {
+    if (list != CLI_TASKS_ACTIVE || task_state_is_terminal(task->state))
+        return;
+    for (size_t at = 0; at < s->drain->count; at++) {
         if (strcmp(task->agent_id->value, s->drain->agents[at]) != 0)
             continue;
         map_put(&s->with_tasks, task->framework_id->value, s);

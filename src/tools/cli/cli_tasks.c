@@ -75,7 +75,8 @@ static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task
         count = arena_zalloc(counting->arena, sizeof(*count));
         map_put(counting->counts, id, count);
     }
-    *count += list == CLI_TASKS_ACTIVE;
+    // An ended task stays in the active list until its framework acknowledges the end.
+    *count += list == CLI_TASKS_ACTIVE && !task_state_is_terminal(task->state);
 }
 
 int cli_count_tasks(struct cli *cli, bool by_agent, struct map *counts, struct error *err)

@@ -147,3 +147,30 @@ def test_one_command_removes_a_node_of_a_secure_cluster(secure):
     secure["a1"].agent.kill()
     secure.mesos("admin", "node", "remove", "a1", "--yes", "--abandon-volumes")
     assert sorted(list_nodes()) == ["m1", "m2"] and secure.mesos("admin", "machine", "list", "-q").split() == ["m1", "m2"]
+
+
+def test_an_ended_task_is_not_counted(cluster, master, agent):
+    scheduler, cli = cluster.scheduler(master, failover_timeout=3600), Cli(cluster, master)
+    task = harness.make_task("until [ -e %s ]; do sleep 0.1; done" % cluster.path("end"))
+    scheduler.launch(scheduler.take_offer(), [task])
+    scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+    lists = "node list", "agent list", "framework list"
+    assert [cli.rows(words)[0]["TASKS"] for words in lists] == ["1"] * 3
+    scheduler.close()
+    Path(cluster.path("end")).touch()
+    wait_for(lambda: cli("task list -q") == "", 30, "the end of the task")
+    assert [cli.rows(words)[0]["TASKS"] for words in lists] == ["0"] * 3
+
+
+def test_resume_does_not_deny_a_drain_that_moves_instances(cluster, master):
+    cluster.start_agent(master, hostname="n1")
+    service, cli = Marathon(cluster, master).start(), Cli(cluster, master)
+    service.change("POST", "/v2/apps", APP, 201)
+    path = "/v2/drains/" + master.state()["slaves"][0]["id"]
+    drain = cluster.popen(cli.command("node drain n1"), env=cli.environment)  # it waits, since no other node has room
+    wait_for(lambda: service.ask("GET", path).status == 200, 30, "the drain")
+    cli.fails("node resume n1", FAILED, "The drain has not finished")
+    cluster.start_agent(master, hostname="n2")
+    assert drain.wait(60) == 0
+    wait_for(lambda: cli.json("node info n1")["state"] == "drained", 30, "the end of the drain")
+    assert cli("node resume n1") == "Node n1 takes tasks again\n"

@@ -216,11 +216,27 @@ static bool release(struct cli *cli, const struct node_agent *agent)
     return false;
 }
 
+// A drain first moves the instances at mesos-marathon, and the master knows nothing of it yet.
+static int check_not_moving(struct cli *cli, const struct cli_node *node, struct error *err)
+{
+    struct error ignored;
+    NODE_AGENTS_FOREACH (node, agent)
+        if (cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/drains", agent->id, ""), NULL, NULL,
+                        &ignored) == 0)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "The drain has not finished: it is moving instances. Wait for the "
+                             "command that drains the node, or interrupt it. An interrupted drain "
+                             "ends after a minute");
+    return 0;
+}
+
 int cli_node_resume(struct cli *cli, struct error *err)
 {
     const struct cli_node *node;
     bool was_out = false;
     int r = find_with_agents(cli, &node, err);
+    if (r == 0)
+        r = check_not_moving(cli, node, err);
     if (r != 0)
         return r;
     NODE_AGENTS_FOREACH (node, agent) {
