@@ -127,3 +127,18 @@ def test_mistakes_in_a_file_are_named(cluster, master):
                                   ("```json\n{}\n```", USAGE, "Markdown"),
                                   ("\r\n", USAGE, "it is empty")):
         Cli(cluster).fails(["app", "deploy", write(cluster, "app.json", text), service], status, message)
+
+
+def test_a_partial_update_names_what_its_container_drops(cluster, master):
+    service = Marathon(cluster, master).start()
+    image = {"type": "DOCKER", "docker": {"image": "nginx:2"}}
+    ports = {"portMappings": [{"containerPort": 80}]}
+    volumes = {"volumes": [{"containerPath": "/data", "hostPath": "/srv", "mode": "RO"}]}
+    app = {"instances": 0, "networks": [{"mode": "container/bridge"}], "container": {**image, **ports, **volumes}}
+    for patch, dropped in (({"container": image}, "'portMappings' and 'volumes'"), ({"container": {**image, **ports}}, "'volumes'"),
+                           ({"container": {**image, **volumes}}, "'portMappings'"), ({"mem": 64}, None),
+                           ({"container": {**image, "portMappings": [], "volumes": []}}, None)):
+        assert service.ask("PUT", "/v2/apps/web?force=true&partialUpdate=false", app).status in (200, 201)
+        answer = service.ask("PATCH", "/v2/apps/web?force=true", patch)
+        warning = answer.headers.get("Warning", "")
+        assert answer.status == 200 and ("its former %s are dropped" % dropped in warning if dropped else "dropped" not in warning), warning

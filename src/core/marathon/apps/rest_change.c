@@ -146,6 +146,29 @@ static bool asks_for_first_volume(const struct app *app, const struct json_tree 
     return false;
 }
 
+// Warns of what a partial update drops: as in Marathon, its `container` replaces the former one.
+static void warn_of_replaced_container(struct rest_call *c, const Marathon__App *former,
+                                       const struct json_tree *given)
+{
+    if (former == NULL || former->container == NULL || given->type != JSON_TREE_OBJECT)
+        return;
+    const Marathon__Container *container = former->container;
+    bool has_own_ports =
+        container->n_port_mappings > 1 ||
+        (container->n_port_mappings == 1 && container->port_mappings[0]->container_port != 0);
+    bool drops_ports = has_own_ports && !json_tree_has(given, "portMappings") &&
+                       !json_tree_has(json_tree_get(given, "docker"), "portMappings");
+    bool drops_volumes = container->n_volumes > 0 && !json_tree_has(given, "volumes");
+    if (drops_ports || drops_volumes)
+        rest_warn(c,
+                  "%s: 'container' is replaced as a whole, so its former %s are dropped. To keep "
+                  "them, send the whole 'container'",
+                  former->id,
+                  !drops_volumes ? "'portMappings'"
+                  : !drops_ports ? "'volumes'"
+                                 : "'portMappings' and 'volumes'");
+}
+
 bool rest_read_app(struct rest_call *c, struct rest_update *update, struct change *ret_change)
 {
     struct marathon *m = c->marathon;
@@ -205,6 +228,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     if (definition_mode(ret_change->definition) == NETWORK_HOST && has_mappings)
         rest_warn(c, "%s: 'portMappings' are dropped, because the app is in the host's network",
                   ret_change->id);
+    warn_of_replaced_container(c, order.former, container);
     if (is_scaling)
         *ret_change = scale_to(app, ret_change->definition, c->arena);
     return is_scaling ||
