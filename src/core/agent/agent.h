@@ -161,6 +161,12 @@ struct agent_record {
     size_t size;
 };
 
+// The CPUs and memory that the agent would have detected without the limits of its cgroups, in
+// thousandths. 0: no limit has lowered that resource.
+struct agent_unlimited {
+    int64_t cpus, mem;
+};
+
 struct agent_recovery {
     const struct agent_record *records;
     size_t count;
@@ -176,6 +182,8 @@ struct agent_recovery {
     // keeps its former amount. After a reboot it does so only if `has_detection_failed`.
     const char *detected_resource;
     bool has_detection_failed;
+    // Unless `is_any`, the agent keeps a former amount up to this, so that it recovers.
+    struct agent_unlimited unlimited;
 };
 
 // Loads the records; call it before anything else. Afterwards agent->containers has the containers

@@ -381,3 +381,21 @@ void agent_keep_resource(struct agent *agent, const Mesos__V1__AgentInfo *before
     agent->info->n_resources = resources_to_proto(
         agent->total, agent->info_arena, RESOURCES_NEW_FORM, false, &agent->info->resources);
 }
+
+void agent_keep_unlimited(struct agent *agent, const Mesos__V1__AgentInfo *before,
+                          const struct agent_unlimited *unlimited)
+{
+    struct resources *former AUTO_RESOURCES = resources_new();
+    add_messages(former, before->resources, before->n_resources);
+    const char *const names[] = {"cpus", "mem"};
+    const int64_t most[] = {unlimited->cpus, unlimited->mem};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        int64_t amount = resources_scalar(former, names[i]);
+        if (amount > most[i] || amount <= resources_scalar(agent->total, names[i]))
+            continue;
+        log_warning("The agent keeps its former '%s', which is more than its cgroup allows. It "
+                    "offers less with --reconfiguration_policy=any",
+                    names[i]);
+        agent_keep_resource(agent, before, names[i]);
+    }
+}

@@ -336,6 +336,9 @@ void agent_sum_records(const struct agent_recovery *recovery, struct resources *
                        struct resources *made);
 // Raises the resource of that name to what the agent had `before`.
 void agent_keep_resource(struct agent *agent, const Mesos__V1__AgentInfo *before, const char *name);
+// The same for the CPUs and memory that only a cgroup's limit has taken from the agent.
+void agent_keep_unlimited(struct agent *agent, const Mesos__V1__AgentInfo *before,
+                          const struct agent_unlimited *unlimited);
 
 // ---- recover.c ----
 void agent_recovery_init(struct agent *agent);

@@ -487,6 +487,8 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
     if (recovery->detected_resource != NULL &&
         (recovery->has_detection_failed || !*ret_is_rebooted))
         agent_keep_resource(agent, self->info, recovery->detected_resource);
+    if (!recovery->is_any)
+        agent_keep_unlimited(agent, self->info, &recovery->unlimited);
     if (recovery->takes_hostname)
         agent->info->hostname = arena_strdup(agent->info_arena, self->info->hostname);
     struct error why = {0};

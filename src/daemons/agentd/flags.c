@@ -204,7 +204,8 @@ static const struct flag rows[] = {
         "own. Needs root."),
     ROW(resources, FLAG_TEXT, NULL, FLAG_MACHINE,
         "What this agent offers: \"cpus:4;mem:1024;ports:[31000-32000]\" or a JSON array. What is "
-        "not named is taken from the machine."),
+        "not named is taken from the machine, within the limits of the cgroups that hold the "
+        "tasks."),
     ROW(default_role, FLAG_TEXT, "*", FLAG_CLUSTER,
         "The role for which resources are reserved that name none."),
     ROW(attributes, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_NOT_EMPTY,

@@ -168,6 +168,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         .stopped_boot_id = stopped_boot_id,
         .detected_resource = d->detects_gpus && may_miss_gpus ? "gpus" : NULL,
         .has_detection_failed = has_broken_gpus,
+        .unlimited = d->unlimited,
     };
     loaded->result =
         agent_recover(d->agent, &recovery, &loaded->is_rebooted, env_now(d->env), &loaded->err);

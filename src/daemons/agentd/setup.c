@@ -62,6 +62,14 @@ static size_t count_gpus(const struct agent_daemon *d)
     return d->containerizer != NULL ? containerizer_gpu_count(d->containerizer) : 0;
 }
 
+// Returns the whole machine's amount of a resource if a cgroup allows less, and else 0.
+static int64_t find_unlimited(const struct resources *limited, const struct resources *whole,
+                              const char *name)
+{
+    int64_t amount = resources_scalar(whole, name);
+    return resources_scalar(limited, name) < amount ? amount : 0;
+}
+
 // Adds the machine's own amount, in the default role, for each resource that --resources does not
 // name.
 static int add_machine(struct agent_daemon *d, struct resources *total, struct error *err)
@@ -77,9 +85,14 @@ static int add_machine(struct agent_daemon *d, struct resources *total, struct e
             return r;
     }
     struct resources *machine AUTO_RESOURCES = NULL;
-    int r = containerizer_machine_resources(d->work_dir, &machine, err);
-    if (r < 0)
+    struct resources *whole AUTO_RESOURCES = NULL;
+    int r = containerizer_machine_resources(d->work_dir, &d->flags->container, &machine, err);
+    if (r < 0 || (r = containerizer_machine_resources(d->work_dir, NULL, &whole, err)) < 0)
         return r;
+    if (!flag_names(text, messages, count, "cpus"))
+        d->unlimited.cpus = find_unlimited(machine, whole, "cpus");
+    if (!flag_names(text, messages, count, "mem"))
+        d->unlimited.mem = find_unlimited(machine, whole, "mem");
     struct buf missing AUTO_BUF = BUF_INIT;
     static const char *const names[] = {"cpus", "mem", "disk", "ports"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {

@@ -332,9 +332,11 @@ size_t containerizer_gpu_count(const struct containerizer *c); // that gpu/nvidi
 int containerizer_set_size(struct containerizer *c, const struct resources *total,
                            struct error *err);
 // Detects this machine's resources: cpus, mem (MB), disk (MB of work_dir) and ports 31000-32000. It
-// leaves some for the system, by Mesos' rules (src/slave/containerizer/containerizer.cpp).
-int containerizer_machine_resources(const char *work_dir, struct resources **ret_resources,
-                                    struct error *err);
+// leaves some for the system, by Mesos' rules (src/slave/containerizer/containerizer.cpp). With
+// `options`, the machine is no larger than the cgroups in which the tasks of that agent run.
+int containerizer_machine_resources(const char *work_dir,
+                                    const struct containerizer_options *options,
+                                    struct resources **ret_resources, struct error *err);
 
 struct containerizer_metrics {
     uint64_t roots;       // containers whose root is an image

@@ -217,11 +217,16 @@ static bool has_ended(pid_t child)
     return waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid != 0;
 }
 
+bool scope_is_wanted(const struct containerizer_options *o)
+{
+    return o->systemd_enable_support && geteuid() == 0 &&
+           access(o->systemd_runtime_directory, F_OK) == 0;
+}
+
 struct scope *scope_new(struct containerizer *c)
 {
     const struct containerizer_options *o = &c->options;
-    if (!o->systemd_enable_support || geteuid() != 0 ||
-        access(o->systemd_runtime_directory, F_OK) < 0)
+    if (!scope_is_wanted(o))
         return NULL;
     struct scope *scope = mem_zalloc(sizeof(*scope));
     scope->owner = c;

@@ -20,7 +20,11 @@
 
 struct container;
 struct containerizer;
+struct containerizer_options;
 struct scope;
+
+// Whether an agent with these options has a scope.
+bool scope_is_wanted(const struct containerizer_options *options);
 
 // Waits until systemd has made the scope. If that fails, it warns and tries again from the loop.
 // Returns NULL without systemd, with --no-systemd_enable_support, or without root (delegation.h).

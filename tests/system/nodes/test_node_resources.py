@@ -2,11 +2,14 @@
 """An agent with --reconfiguration_policy=any restarts with other resources, and keeps its id, tasks and volumes."""
 
 import json
+import os
+import signal
 from pathlib import Path
 
 import pytest
 
 from harness import make_task, wait_for
+from leftovers import remove_cgroup
 from lib.node_faults import other_boot, wait_problem
 from marathon_service import Marathon
 
@@ -104,3 +107,47 @@ def test_a_disk_with_a_volume_cannot_be_dropped(cluster, master):
     assert "which holds the volume 'rows'" in agent.read_log() and "Name that disk in --resources as before" in agent.read_log()
     restart(master, agent, {"id": agent_id, "active": True, "disk": 1400},
             resources=json.dumps([*plain, scalar("disk", 300, role="db", disk=disk)]))
+
+
+@pytest.fixture
+def cgroups(cluster):
+    """The directories of the test's --cgroups_root for CPUs and memory. The test makes them."""
+    if os.geteuid() != 0 or not all(os.path.isdir("/sys/fs/cgroup/" + tree) for tree in ("cpu", "memory")):
+        pytest.skip("needs root and cgroups of version 1")
+    directories = [Path("/sys/fs/cgroup", tree, cluster.cgroups_root) for tree in ("cpu", "memory")]
+    yield directories
+    for agent in cluster.agents:
+        agent.stop(signal.SIGUSR1)
+    for directory in directories:
+        remove_cgroup(directory)
+
+
+@pytest.mark.parametrize("holder", ["agent", "tasks"])
+def test_an_agent_offers_no_more_than_its_cgroups_have(cluster, master, cgroups, holder):
+    flags = {"resources": "disk:100", "systemd_enable_support": False}
+    agent = cluster.start_agent(master, **flags)
+    whole = master.state()["slaves"][0]
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    launch(scheduler, "kept")
+
+    cpu, memory = cgroups
+    for directory in cgroups:
+        (directory / "inner").mkdir(parents=True)
+    (cpu / "cpu.cfs_quota_us").write_text(str(int((cpu / "cpu.cfs_period_us").read_text()) * 3 // 4))
+    (memory / "memory.limit_in_bytes").write_text("1G")
+    if holder == "agent":
+        flags["cgroups_root"] = agent.flags["cgroups_root"] = cluster.cgroups_root + "-unused"
+        agent.prefix = ["sh", "-ec", f'echo $$ >{cpu}/inner/cgroup.procs; echo $$ >{memory}/inner/cgroup.procs; exec "$@"', "sh"]
+    limited = {"cpus": 0.75, "mem": 512}
+    new = cluster.start_agent(master, prefix=agent.prefix, **flags)
+    assert {name: new.state()["resources"][name] for name in limited} == limited
+    new.stop(signal.SIGUSR1)
+    wait_for(lambda: len(master.state()["slaves"]) == 1, 30, "its removal")
+
+    # An agent that has offered the whole machine, as 0.5.0 did, recovers with its task.
+    agent.kill()
+    agent.start()
+    wait_for(lambda: "keeps its former 'mem'" in agent.read_log(), 30, "the warning")
+    wait_view(master, agent, {"id": whole["id"], "active": True, "cpus": whole["resources"]["cpus"], "mem": whole["resources"]["mem"]})
+    restart(master, agent, {"id": whole["id"], "active": True, **limited}, reconfiguration_policy="any")
+    assert [task["state"] for task in master.state()["frameworks"][0]["tasks"]] == ["TASK_RUNNING"]

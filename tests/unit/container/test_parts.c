@@ -336,7 +336,7 @@ static void test_machine_resources(void **state)
     (void)state;
     AUTO_RESOURCES struct resources *resources = NULL;
     struct error err = {0};
-    assert_int_equal(containerizer_machine_resources("/tmp", &resources, &err), 0);
+    assert_int_equal(containerizer_machine_resources("/tmp", NULL, &resources, &err), 0);
     assert_int_equal(resources_scalar(resources, "cpus"), sysconf(_SC_NPROCESSORS_ONLN) * 1000);
     assert_true(resources_scalar(resources, "mem") > 64000);
     assert_true(resources_scalar(resources, "disk") >= 1000);
@@ -344,7 +344,7 @@ static void test_machine_resources(void **state)
     assert_true(resources_put_ranges_text(resources, "ports", &ports));
     assert_string_equal(ports.data, "[31000-32000]");
     struct resources *none = NULL;
-    assert_int_equal(containerizer_machine_resources("/no/such/place", &none, &err), -ENOENT);
+    assert_int_equal(containerizer_machine_resources("/no/such/place", NULL, &none, &err), -ENOENT);
 }
 
 // Many are removed in pieces, so that nobody waits for all. Plain directories do here.

@@ -325,6 +325,7 @@ static void rehearse(struct takeover *t, const Mesos__V1__AgentInfo *now)
         .is_any = strcmp(d->flags->reconfiguration_policy, "any") == 0,
         .is_new_agent = t->is_new_agent,
         .takes_hostname = agent_setup_ip(d->flags) == NULL,
+        .unlimited = d->unlimited,
     };
     struct error err;
     bool is_rebooted;
