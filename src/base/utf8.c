@@ -87,3 +87,35 @@ size_t utf8_whole_size(const char *text, size_t size)
     size_t length = p[first] >= 0xf0 ? 4 : p[first] >= 0xe0 ? 3 : 2;
     return size - first < length ? first : size;
 }
+
+// ---- odd spaces ----
+
+size_t utf8_measure_odd_space(const char *text)
+{
+    uint32_t code = 0;
+    size_t size = utf8_take((const unsigned char *)text, strnlen(text, UTF8_SIZE_MAX), &code);
+    bool is_space = code == 0x85 || code == 0xa0 || code == 0x1680 ||
+                    (code >= 0x2000 && code <= 0x200a) || code == 0x2028 || code == 0x2029 ||
+                    code == 0x202f || code == 0x205f || code == 0x3000;
+    return is_space ? size : 0;
+}
+
+size_t utf8_measure_invisible(const char *text)
+{
+    if (strncmp(text, "\u200b", 3) == 0 || strncmp(text, "\ufeff", 3) == 0)
+        return 3;
+    return utf8_measure_odd_space(text);
+}
+
+void utf8_trim_end(char *text)
+{
+    char *end = text;
+    while (*text != '\0') {
+        size_t size = strspn(text, " \t\r\n\f\v");
+        size += utf8_measure_odd_space(text + size);
+        text += size;
+        if (size == 0)
+            end = ++text;
+    }
+    *end = '\0';
+}

@@ -23,3 +23,11 @@ void utf8_repair(void *data, size_t size);
 
 // The size of a truncated text without the incomplete character at its end, if any.
 size_t utf8_whole_size(const char *text, size_t size);
+
+// Returns the size of the odd space at the start of `text`, or 0. Odd spaces come with text that
+// was copied from a web page or a chat: the no-break space, and Unicode's other white space.
+size_t utf8_measure_odd_space(const char *text);
+// The same, and for the characters without a width too: U+200B and the byte order mark.
+size_t utf8_measure_invisible(const char *text);
+// Cuts plain and odd spaces off the end, in place.
+void utf8_trim_end(char *text);

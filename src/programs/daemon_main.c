@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "env/machine.h"
 #include "env/program.h"
+#include "env/repeated_keys.h"
 #include "env/service.h"
 #include "first_process.h"
 #include "net/locking.h"
@@ -147,6 +148,8 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
                          err);
     if (r == 0)
         settings_own_log();
+    if (r == 0)
+        repeated_keys_check_flags(program->tables, program->table_count, flags);
     if (r == 0 && flags->audit && flags->audit_log == NULL)
         r = error_set(err, -EINVAL, "Flag 'audit' needs the local flag --log_dir");
     if (r == 0 && !machine_has_left_root())

@@ -41,6 +41,11 @@ static const char *find_hint(const struct json_scan *s)
         return ": JSON has no comments";
     if ((c == '}' || c == ']') && before > s->start && before[-1] == ',')
         return ": JSON has no comma after the last item";
+    char character[UTF8_SIZE_MAX + 1] = "";
+    size_t left = (size_t)(s->end - s->at);
+    memcpy(character, s->at, left < UTF8_SIZE_MAX ? left : UTF8_SIZE_MAX);
+    if (utf8_measure_invisible(character) > 0)
+        return ": there is a no-break space, or the like. Use plain spaces";
     return c == '`' ? ": remove Markdown's ```" : "";
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Any text through the pull reader: it ends, every container is closed, and what is written from
-// its tokens reads as the same tokens again.
+// its tokens reads as the same tokens again. Writing adds no repeated key.
 
 #include <stdint.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "wire/json.h"
+#include "wire/json_repeats.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -68,7 +69,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf once = BUF_INIT;
+    bool has_repeat = json_check_repeats((const char *)data, size, NULL) < 0;
     if (rewrite(arena, (const char *)data, size, &once)) {
+        CHECK(has_repeat || json_check_repeats(once.data, once.size, NULL) == 0);
         AUTO_BUF struct buf twice = BUF_INIT;
         CHECK(rewrite(arena, once.data, once.size, &twice));
         CHECK(once.size == twice.size && memcmp(once.data, twice.data, once.size) == 0);

@@ -84,6 +84,11 @@
       "Free the port on that machine, and the daemon takes it by itself. Or choose another "       \
       "`dns_port`, with `mesos cluster set` or as a flag.",                                        \
       "sudo ss -tulpn")                                                                            \
+    K(KEY_REPEATED, "key_repeated", WARNING, "machine",                                            \
+      "The JSON in --{2} of {1} on {0} has a key twice. Only one of its values counts.",           \
+      "The daemon's log names the key and its lines. Merge the values or delete one, and restart " \
+      "the daemon.",                                                                               \
+      "")                                                                                          \
     K(ZOOKEEPER_AWAY, "zookeeper_away", CRITICAL, "machine",                                       \
       "{1} on {0} cannot use ZooKeeper: {2}.",                                                     \
       "Start a quorum of ZooKeeper's servers, or fix the network or the flag --zk.",               \
@@ -308,6 +313,11 @@
       "The framework \"{3}\" of {2} is not connected, so nobody looks after its tasks.",           \
       "Start its scheduler. Only if it will never return, use `mesos framework teardown`, "        \
       "which kills its tasks.",                                                                    \
+      "mesos framework info {1}")                                                                  \
+    K(FRAMEWORK_KEEPS_OFFERS, "framework_keeps_offers", WARNING, "framework",                      \
+      "The framework \"{3}\" of {2} keeps offers unanswered, while another framework gets none.",  \
+      "Make its scheduler decline the offers that it does not use. Or let offers expire with the " \
+      "masters' setting `offer_timeout`.",                                                         \
       "mesos framework info {1}")                                                                  \
     K(SERVICE_DISCONNECTED, "service_disconnected", CRITICAL, "service",                           \
       "mesos-marathon {0} is not connected. No app is repaired, and no job starts.",               \

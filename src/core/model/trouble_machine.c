@@ -141,6 +141,11 @@ void trouble_judge_machine(struct troubles *set, const struct machine_facts *f, 
     if (f->lacks_door)
         troubles_raise(
             set, &(struct trouble){TROUBLE_DOOR_DOWN, f->subject, .wait_ns = DOOR_WAIT_NS}, now);
+    if (f->ambiguous_flag != NULL) {
+        const struct trouble trouble = {TROUBLE_KEY_REPEATED, f->subject,
+                                        .values = {f->program, f->ambiguous_flag}};
+        troubles_raise(set, &trouble, now);
+    }
 }
 
 // ---- the rest ----
@@ -210,6 +215,10 @@ void trouble_confine(struct trouble *trouble, const char *daemon, const char *pr
         trouble->values[0] = program;
         confine_path(&trouble->values[1], TROUBLE_ANY_CERTIFICATE_FILE);
         trouble->values[3] = unit;
+        break;
+    case TROUBLE_KEY_REPEATED:
+        trouble->values[0] = program;
+        confine_path(&trouble->values[1], "?");
         break;
     case TROUBLE_SERVICE_DISPLACED:
         confine_path(&trouble->subject, program);

@@ -41,6 +41,7 @@ struct machine_facts {
     int64_t begins, issued, expires; // seconds since 1970; `expires` is 0 without a certificate
     bool was_renewed;                // this process has seen it replaced by one that ends later
     bool lacks_door;
+    const char *ambiguous_flag; // its JSON has a repeated key; NULL: there is none
 };
 
 void trouble_judge_machine(struct troubles *set, const struct machine_facts *facts,

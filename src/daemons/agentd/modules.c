@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "container/logger.h"
+#include "env/repeated_keys.h"
 #include "proto/module.pb-c.h"
 #include "wire/wire.h"
 
@@ -52,7 +53,10 @@ int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter
     if (text == NULL)
         return 0;
     int r = text[0] == '/' ? text_file_read(text, FILE_SIZE_MAX, &content, err) : 0;
-    text = content != NULL ? content : text;
+    if (content != NULL) {
+        repeated_keys_check("modules", text, content);
+        text = content;
+    }
     if (r == 0) {
         r = wire_json_decode(&mesos__v1__modules__descriptor, d->arena, text, strlen(text),
                              &message, err);

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/repeated_keys.h"
 #include "net/membership.h"
 #include "net/tls_dates.h"
 
@@ -159,6 +160,7 @@ void checkup_raise(struct checkup *c, struct troubles *set, const char *subject,
         .disk_hangs = c->look != NULL && time_listened(now) - c->look_began > HANG_NS,
         .names_full_disk = names_full_disk,
         .lacks_door = c->lacks_door,
+        .ambiguous_flag = repeated_keys_find_flag(),
     };
     struct tls_dates dates;
     if (tls_get_dates(&dates)) {

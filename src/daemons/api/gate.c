@@ -19,6 +19,7 @@
 #include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "env/repeated_keys.h"
 #include "env/service.h"
 #include "model/operation.h"
 
@@ -309,6 +310,8 @@ static int read_acls(const char *flag, struct acls **ret_acls, struct error *err
     const char *json = text != NULL ? text : flag;
     if (r == 0)
         r = acls_parse(json, strlen(json), ret_acls, err);
+    if (r == 0 && text != NULL)
+        repeated_keys_check("acls", path, text);
     return r < 0 ? error_wrap(err, r, "Flag 'acls'") : 0;
 }
 
@@ -326,6 +329,7 @@ struct gate_files {
     struct env_work work;
     struct api_router *router;
     char *acls_path, *credentials_path; // NULL: there is none
+    const char *credentials_flag;
     struct acls *acls;
     struct error acls_error;
     struct login_file credentials;
@@ -338,7 +342,8 @@ static void read_files(struct env_work *work)
     if (f->acls_path != NULL)
         read_acls(f->acls_path, &f->acls, &f->acls_error);
     if (f->credentials_path != NULL)
-        login_file_read(f->credentials_path, &f->credentials, &f->credentials_error);
+        login_file_read(f->credentials_flag, f->credentials_path, &f->credentials,
+                        &f->credentials_error);
 }
 
 static void drop_files(struct env_work *work)
@@ -397,6 +402,7 @@ static void reload(struct env_reload *reload)
     f->router = router;
     f->acls_path = mem_strdup(router->acls_path);
     f->credentials_path = mem_strdup(router->credentials_path);
+    f->credentials_flag = router->credentials_flag;
     router->files = f;
     env_work_start(router->env, ENV_POOL_FILES, &f->work);
 }
@@ -460,6 +466,7 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
     if (options->acls != NULL && !settings_is_json(options->acls))
         router->acls_path = mem_strdup(options->acls);
     router->credentials_path = mem_strdup(options->credentials);
+    router->credentials_flag = options->credentials_flag;
     router->follower.run = on_roster;
     membership_follow(&router->follower);
     router->reload.run = reload;

@@ -25,6 +25,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "env/repeated_keys.h"
 #include "net/http_origin.h"
 #include "net/membership.h"
 
@@ -88,7 +89,8 @@ struct comparison {
 
 // ---- setting up ----
 
-int login_file_read(const char *path, struct login_file *ret_file, struct error *err)
+int login_file_read(const char *flag, const char *path, struct login_file *ret_file,
+                    struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct login_file file = {0};
@@ -107,6 +109,7 @@ int login_file_read(const char *path, struct login_file *ret_file, struct error 
         login_file_free(&file);
         return error_wrap(err, r, "%s", path);
     }
+    repeated_keys_check(flag, path, text);
     *ret_file = file;
     return 0;
 }
@@ -209,7 +212,7 @@ int login_new(const struct api_gate_options *options, const struct acls *acls, s
     }
     struct login_file file = {0};
     if (r == 0 && options->credentials != NULL &&
-        (r = login_file_read(options->credentials, &file, err)) < 0)
+        (r = login_file_read(options->credentials_flag, options->credentials, &file, err)) < 0)
         r = error_wrap(err, r, "Flag '%s'", options->credentials_flag);
     if (r == 0 && options->credentials_text != NULL) {
         file.arena = arena_new(0, 0);

@@ -34,7 +34,8 @@ struct login_file {
     struct credential *list;
     size_t count;
 };
-int login_file_read(const char *path, struct login_file *ret_file, struct error *err);
+int login_file_read(const char *flag, const char *path, struct login_file *ret_file,
+                    struct error *err);
 void login_file_free(struct login_file *file);
 // Replaces the set of principals that can log in. Those whose secret is unchanged are not affected.
 void login_take_file(struct login *login, const struct login_file *file, const struct acls *acls);

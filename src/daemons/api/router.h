@@ -45,6 +45,7 @@ struct api_router {
     // The files to reload.
     char *acls_path;        // NULL: there is none
     char *credentials_path; // NULL: there is none
+    const char *credentials_flag;
     struct env_reload reload;
     struct gate_files *files;       // the reload in progress, or NULL
     struct http_server *servers[2]; // api_router_watch

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "wire/json_repeats.h"
 #include "wire/members.h"
 #include "wire/wire.h"
 
@@ -97,8 +98,12 @@ bool api_check_members(struct http_request *r, const ProtobufCMessageDescriptor 
         http_respond_text(r, 400, "%s", err.text);
         return false;
     }
-    if (ignored != NULL) {
-        const char *text = arena_printf(http_arena(r), "Unknown member '%s' was ignored", ignored);
+    const char *text = NULL;
+    if (ignored != NULL)
+        text = arena_printf(http_arena(r), "Unknown member '%s' was ignored", ignored);
+    else if (json_check_repeats(json, size, NULL) < 0)
+        text = "A key is given twice, and only its last value counts";
+    if (text != NULL) {
         log_info("%s in a request for %s", text, http_path(r));
         http_add_answer_header(r, "Warning", arena_printf(http_arena(r), "299 - \"%s\"", text));
     }

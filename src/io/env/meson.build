@@ -15,10 +15,11 @@ env_lib = static_library('meseta-env', files(
     'names.c',
     'own_address.c',
     'program.c',
+    'repeated_keys.c',
     'service.c',
     'signals.c',
     'task_process.c',
     'users.c',
     'work.c',
-  ), include_directories: inc, dependencies: [base_dep, uv_dep])
+  ), include_directories: inc, dependencies: [base_dep, uv_dep, wire_dep])
 env_dep = declare_dependency(link_with: env_lib, include_directories: inc, dependencies: [base_dep, uv_dep])

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "env/repeated_keys.h"
 #include "env/service.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
@@ -27,12 +28,13 @@ struct own_login {
 struct reading {
     struct env_work work;
     struct own_login *login;
+    const char *flag;
     char *path;
     char *header; // NULL if `err` is set
     struct error err;
 };
 
-static int read_header(const char *path, char **ret_header, struct error *err)
+static int read_header(const char *flag, const char *path, char **ret_header, struct error *err)
 {
     if (text_starts_with(path, "file://"))
         path += strlen("file://");
@@ -42,15 +44,17 @@ static int read_header(const char *path, char **ret_header, struct error *err)
     int r = text_file_read(path, FILE_SIZE_MAX, &text, err);
     if (r == 0 && (r = credential_parse(arena, text, &credential, err)) < 0)
         r = error_wrap(err, r, "%s", path);
-    if (r == 0)
-        *ret_header = credential_make_header(credential.principal, credential.secret);
-    return r;
+    if (r != 0)
+        return r;
+    repeated_keys_check(flag, path, text);
+    *ret_header = credential_make_header(credential.principal, credential.secret);
+    return 0;
 }
 
 static void run(struct env_work *work)
 {
     struct reading *reading = CONTAINER_OF(work, struct reading, work);
-    read_header(reading->path, &reading->header, &reading->err);
+    read_header(reading->flag, reading->path, &reading->header, &reading->err);
 }
 
 static void drop(struct env_work *work)
@@ -87,6 +91,7 @@ static void reload(struct env_reload *reload)
     login->reading = mem_zalloc(sizeof(*login->reading));
     login->reading->work = (struct env_work){.run = run, .done = done, .drop = drop};
     login->reading->login = login;
+    login->reading->flag = login->flag;
     login->reading->path = mem_strdup(login->path);
     env_work_start(login->env, ENV_POOL_FILES, &login->reading->work);
 }
@@ -97,7 +102,7 @@ int own_login_new(struct env *env, const char *flag, const char *path, own_login
     AUTO_FREE char *header = NULL;
     if (path == NULL)
         return 0;
-    int r = read_header(path, &header, err);
+    int r = read_header(flag, path, &header, err);
     if (r != 0)
         return error_wrap(err, r, "Flag '%s'", flag);
     take(ctx, header);

@@ -13,6 +13,7 @@
 #include "base/text_file.h"
 #include "cli/cli_commands.h"
 #include "wire/json.h"
+#include "wire/json_repeats.h"
 
 enum { FILE_SIZE_MAX = 16 << 20 };
 
@@ -46,7 +47,8 @@ static int read_acls(struct cli *cli, const char *path, struct acls **ret_acls, 
     }
     if (r < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "--acls");
-    if (acls_parse(text, strlen(text), ret_acls, err) < 0)
+    if (json_check_repeats(text, strlen(text), err) < 0 ||
+        acls_parse(text, strlen(text), ret_acls, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "%s", path);
     if (acls_unknown_key(*ret_acls) == NULL)
         return 0;

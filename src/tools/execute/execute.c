@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "check/check.h"
 #include "client/calls.h"
+#include "env/repeated_keys.h"
 #include "execute/execute_offers.h"
 #include "model/resources.h"
 #include "model/task_state.h"
@@ -585,6 +586,8 @@ int execute_main(int argc, char **argv)
     bool was_parsed = r == FLAGS_DONE;
     if (r == 0 && !options.quiet && !text_is_equal_nocase(options.logging_level, "ERROR"))
         env_log_print_warnings();
+    if (r == 0)
+        repeated_keys_check_flags(&execute_flag_table, 1, &options);
     if (r == 0 && !names_type(&options, "json", CONTENT_JSON_NAME) &&
         !names_type(&options, "protobuf", CONTENT_PROTOBUF_NAME))
         r = error_set(&err, -EINVAL, "Invalid content type '%s'", options.content_type);

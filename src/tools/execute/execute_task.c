@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "env/machine.h"
+#include "env/repeated_keys.h"
 #include "execute/execute.h"
 #include "model/resources.h"
 #include "wire/json.h"
@@ -144,6 +145,7 @@ static int load(const char **flag, const char *name, struct arena *arena, struct
     int r = text_file_read(*flag, TASK_FILE_SIZE_MAX, &data, err);
     if (r < 0)
         return error_wrap(err, r, "Failed to load --%s", name);
+    repeated_keys_check(name, *flag, data);
     *flag = arena_strdup(arena, data);
     return 0;
 }

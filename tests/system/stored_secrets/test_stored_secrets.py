@@ -226,3 +226,17 @@ def test_a_projects_private_image_gets_a_value_that_shows_nowhere_else(secure, r
     secure.wait_registered(secure.agent)
     wait_for(lambda: secure.run("ann", "mesos", "app", "restart", "/shop/web", "--wait").returncode == 0, 60, "the restart")
     assert secure.mesos("ann", *look) == f"1000 {second} {second}\n"
+
+
+def test_invisible_characters_are_dropped_or_named(secure):
+    def store(value, *flags):
+        done = secure.run("ann", "mesos", "secret", "set", "odd", *flags, stdin=value)
+        assert done.returncode == 0, done.stderr
+        return read_value(secure, "odd").decode(), done.stderr
+
+    assert store("\ufeffpw\r\n") == ("pw", "")
+    for value, flags, warning in (("\ufeffpw", ["--file=-"], "byte order mark"), ("\ufeffa=1\nb=2\n", [], "byte order mark"),
+                                  ("pw\u00a0", [], "no-break space")):
+        stored, said = store(value, *flags)
+        assert stored == value and warning in said
+    secure.mesos("ann", "secret", "remove", "odd")

@@ -136,6 +136,21 @@ static void test_variables(void **state)
                                     "the value lacks its closing '\n");
 }
 
+static void test_odd_spaces_and_repeats_in_env_files(void **state)
+{
+    (void)state;
+    put("web.env", "A=a\u00a0\nB=b\u00a0b \u3000\u2003 # note\nC='c\u00a0'\nD=\u00e0\n"
+                   "E=1\nE=2\nF=x\nF=$F:y\n");
+    put("more.env", "A=a\nD=\u00e0\nF=z\u00a0\n");
+    load(WEB "  env_file: [web.env, more.env]\n");
+    expect(app("web"), "env.F", "'z'");
+    assert_string_equal(findings(),
+                        "W web.env:6 'E' is given in line 5 already. The last value counts\n");
+    load(WEB "  env_file: web.env\n");
+    expect(app("web"), "env",
+           "{'A':'a','B':'b\\u00a0b','C':'c\\u00a0','D':'\\u00e0','E':'2','F':'x:y'}");
+}
+
 static void test_another_env_file_leaves_that_of_a_service(void **state)
 {
     (void)state;
@@ -471,6 +486,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_recognizing),
         TEST(test_variables),
+        TEST(test_odd_spaces_and_repeats_in_env_files),
         TEST(test_another_env_file_leaves_that_of_a_service),
         TEST(test_overrides),
         TEST(test_extends_and_profiles),

@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "wire/json.h"
+#include "wire/json_repeats.h"
 #include "wire/json_tree.h"
 #include "wire/wire.h"
 
@@ -352,6 +353,37 @@ static void test_tree(void **state)
     expect_tree(json, text);
 }
 
+static void test_written_json(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text, *error; // NULL: it is accepted
+    } cases[] = {
+        {"{\"a\": 1,\n\"b\": 2,\n\"a\": 3}", "line 3: 'a' is given in line 1 already"},
+        {"\ufeff[1, [], {}, {\"x\": {\"a\": [1],\n\"\\u0061\": []}}]",
+         "line 2: 'a' is given in line 1"},
+        {"{\"\\n\": null, \"\\n\": 1}", "' is given in line 1"},
+        {"{\"\": null, \"\": 1}", "line 1: '' is given"},
+        {"{\"a\": {\"a\": 1}, \"b\": [{\"a\": 2}, {\"a\": 3}], \"A\": 4}", NULL},
+        {"{\"a\": [1] , \"a\":[1]}", NULL},
+        {"{\"//\": \"x\", \"//\": \"y\", \"_comment\": 1, \"_comment\": 2}", NULL},
+        {"{\"a\":\u00a01}", "column 6: there is a no-break space"},
+        {"{\n\u2003\"a\": 1}", "column 1: there is a no-break space"},
+        {"{}\ufeff", "column 3: there is a no-break space"},
+    };
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct json_tree *json;
+        struct error err = {0};
+        int r = json_read_strictly(arena, cases[i].text, &json, &err);
+        if (cases[i].error == NULL ? r != 0 : r == 0 || strstr(err.text, cases[i].error) == NULL)
+            fail_msg("%s: %d, %s", cases[i].text, r, err.text);
+        assert_null(strchr(err.text, '\n'));
+    }
+    assert_int_equal(json_check_repeats(TEXT("ann secret"), NULL), 0);
+    assert_int_equal(json_check_repeats(TEXT("{\"a\": 1, \"a\""), NULL), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +397,7 @@ int main(void)
         cmocka_unit_test(test_reader_says_where),
         cmocka_unit_test(test_reader_takes_what_editors_save),
         cmocka_unit_test(test_tree),
+        cmocka_unit_test(test_written_json),
     };
     return cmocka_run_group_tests_name("json", tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 
 #include "base/codes.h"
 #include "marathon/definition/id.h"
+#include "wire/json_repeats.h"
 
 // ---- answers ----
 
@@ -233,6 +234,8 @@ struct json_tree *rest_body(struct rest_call *c)
                 : json_tree_read(c->arena, c->request->body, c->request->size, &json, &err);
     if (r == 0 && json->type == JSON_TREE_OBJECT)
         json_tree_remove(json, "$schema"); // it is for editors
+    if (r == 0 && json_check_repeats(c->request->body, c->request->size, &err) < 0)
+        rest_warn(c, "The body's %s. Only one of the values counts", err.text);
     if (r == 0)
         return check_body(c, json) ? json : NULL;
     struct json_writer w;

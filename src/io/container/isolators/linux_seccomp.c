@@ -16,6 +16,7 @@
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "container/seccomp_profile.h"
+#include "env/repeated_keys.h"
 
 enum { PROFILE_SIZE_MAX = 4 << 20, KEPT_MAX = 64 };
 
@@ -37,7 +38,10 @@ static void *read_profile(const char *path, uint64_t how, struct error *err)
     int code = text_file_read_whole(path, PROFILE_SIZE_MAX, &text, err);
     if (code == -ENOENT)
         error_errno(err, code, "Failed to find the seccomp profile '%s'", strrchr(path, '/') + 1);
-    return code < 0 ? NULL : TAKE_PTR(text);
+    if (code < 0)
+        return NULL;
+    repeated_keys_check("seccomp_config_dir", path, text);
+    return TAKE_PTR(text);
 }
 
 static const struct lookup_kind profile_lookup = {

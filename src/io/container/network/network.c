@@ -27,6 +27,7 @@
 #include "container/network/repair.h"
 #include "container/overlay/name_server.h"
 #include "container/overlay/tunnel.h"
+#include "env/repeated_keys.h"
 #include "model/bridge.h"
 #include "model/overlay.h"
 #include "wire/shape.h"
@@ -80,6 +81,7 @@ static void look_into(struct config_search *search, const char *path)
     }
     if (strcmp(network->name, search->wanted) != 0)
         return;
+    repeated_keys_check("network_cni_config_dir", path, text);
     if (search->found == NULL)
         search->found = network;
     else

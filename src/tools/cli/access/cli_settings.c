@@ -18,6 +18,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/cli_parts.h"
 #include "cli/node/cli_node.h"
+#include "wire/json_repeats.h"
 
 #define TARGET "/meseta/settings"
 // This setting is no daemon's flag. `mesos cluster authority --lifetime` sets it too.
@@ -337,6 +338,8 @@ static int read_setting(struct cli *cli, const char *word, struct cli_setting *r
     if (strlen(value) > VALUE_SIZE_MAX || !utf8_is_valid(value, strlen(value)))
         return error_set(err, CLI_ERROR_USAGE, "The value of %s must be UTF-8, of at most %d KiB",
                          cli_clean(cli->arena, name), VALUE_SIZE_MAX / 1024);
+    if (json_check_repeats(value, strlen(value), err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "%s", cli_clean(cli->arena, name));
     *ret_setting = (struct cli_setting){name, value};
     return 0;
 }

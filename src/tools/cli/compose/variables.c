@@ -3,6 +3,7 @@
 // Variables such as ${TAG:-latest}, and env files. No finding quotes a value, which may be a
 // password.
 
+#include "base/utf8.h"
 #include "cli/compose/reader.h"
 
 struct scope {
@@ -192,7 +193,18 @@ static const char *take_value(const struct scope *s, const char **text, bool is_
         return value;
     if (comment != NULL)
         *comment = '\0';
+    utf8_trim_end(value);
     return substitute(s, text_trim(value), 0);
+}
+
+// Warns if the value replaces another value of the same file, unless it is built from that value.
+static void warn_of_repeat(const struct scope *s, const char *name, const char *value)
+{
+    const struct json_tree *former = json_tree_get(s->earlier, name);
+    if (former->text != NULL && document_node_of(former)->file == document_node_of(s->at)->file &&
+        strstr(value, former->text) == NULL)
+        WARN(s->c, s->at, "'%.100s' is given in line %u already. The last value counts", name,
+             document_node_of(former)->line);
 }
 
 // Returns the text behind the assignment. A name alone takes its value from the environment.
@@ -211,8 +223,10 @@ static const char *read_assignment(const struct scope *s, const char *text, bool
     bool has_value = *text == '=' || *text == ':';
     text += has_value;
     const char *value = has_value ? take_value(s, &text, is_raw) : look_up(s, name);
-    if (value != NULL)
-        compose_set(into, name, compose_new(s->c, s->at, JSON_TREE_TEXT, value));
+    if (value == NULL)
+        return text;
+    warn_of_repeat(s, name, value);
+    compose_set(into, name, compose_new(s->c, s->at, JSON_TREE_TEXT, value));
     return text;
 }
 

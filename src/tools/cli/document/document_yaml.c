@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cli/document/document_parts.h"
 #include "model/sentences.h"
 #include "wire/wire.h"
@@ -263,17 +264,6 @@ struct members {
     bool is_block;                // it has no braces
 };
 
-// Web pages and chats indent with these. For YAML they are letters.
-static bool begins_with_odd_space(const char *text)
-{
-    static const char *const spaces[] = {"\u00a0", "\u2002", "\u2003", "\u2007", "\u2009",
-                                         "\u200b", "\u202f", "\u3000", "\ufeff"};
-    for (size_t i = 0; i < ARRAY_COUNT(spaces); i++)
-        if (text_starts_with(text, spaces[i]))
-            return true;
-    return false;
-}
-
 // Gives the object those members of `from` that it lacks.
 static int merge(struct reader *r, struct members *m, const struct json_tree *from)
 {
@@ -317,7 +307,7 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
         return error_set(r->err, -EBADMSG,
                          "line %u: a key must be a text. Quote a text that begins with { or [",
                          key->line);
-    if (key->is_bare && begins_with_odd_space(name))
+    if (key->is_bare && utf8_measure_invisible(name) > 0) // YAML takes it for a letter
         return error_set(r->err, -EBADMSG,
                          "line %u is indented with a no-break space, or the like. Use plain spaces",
                          key->line);

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cli/packages/package_parts.h"
+#include "wire/json_repeats.h"
 
 static const char *const type_names[] = {
     [JSON_TREE_NULL] = "null", [JSON_TREE_BOOL] = "boolean", [JSON_TREE_NUMBER] = "number",
@@ -242,7 +243,7 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
                    {"description", JSON_TREE_TEXT},
                    {"options", JSON_TREE_OBJECT}};
     struct json_tree *json;
-    if (json_tree_read(arena, text, strlen(text), &json, err) < 0)
+    if (json_read_strictly(arena, text, &json, err) < 0)
         return error_wrap(err, -EINVAL, "%s/package.json", name);
     if (json->type != JSON_TREE_OBJECT)
         return error_set(err, -EINVAL, "%s/package.json: it has to be an object", name);

@@ -11,6 +11,9 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/utf8.h"
 #include "cli/secret/cli_secret.h"
 #include "model/stored_secret.h"
 
@@ -98,6 +101,14 @@ static int read_file(const char *path, struct buf *value, struct error *err)
     return 0;
 }
 
+// Whether the value is text without a line break before its end.
+static bool is_one_line(const struct buf *value)
+{
+    return value->size > 0 && memchr(value->data, '\n', value->size - 1) == NULL &&
+           memchr(value->data, '\0', value->size) == NULL &&
+           utf8_is_valid(value->data, value->size);
+}
+
 // `echo` adds a line break that no password has. A key of several lines needs its last line break.
 static void drop_only_line_break(struct buf *value)
 {
@@ -108,17 +119,53 @@ static void drop_only_line_break(struct buf *value)
         value->size--;
 }
 
-int cli_secret_read(const char *path, const char *prompt, struct buf *value, struct error *err)
+// Windows' tools add a byte order mark, which no password has.
+static void drop_byte_order_mark(struct buf *value)
 {
-    if (path != NULL)
-        return read_file(path, value, err);
+    const size_t size = strlen("\ufeff");
+    if (!is_one_line(value) || value->size < size || memcmp(value->data, "\ufeff", size) != 0)
+        return;
+    value->size -= size;
+    memmove(value->data, value->data + size, value->size);
+}
+
+// No command shows a secret, so nobody would find these characters later.
+static void warn_of_invisible(const struct buf *value)
+{
+    AUTO_FREE char *text = mem_strndup(value->size > 0 ? value->data : "", value->size);
+    bool has_invisible = false;
+    if (is_one_line(value))
+        for (const char *at = text; *at != '\0'; at++)
+            has_invisible |= utf8_measure_invisible(at) > 0;
+    if (text_starts_with(text, "\ufeff") || text_starts_with(text, "\xff\xfe") ||
+        text_starts_with(text, "\xfe\xff"))
+        fputs("Warning: the value begins with a byte order mark, which is kept. If it is a "
+              "password, save it as UTF-8 without that mark\n",
+              stderr);
+    else if (has_invisible)
+        fputs("Warning: the value has a no-break space or the like, which is kept. If it was "
+              "copied with a password, type the password instead\n",
+              stderr);
+}
+
+static int read_input(const char *prompt, struct buf *value, struct error *err)
+{
     struct termios usual;
     int r = tcgetattr(STDIN_FILENO, &usual) == 0 ? ask(&usual, prompt, value, err)
                                                  : read_file("-", value, err);
+    drop_byte_order_mark(value);
     drop_only_line_break(value);
     if (r == 0 && value->size == 0)
         return error_set(err, CLI_ERROR_USAGE,
                          "The value is empty, so nothing was stored. For an empty secret, use "
                          "--file=/dev/null");
+    return r;
+}
+
+int cli_secret_read(const char *path, const char *prompt, struct buf *value, struct error *err)
+{
+    int r = path != NULL ? read_file(path, value, err) : read_input(prompt, value, err);
+    if (r == 0)
+        warn_of_invisible(value);
     return r;
 }
