@@ -37,6 +37,7 @@ struct run {
     size_t range_count;
     Meseta__Link__Secret *const *secrets; // go into no checkpoint
     size_t secret_count;
+    bool has_may_order_upload, may_order_upload; // as in the master's message
 };
 
 static void drop_tasks(const struct run *run, struct agent_framework *framework,
@@ -516,6 +517,8 @@ static void queue_tasks(const struct run *run, struct agent_framework *framework
         claim_ports(run->agent, run->tasks[i]);
         struct agent_task *task = agent_task_new(executor, run->tasks[i], resources[i]);
         task->group = group;
+        task->has_may_order_upload = run->has_may_order_upload;
+        task->may_order_upload = run->may_order_upload;
         agent_checkpoint_task(task);
     }
     if (is_new)
@@ -592,6 +595,8 @@ void agent_run_task(struct agent *agent, const Meseta__Link__ToAgent__RunTask *m
     run.range_count = message->n_id_ranges;
     run.secrets = message->secrets;
     run.secret_count = message->n_secrets;
+    run.has_may_order_upload = message->has_may_order_upload;
+    run.may_order_upload = message->may_order_upload;
     if (message->has_launch_executor) {
         run.books_executor = message->launch_executor;
         run.expects_executor = !message->launch_executor;

@@ -81,6 +81,8 @@ struct agent_task {
     struct task_use used;           // once it has ended
     struct agent_status **statuses; // oldest first
     size_t status_count;
+    // Whether the master has said if the task may order an upload, and what it has said.
+    bool has_may_order_upload, may_order_upload;
     bool starts_early;     // it asks for that; see early.c
     bool is_to_kill;       // the master has sent KILL_TASK for it
     int64_t kill_grace_ns; // the shortest grace period of those; negative: none had one

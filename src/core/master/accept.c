@@ -17,6 +17,7 @@
 #include "master/launch_secrets.h"
 #include "master/member_limits.h"
 #include "master/overlay.h"
+#include "master/services.h"
 #include "model/causes.h"
 #include "model/check_kind.h"
 #include "model/gpu_share.h"
@@ -263,6 +264,10 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     message->run_task->executor_instance = instance;
     message->run_task->n_members =
         master_list_members(f, &info, 1, info->executor, &message->run_task->members);
+    if (info->has_data && acls_has_roster(m->options.acls)) {
+        message->run_task->has_may_order_upload = true;
+        message->run_task->may_order_upload = master_may_order_upload(f, info);
+    }
     message->run_task->id_ranges = ranges.all;
     message->run_task->n_id_ranges = ranges.count;
     message->run_task->secrets = secrets.all;

@@ -43,7 +43,7 @@ int master_take_member_limits(struct framework *f,
                               struct error *err)
 {
     struct master *m = f->master;
-    if (!framework_is_service(f->info) || !master_is_operators_framework(f))
+    if (!master_is_service(f))
         return REFUSE(403, err, "Only the cluster's service sets the limits of members");
     master_member_limits_free(m);
     struct arena *arena = arena_new(0, 0);

@@ -70,6 +70,7 @@ void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
     o->role = mem_strdup(role);
     o->resources = resources_copy(offered);
     o->timeout.run = expire;
+    o->made = time_listened(m->now);
     o->seen = m->snapshot;
     master_before_agent(a);
     master_before_framework(f);
@@ -95,6 +96,7 @@ void master_offer_remove(struct offer *o)
     master_before_agent(o->agent);
     master_before_framework(o->framework);
     timer_cancel(&m->timers, &o->timeout);
+    o->framework->had_offer = time_listened(m->now);
     list_remove(&o->by_framework);
     list_remove(&o->by_agent);
     list_remove(&o->unsent);

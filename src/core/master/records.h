@@ -102,6 +102,7 @@ struct offer {
     struct resources *resources;
     char *role;
     struct timer timeout;
+    int64_t made; // on the listening clock
     char id[64];
     uint32_t seen; // see master_snapshot_take()
 };
@@ -254,9 +255,10 @@ struct framework {
     struct list completed_tasks;   // oldest first
     size_t completed_count;
     struct map completed_by_id; // task id -> one completed task with that id
-    struct list offers;
-    struct list unsent;  // offers that wait for the end of the allocator's round
-    struct list sending; // master->sending, while `unsent` has offers
+    struct list offers;         // oldest first
+    int64_t had_offer;          // when its last offer has ended, on the listening clock; 0: never
+    struct list unsent;         // offers that wait for the end of the allocator's round
+    struct list sending;        // master->sending, while `unsent` has offers
     struct list executors;
     struct list operations;   // operation.by_framework
     struct map operation_ids; // operation id -> struct operation

@@ -11,8 +11,16 @@ struct framework;
 // False for that of a member of a secure cluster, also after she was removed.
 bool master_is_operators_framework(const struct framework *f);
 
-// Whether it is an operator's, and has a service's label. Services of earlier releases and
-// Mesosphere's Marathon have only their name.
+// Whether it is a mesos-marathon: it is an operator's, and has a service's label. Only such a
+// framework gets a service's rights.
+bool master_is_service(const struct framework *f);
+
+// Whether this task of the framework may order an upload, which is any user's files. The master
+// tells the agent, whose roster may be older.
+bool master_may_order_upload(const struct framework *f, const Mesos__V1__TaskInfo *task);
+
+// For views: also true for a service of an earlier release and for Mesosphere's Marathon, which
+// have only their name.
 bool master_counts_as_service(const struct framework *f);
 
 // Whether its owner may run tasks as anybody, and so gains nothing by the passwords that a page

@@ -39,8 +39,7 @@ static int64_t timeout_ns(const struct master *m)
 
 static bool is_listener(const struct framework *f)
 {
-    return f->subscriber != NULL && f->subscriber->takes_use && framework_is_service(f->info) &&
-           master_is_operators_framework(f);
+    return f->subscriber != NULL && f->subscriber->takes_use && master_is_service(f);
 }
 
 static void add_id(Mesos__V1__Scheduler__Event__SilentAgents *list, char *id, enum silence silence)

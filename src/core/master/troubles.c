@@ -24,6 +24,10 @@
 #define JOIN_WAIT_NS (60 * NS_PER_S)   // a new node's agent has started by then
 #define SILENCE_MAX_NS (35 * NS_PER_S) // a service repeats its report every ten seconds
 
+#define OFFER_KEPT_NS (60 * NS_PER_S) // schedulers gather offers for a shorter time
+#define STARVING_NS (30 * NS_PER_S)
+#define STARVING_WAIT_NS (10 * NS_PER_S) // a new framework has had its first offer by then
+
 // An agent flaps from the fifth loss of its link on, until it has stayed for three times as long as
 // it did on average.
 enum { FLAPS_MIN = 5 };
@@ -292,11 +296,6 @@ static void judge_machine(struct master *m, struct master_survey *survey, void *
 
 // ---- frameworks ----
 
-static bool may_report(const struct framework *f)
-{
-    return framework_is_service(f->info) && master_is_operators_framework(f);
-}
-
 // Whether `mesos` may take `other` in the place of `f`. In a secure cluster it asks the roster, and
 // elsewhere it takes a connected framework by its name.
 static bool is_rival(const struct framework *other, const struct framework *f)
@@ -304,7 +303,7 @@ static bool is_rival(const struct framework *other, const struct framework *f)
     if (other == f || (other->subscriber == NULL && f->subscriber != NULL))
         return false;
     if (acls_has_roster(f->master->options.acls))
-        return may_report(other);
+        return master_is_service(other);
     return strcmp(other->info->name, DEFAULT_SERVICE_NAME) == 0;
 }
 
@@ -324,7 +323,7 @@ static bool is_default_service(const struct framework *f)
 static bool is_clusters_service(const struct framework *f)
 {
     const struct acls *acls = f->master->options.acls;
-    if (!may_report(f))
+    if (!master_is_service(f))
         return false;
     if (acls_has_roster(acls))
         return true;
@@ -420,7 +419,7 @@ int master_take_report(struct master *m, const char *framework_id, const char *s
         return REFUSE(400, err,
                       "A report needs the 'framework_id' and the 'Mesos-Stream-Id' of a "
                       "subscription");
-    if (!may_report(f))
+    if (!master_is_service(f))
         return REFUSE(403, err, "Only a mesos-marathon of an admin may report troubles");
     struct reporter reporter = {f, .is_trusted = is_clusters_service(f)};
     if (!is_default_service(f)) {
@@ -482,15 +481,53 @@ static const char *shorten_name(struct master *m, const char *name)
     return is_cut ? arena_printf(m->scratch, "%s...", shown) : shown;
 }
 
+static void raise_for_framework(const struct framework *f, enum trouble_kind kind, int64_t wait_ns)
+{
+    struct master *m = f->master;
+    const struct trouble trouble = {
+        .kind = kind,
+        .subject = f->info->name,
+        .key = f->id,
+        .user = f->info->user,
+        .values = {f->id, shorten_name(m, f->info->user), shorten_name(m, f->info->name)},
+        .wait_ns = wait_ns};
+    troubles_raise(m->troubles, &trouble, m->now);
+}
+
+static void note_starving(struct master *m, struct master_survey *survey, void *record)
+{
+    const struct framework *f = record;
+    if (!f->active || !list_is_empty(&f->offers) ||
+        (f->had_offer != 0 && time_listened(m->now) - f->had_offer < STARVING_NS))
+        return;
+    for (size_t i = 0; i < f->role_count && !survey->is_any_starving; i++)
+        survey->is_any_starving = !allocator_is_suppressed(m->allocator, f->id, f->roles[i]);
+}
+
+// Whether it has left an offer unanswered that frameworks of other roles could use.
+static bool keeps_offers(struct framework *f)
+{
+    LIST_FOREACH (&f->offers, struct offer, by_framework, o) {
+        if (time_listened(f->master->now) - o->made < OFFER_KEPT_NS)
+            return false;
+        AUTO_RESOURCES struct resources *unreserved = resources_unreserved(o->resources);
+        if (resources_scalar(unreserved, "cpus") > 0)
+            return true;
+    }
+    return false;
+}
+
 static void judge_framework(struct master *m, struct master_survey *survey, void *record)
 {
     struct framework *f = record;
+    if (survey->is_any_starving && keeps_offers(f))
+        raise_for_framework(f, TROUBLE_FRAMEWORK_KEEPS_OFFERS, STARVING_WAIT_NS);
     if (is_clusters_service(f)) {
         survey->services++;
         judge_service(m, f);
         return;
     }
-    if (may_report(f) && f->subscriber != NULL) {
+    if (master_is_service(f) && f->subscriber != NULL) {
         judge_service(m, f);
         return;
     }
@@ -499,14 +536,7 @@ static void judge_framework(struct master *m, struct master_survey *survey, void
         return;
     if (!master_is_operators_framework(f) && f->tasks.count == 0 && f->unreachable.count == 0)
         return; // a member has left nothing behind
-    const struct trouble trouble = {
-        .kind = TROUBLE_FRAMEWORK_DISCONNECTED,
-        .subject = f->info->name,
-        .key = f->id,
-        .user = f->info->user,
-        .values = {f->id, shorten_name(m, f->info->user), shorten_name(m, f->info->name)},
-        .wait_ns = FRAMEWORK_WAIT_NS};
-    troubles_raise(m->troubles, &trouble, m->now);
+    raise_for_framework(f, TROUBLE_FRAMEWORK_DISCONNECTED, FRAMEWORK_WAIT_NS);
 }
 
 // ---- backups ----
@@ -627,9 +657,13 @@ bool master_survey_step(struct master *m, struct master_survey *survey, struct i
         const struct map *map;
         void (*judge)(struct master *m, struct master_survey *survey, void *record);
     } stages[] = {
-        {&m->recovered, judge_awaited},       {&m->agents, judge_agent},
-        {&m->unreachable, judge_unreachable}, {&m->maintenance->machines, judge_machine},
-        {&m->frameworks, judge_framework},    {&m->backups, judge_backup},
+        {&m->frameworks, note_starving},
+        {&m->recovered, judge_awaited},
+        {&m->agents, judge_agent},
+        {&m->unreachable, judge_unreachable},
+        {&m->maintenance->machines, judge_machine},
+        {&m->frameworks, judge_framework},
+        {&m->backups, judge_backup},
         {&m->contests, judge_contest},
     };
     for (size_t count = 0; survey->stage < ARRAY_COUNT(stages); count++) {

@@ -104,6 +104,36 @@ static void launch(struct scene *c, struct stream *s, const char *id, const char
                 offer->id->value, id, offer->agent_id->value, amount(&c->w, "cpus:1;mem:32"), more);
 }
 
+// Returns what the master tells the agent about an upload in a task of that framework.
+static bool may_order_upload(struct scene *c, const char *principal, const char *user)
+{
+    struct stream *s = &c->s[0];
+    assert_string_equal(subscribe(c, s, principal, user, ""), "");
+    launch(c, s, "t", "\"command\":{\"value\":\"true\"},\"data\":\"eA==\"");
+    const Meseta__Link__ToAgent *sent = end_next(&c->e[0], TO_AGENT(RUN_TASK));
+    assert_true(sent != NULL && sent->run_task->has_may_order_upload);
+    master_teardown(c->w.master, s->framework_id, &c->w, c->w.now, &c->w.err);
+    end_update(&c->w, &c->e[0], s->framework_id, "t", "TASK_KILLED", 'a');
+    return sent->run_task->may_order_upload;
+}
+
+static void test_the_master_says_who_may_order_an_upload(void **state)
+{
+    static const char rules[] =
+        "{\"run_tasks\":[{\"principals\":{\"type\":\"NONE\"},\"users\":{\"values\":[\"guest\"]}}]}";
+    struct scene *c = *state;
+    struct acls *confining;
+    join(c, &c->e[0], "agent:a1", 5051, "", "");
+    assert_true(may_order_upload(c, "master:m1", "root"));
+    assert_true(may_order_upload(c, "ada", "ada"));
+    assert_false(may_order_upload(c, "ann", "ann"));
+    assert_true(may_order_upload(c, "login", "login"));
+    assert_int_equal(acls_parse(rules, strlen(rules), &confining, NULL), 0);
+    acls_replace(c->acls, confining);
+    assert_true(may_order_upload(c, "login", "root"));
+    assert_false(may_order_upload(c, "login", "login"));
+}
+
 static void test_subscribing(void **state)
 {
     struct scene *c = *state;
@@ -600,6 +630,7 @@ int main(void)
         TEST(test_a_launch_names_its_members),
         TEST(test_a_service_that_was_roots_shuts_out_members),
         TEST(test_the_services_name_is_taken),
+        TEST(test_the_master_says_who_may_order_an_upload),
         TEST(test_a_members_executor_runs_only_her_tasks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -396,6 +396,30 @@ static void next_months_window_hides_no_dead_agent(void **state)
 
 // ---- frameworks ----
 
+static void a_framework_that_keeps_offers_is_named_while_another_starves(void **state)
+{
+    struct scene *c = *state;
+    struct stream other = {0};
+    subscribe(c, "ann", "plain");
+    assert_string_equal(after(c, 90), "");
+    stream_subscribe(&c->w, &other, "{\"framework_info\":{\"user\":\"ann\",\"name\":\"g\"}}");
+    assert_string_equal(after(c, 5), "");
+    assert_string_equal(after(c, 10), "framework_keeps_offers:f ");
+    stream_call(&c->w, &other, "\"type\":\"SUPPRESS\"");
+    assert_string_equal(after(c, 1), "");
+    stream_call(&c->w, &other, "\"type\":\"REVIVE\"");
+    assert_string_equal(after(c, 15), "framework_keeps_offers:f ");
+
+    // The other framework then keeps what is declined, but has a minute to answer.
+    for (int i = 0; i < 2; i++)
+        stream_call(&c->w, &c->s,
+                    "\"type\":\"DECLINE\",\"decline\":{\"offer_ids\":[{\"value\":\"%s-O%d\"}]}",
+                    c->w.master->id, i);
+    assert_string_equal(after(c, 55), "");
+    assert_string_equal(after(c, 20), "framework_keeps_offers:g ");
+    stream_break(&c->w, &other);
+}
+
 static void a_framework_is_named_after_a_while(void **state)
 {
     struct scene *c = *state;
@@ -608,6 +632,7 @@ int main(void)
         CASE(a_node_that_has_joined_needs_an_agent),
         CASE(next_months_window_hides_no_dead_agent),
         CASE(a_framework_is_named_after_a_while),
+        CASE(a_framework_that_keeps_offers_is_named_while_another_starves),
         CASE(a_name_of_a_framework_is_no_sentence),
         cmocka_unit_test_setup_teardown(a_members_framework_without_tasks_may_be_away, begin_secure,
                                         end),

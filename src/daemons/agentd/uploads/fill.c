@@ -235,9 +235,10 @@ static void ask(struct timer *timer, struct instant now)
 
 // ---- the order ----
 
+// Guesses for a master up to 0.5.0, which does not say whether a task may order an upload.
 // The service keeps its first principal: that of a master which may be gone, or a login from before
 // the cluster was secure. A new member is also unlisted for a moment, but runs tasks as herself.
-static bool may_order(const struct agent_daemon *d, const struct agent_executor *e)
+static bool guess_may_order(const struct agent_daemon *d, const struct agent_executor *e)
 {
     const struct acls *acls = d->agent->options.acls;
     const char *principal = e->framework->info->principal;
@@ -278,7 +279,8 @@ bool agent_uploads_fill(void *ctx, const char *container_id, int err_fd)
     const struct agent_executor *e = map_get(&d->agent->containers, container_id);
     if (e == NULL || !e->is_generated || list_is_empty(&e->queued))
         return false;
-    ProtobufCBinaryData data = LIST_ENTRY(e->queued.next, struct agent_task, link)->info->data;
+    const struct agent_task *task = LIST_ENTRY(e->queued.next, struct agent_task, link);
+    ProtobufCBinaryData data = task->info->data;
     size_t skipped = strlen(UPLOAD_ORDER_MARK);
     if (data.len <= skipped || memcmp(data.data, UPLOAD_ORDER_MARK, skipped) != 0)
         return false;
@@ -294,7 +296,7 @@ bool agent_uploads_fill(void *ctx, const char *container_id, int err_fd)
     f->heard_at = f->reported_at = env_now(d->env).mono;
     buf_init(&f->refusal, REFUSAL_SIZE_MAX);
     map_put(&d->uploads->fills, container_id, f);
-    if (!may_order(d, e))
+    if (!(task->has_may_order_upload ? task->may_order_upload : guess_may_order(d, e)))
         error_set(&f->err, -EPERM, "Only an admin's framework may give a task an upload");
     else if (!read_order(f, (const char *)data.data + skipped, data.len - skipped))
         error_set(&f->err, -EINVAL, "The task names no upload on a node that is up");

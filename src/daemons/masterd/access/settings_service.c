@@ -125,8 +125,7 @@ static int check_all(const struct master_access *s, const struct proposal *p,
     int r = 0;
     MAP_FOREACH (&s->server->core->frameworks, entry) {
         const struct framework *framework = entry->value;
-        if (r < 0 || !framework_is_service(framework->info) ||
-            !master_is_operators_framework(framework))
+        if (r < 0 || !master_is_service(framework))
             continue;
         has_subscribed = true;
         r = check_service(p, rules, framework->info, err);
