@@ -49,6 +49,7 @@ struct http_client {
     bool dead;   // http_client_free was called
     bool is_plain;
     bool allows_long_handshake;
+    bool breaks_on_stall;
     uint16_t port;
     char *host;
     struct tls_goal goal;
@@ -287,6 +288,8 @@ static void on_connect(void *ctx, const struct error *err)
         return;
     }
     c->connected = true;
+    if (c->breaks_on_stall)
+        transport_watch_stall(c->transport, NULL);
     transport_read(c->transport, true);
     ask_advance(c);
 }
@@ -405,6 +408,11 @@ void http_client_say_goodbye(struct http_client *c)
 void http_client_allow_long_handshake(struct http_client *c)
 {
     c->allows_long_handshake = true;
+}
+
+void http_client_break_on_stall(struct http_client *c)
+{
+    c->breaks_on_stall = true;
 }
 
 void http_client_probe(struct http_client *c)

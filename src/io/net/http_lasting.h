@@ -15,6 +15,8 @@ struct transport;
 
 // New connections wait HTTP_LONG_HANDSHAKE_NS for their TLS handshake.
 void http_client_allow_long_handshake(struct http_client *c);
+// New connections break when the server's machine stalls; see transport_watch_stall().
+void http_client_break_on_stall(struct http_client *c);
 // Sends an empty line, which a server ignores. A machine that has restarted resets the connection.
 void http_client_probe(struct http_client *c);
 // Takes the idle connection from the client, or returns NULL. It may be called from on_end. The

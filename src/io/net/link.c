@@ -41,6 +41,7 @@ struct link {
     struct env *env;
     struct transport *transport;
     struct link_callbacks callbacks;
+    void (*on_stall)(void *ctx, struct link *link); // NULL: it is not watched
     void *ctx;
     char *host;                   // client side
     char *headers;                // further lines of the opening request, or NULL
@@ -470,6 +471,18 @@ void link_make_vital(struct link *link, const char *path, size_t frame_size_max)
     link->is_vital = true;
     link->path = path;
     link->frames.size_max = frame_size_max;
+}
+
+static void on_transport_stall(void *ctx)
+{
+    struct link *link = CHECK_CAST(link, LINK_MAGIC, ctx);
+    link->on_stall(link->ctx, link);
+}
+
+void link_watch_stall(struct link *link, void (*on_stall)(void *ctx, struct link *link))
+{
+    link->on_stall = on_stall;
+    transport_watch_stall(link->transport, on_transport_stall);
 }
 
 static void on_read(void *ctx, const void *data, size_t size)

@@ -61,6 +61,9 @@ void link_speak_plainly(struct link *link);
 // For a link between the members of a group, right after connecting or accepting. It is read in
 // every turn, however far the process is behind. A client asks for `path`, which is not copied.
 void link_make_vital(struct link *link, const char *path, size_t frame_size_max);
+// In on_open or later: has `on_stall` called once, if the peer's machine acknowledges nothing for
+// some seconds. The link stays open.
+void link_watch_stall(struct link *link, void (*on_stall)(void *ctx, struct link *link));
 // In on_close: the HTTP status with which the link was refused, or 0.
 int link_refusal(const struct link *link);
 struct link *link_free(struct link *link);

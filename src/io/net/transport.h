@@ -72,6 +72,10 @@ void transport_read_always(struct transport *t);
 // Breaks the connection if the peer's machine acknowledges nothing for `timeout_ns`. A peer that
 // only stops reading is not affected, as it would be by TCP_USER_TIMEOUT.
 void transport_watch_peer(struct transport *t, int64_t timeout_ns);
+// Finds within about five seconds that the peer's machine acknowledges nothing, also while the
+// connection is idle. Then calls `on_stall` once, or breaks the connection if that is NULL. It
+// replaces an earlier watch.
+void transport_watch_stall(struct transport *t, void (*on_stall)(void *ctx));
 
 // Queues bytes, to be written at the end of the turn. They are dropped if the connection is broken.
 void transport_write(struct transport *t, const void *data, size_t size);

@@ -5,6 +5,10 @@
 // again, with back-off. It moves when its watch (replica/follow/leader_watch.h) reports another
 // leader.
 //
+// After a network split, TCP's retransmissions may be half a minute apart. So the agent also
+// connects anew when its connection stalls. It leaves that connection open until it has registered
+// again, since a master that sees it close ends the tasks of frameworks without checkpoints.
+//
 // In a secure cluster the link takes over the connection on which the leader has answered the
 // watch. So a restart of the leader costs it one handshake for each node, and a failover costs
 // none.
@@ -44,6 +48,7 @@ struct agent_link {
     char *leader;           // "host:port" to go to next, or NULL
     size_t redirects;       // in a row
     struct link *link;      // NULL while waiting for the next try
+    struct link *stalled;   // a former link, whose frames are ignored; or NULL
     bool is_open;
     uint64_t connection; // number of the last connection that opened
     bool is_stopping;    // no more tries
@@ -133,6 +138,19 @@ static void leave_other_cluster(struct agent_link *l, const struct cluster_claim
     retry_later(l);
 }
 
+static void on_stall(void *ctx, struct link *link)
+{
+    struct agent_link *l = ctx;
+    if (l->is_stopping)
+        return;
+    log_warning("The machine of the master at %s acknowledges nothing: connecting anew",
+                link_peer(link));
+    link_free(l->stalled);
+    l->stalled = TAKE_PTR(l->link);
+    agent_link_reconnect(l);
+    tell_status(l);
+}
+
 static void on_open(void *ctx, struct link *link)
 {
     struct agent_link *l = ctx;
@@ -142,6 +160,7 @@ static void on_open(void *ctx, struct link *link)
         leave_other_cluster(l, &claim);
         return;
     }
+    link_watch_stall(link, on_stall);
     l->is_open = true;
     l->connection++;
     l->has_retried_login = false;
@@ -163,6 +182,8 @@ static void on_open(void *ctx, struct link *link)
 static void on_frame(void *ctx, struct link *link, uint32_t channel, const void *data, size_t size)
 {
     struct agent_link *l = ctx;
+    if (link == l->stalled)
+        return;
     if (channel == ROSTER_CHANNEL && l->own_roster != NULL)
         take_roster(l, data, size);
     if (channel == SETTINGS_CHANNEL && l->callbacks.on_settings != NULL)
@@ -183,6 +204,8 @@ static void on_frame(void *ctx, struct link *link, uint32_t channel, const void 
         return;
     }
     const Meseta__Link__ToAgent *told = (Meseta__Link__ToAgent *)(void *)message;
+    if (told->registered != NULL)
+        l->stalled = link_free(l->stalled);
     env_step_detail(l->env,
                     wire_enum_name(&meseta__link__to_agent__type__descriptor, (int)told->type));
     l->callbacks.on_message(l->ctx, told);
@@ -192,6 +215,10 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
 {
     struct agent_link *l = ctx;
     bool was_open = l->is_open;
+    if (link == l->stalled) {
+        l->stalled = link_free(link);
+        return;
+    }
     // The watch's connection may be older than the node's certificate.
     if (l->list != NULL && link_refusal(link) == 401 && !l->has_retried_login) {
         l->has_retried_login = true;
@@ -388,6 +415,7 @@ struct agent_link *agent_link_free(struct agent_link *l)
     env_hook_cancel(&l->dropped);
     if (l->link != NULL)
         link_free(l->link);
+    link_free(l->stalled);
     buf_free(&l->frame);
     mem_free(l->roster_text);
     mem_free(l->leader);

@@ -298,6 +298,8 @@ static void ask(struct entry *e, bool may_be_held)
     };
     if (e->client == NULL)
         e->client = address_new_client(e->watch->env, &e->address);
+    // After a network split, an answer on the old connection would wait for a retransmission.
+    http_client_break_on_stall(e->client);
     if (e->watch->shares_leader) {
         http_client_use_trust(e->client, e->watch->trust);
         http_client_allow_long_handshake(e->client);
