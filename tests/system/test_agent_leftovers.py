@@ -2,12 +2,15 @@
 """What an agent takes for its own leftovers, and what for another agent's: in an image store, a Docker engine, cgroups and
 the fetcher's cache. Agents in containers of their own may have the same paths and pids."""
 
+import contextlib
 import glob
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
 import threading
+import uuid
 
 import pytest
 
@@ -128,6 +131,33 @@ def test_two_agents_and_one_docker_engine(cluster, master):
     wait_for(lambda: "mesos-own" not in os.listdir(folder), 20, "its own container to go")
     assert [line.split()[-6] for line in second.read_log().splitlines() if "nobody knows it any more" in line] == ["mesos-own:"]
     assert sorted(os.listdir(folder)) == sorted([running, "mesos-other"])
+
+
+@pytest.mark.cgroups
+def test_a_running_agent_ends_a_container_without_a_task(cluster, master):
+    agent = cluster.start_agent(master, launcher="linux")
+    scheduler = cluster.scheduler(master)
+    run_long(scheduler)
+    (pid,) = wait_for(find_sleepers)
+    (container,) = agent.get("/containers").json()
+    own = next(path for pattern in ("/*/", "/*/*/", "/*/*/*/") for path in glob.glob("/sys/fs/cgroup" + pattern + container["container_id"]))
+    mark = os.getxattr(own, "trusted.mesos")
+    # Beside the task's cgroup, one has this agent's mark, and one has the mark of another agent.
+    cgroups = [os.path.join(os.path.dirname(own), str(uuid.uuid4())) for _ in range(2)]
+    lost, foreign = processes = [subprocess.Popen(["sleep", "600"]) for _ in cgroups]
+    try:
+        for path, process, value in zip(cgroups[::-1], processes[::-1], [mark.split(b"\0")[0] + b"\0other", mark], strict=True):
+            os.mkdir(path)
+            pathlib.Path(path, "cgroup.procs").write_text(str(process.pid), encoding="ascii")
+            os.setxattr(path, "trusted.mesos", value)
+        wait_for(lambda: lost.poll() is not None and not os.path.exists(cgroups[0]), 30, "the end of the lost container")
+        assert foreign.poll() is None and find_sleepers() == [pid]
+    finally:
+        for path, process in zip(cgroups, processes, strict=True):
+            process.kill()
+            process.wait()
+            with contextlib.suppress(FileNotFoundError):
+                os.rmdir(path)
 
 
 @pytest.mark.cgroups

@@ -119,6 +119,25 @@ static bool delay_kill(struct agent_task *task, const Mesos__V1__KillPolicy *pol
     return timer_is_set(&task->leave);
 }
 
+// Ends an executor whose tasks were all killed before it got one. A built-in executor that has not
+// subscribed has nothing to finish, and its container may still wait for an image or an address. A
+// custom executor may get another task until it subscribes, as in Mesos.
+static void end_unused(struct agent_executor *executor, struct instant now)
+{
+    struct agent *agent = executor->framework->agent;
+    if (executor->was_sent_task || !list_is_empty(&executor->queued))
+        return;
+    if (executor->state == EXECUTOR_REGISTERING && agent_executor_is_built_in(executor) &&
+        !executor->is_recovering) {
+        log_info("Destroying container %s, whose task was killed during its launch",
+                 executor->container_id);
+        agent_executor_set_state(executor, EXECUTOR_TERMINATING);
+        agent->ops.container_destroy(agent->ctx, executor->container_id);
+    } else if (executor->state == EXECUTOR_RUNNING || executor->is_pulling) {
+        agent_executor_shutdown(executor, now);
+    }
+}
+
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
                      struct instant now)
 {
@@ -150,10 +169,7 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
         log_info("Task '%s' may have begun, so its kill waits for its executor", task_id);
     } else if (task->stage == TASK_QUEUED) {
         agent_kill_queued(task, now);
-        if ((executor->state == EXECUTOR_RUNNING || executor->is_pulling) &&
-            !executor->was_sent_task && list_is_empty(&executor->queued)) {
-            agent_executor_shutdown(executor, now);
-        }
+        end_unused(executor, now);
     } else if (executor->state == EXECUTOR_RUNNING &&
                !delay_kill(task, message->kill_policy, now)) {
         Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;

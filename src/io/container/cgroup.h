@@ -44,7 +44,9 @@ void cgroup_driver_free_formers(struct map *formers);
 void cgroup_driver_share(struct cgroup_driver *driver);
 // Adds the ids of the containers under the root as keys to `ret_ids`. If another agent shares the
 // root, it adds only those with a sandbox of this agent. Returns the number of other cgroups.
-size_t cgroup_driver_list(const struct cgroup_driver *driver, struct map *ret_ids);
+// It skips the keys of `known`.
+size_t cgroup_driver_list(const struct cgroup_driver *driver, const struct map *known,
+                          struct map *ret_ids);
 
 // Makes the container's directories. -EEXIST: they exist already.
 int cgroup_new(struct cgroup_driver *driver, const char *id, const char *sandbox,

@@ -285,7 +285,8 @@ static bool is_lost(const struct cgroup_driver *driver, const struct cgroup_base
     return wanted == NULL;
 }
 
-size_t cgroup_driver_list(const struct cgroup_driver *driver, struct map *ret_ids)
+size_t cgroup_driver_list(const struct cgroup_driver *driver, const struct map *known,
+                          struct map *ret_ids)
 {
     size_t others = 0;
     for (size_t i = 0; i < driver->base_count; i++) {
@@ -293,11 +294,14 @@ size_t cgroup_driver_list(const struct cgroup_driver *driver, struct map *ret_id
         if (stream == NULL)
             continue;
         const char *name;
-        while ((name = next_directory(stream)) != NULL)
+        while ((name = next_directory(stream)) != NULL) {
+            if (map_has(known, name))
+                continue;
             if (is_lost(driver, &driver->bases[i], name))
                 map_put(ret_ids, name, ret_ids);
             else if (i == 0)
                 others++;
+        }
         closedir(stream);
     }
     return others;

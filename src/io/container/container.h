@@ -258,6 +258,7 @@ struct containerizer {
     struct map ended; // standalone containers: id -> struct container_end
     struct list queue;
     struct timer queue_timer;
+    struct timer orphan_timer; // for the next search for cgroups without a container
     int epoll_fd;
     uv_poll_t *poll;                              // on epoll_fd; freed by its close callback
     struct arena *arena;                          // holds default_info and the path of logrotate

@@ -26,6 +26,8 @@
 #include "container/volume_gids.h"
 #include "wire/wire.h"
 
+#define ORPHAN_SEARCH_NS (10 * NS_PER_S)
+
 enum {
     STARTS_PER_TURN = 8,
     EVENTS_PER_TURN = 64,
@@ -151,17 +153,14 @@ void container_enqueue(struct container *container)
         env_timer_set(c->env, &c->queue_timer, 0);
 }
 
-// Destroys the containers that have a cgroup but are not in the list.
-static void destroy_orphans(struct containerizer *c)
+// Destroys the containers that have a cgroup but are not in the list, and sets the timer for the
+// next search. Returns the number of others' cgroups.
+static size_t destroy_orphans(struct containerizer *c)
 {
     struct map ids = MAP_INIT;
-    size_t others = cgroup_driver_list(c->driver, &ids);
+    size_t others = cgroup_driver_list(c->driver, &c->containers, &ids);
     cgroup_driver_share(c->driver);
-    if (others > 0)
-        log_info("%zu cgroups beneath the cgroups root are others', and are left alone", others);
     MAP_FOREACH (&ids, entry) {
-        if (map_has(&c->containers, entry->key))
-            continue;
         log_warning(
             "Destroying the orphaned container %s, of which the agent knows only the cgroup",
             entry->key);
@@ -171,13 +170,22 @@ static void destroy_orphans(struct containerizer *c)
         container_begin_destroy(container);
     }
     map_free(&ids);
+    env_timer_set(c->env, &c->orphan_timer, ORPHAN_SEARCH_NS);
+    return others;
+}
+
+static void on_orphan_timer(struct timer *timer, struct instant now)
+{
+    (void)now;
+    (void)destroy_orphans(CONTAINER_OF(timer, struct containerizer, orphan_timer));
 }
 
 void containerizer_sweep(struct containerizer *c)
 {
     containerizer_sweep_inherited(c);
-    if (c->driver != NULL)
-        destroy_orphans(c);
+    size_t others = c->driver != NULL ? destroy_orphans(c) : 0;
+    if (others > 0)
+        log_info("%zu cgroups beneath the cgroups root are others', and are left alone", others);
     for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
         if ((*at)->sweep != NULL)
             (*at)->sweep(c);
@@ -306,6 +314,7 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
     c->arena = arena_new(0, 0);
     c->epoll_fd = c->files_fd = -1;
     c->queue_timer.run = run_queue;
+    c->orphan_timer.run = on_orphan_timer;
     list_init(&c->queue);
     c->lookups = lookups_new(env, c->options.launcher_dir, c->options.runtime_dir);
     int code = prepare(c, err);
@@ -380,6 +389,7 @@ struct containerizer *containerizer_free(struct containerizer *c)
         if ((*at)->stop != NULL)
             (*at)->stop(c);
     env_timer_cancel(c->env, &c->queue_timer);
+    env_timer_cancel(c->env, &c->orphan_timer);
     fetcher_free(c->fetcher);
     images_free(c->images);
     docker_engine_free(c->docker);

@@ -469,6 +469,25 @@ static void test_kill(void **state)
     assert_int_equal(f_last_status(f)->reason, REASON(EXECUTOR_TERMINATED));
 }
 
+static void test_a_kill_during_the_launch_ends_the_container(void **state)
+{
+    struct fixture *f = *state;
+    f_register(f);
+    f_run_task(f, "t1", "");
+    kill_task(f, "t1");
+    assert_int_equal(f->destroyed_count, 1);
+    assert_string_equal(f->destroyed[0], f->launched[0]);
+
+    // As in Mesos, a custom executor may get another task before it subscribes.
+    int stream;
+    f_run_custom(f, "t2", "e");
+    kill_task(f, "t2");
+    f_run_custom(f, "t3", "e");
+    assert_int_equal(f_subscribe(f, "e", &stream), 0);
+    assert_int_equal(f_last_event(f)->type, EVENT(LAUNCH));
+    assert_int_equal(f->destroyed_count, 1);
+}
+
 static void test_kill_while_the_executor_is_away(void **state)
 {
     struct fixture *f = *state;
@@ -679,6 +698,7 @@ int main(void)
         TEST(update_refused),
         TEST(only_the_agent_gives_a_cause),
         TEST(kill),
+        TEST(a_kill_during_the_launch_ends_the_container),
         TEST(kill_while_the_executor_is_away),
         TEST(shutdown_framework),
         TEST(shutdown_without_a_stream),
