@@ -41,7 +41,7 @@ ROOMS = {
     "api": (BASE + ["ingress", "apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
 }
 # Headers that only the rooms of BASE and the top may include.
-BASE_HEADERS = ["instances/fleet.h", "instances/freed.h",
+BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "instances/lingering.h",
                 "agents/blame_parts.h", "volumes/reservation_parts.h"]
 # The most files that may call each other in a cycle.
 CYCLE_MAX = 15

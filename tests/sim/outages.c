@@ -18,6 +18,7 @@
 #define DATABASE "db."
 #define PATIENT "patient."
 #define JOB "Run."
+#define UNIQUE "unique."
 
 enum { MASTERS = 3, DEADLINE_S = 30, OUTAGE_S = 45, NOWHERE = AGENTS_MAX };
 
@@ -83,11 +84,22 @@ static char *list_patient_tasks(struct sim *sim)
     return buf_take(&ids);
 }
 
+static void expect_unique(struct sim *sim)
+{
+    size_t all = count_tasks(sim, UNIQUE, NOWHERE);
+    for (size_t i = 0; i < sim->config.agent_count; i++)
+        REQUIRE(sim, all - count_tasks(sim, UNIQUE, i) <= 1,
+                "node %zu has a second instance despite hostname UNIQUE", i);
+}
+
 // Lets time pass. Unless `kept` is NULL, exactly those patient tasks must run all the while.
 static void pass(struct sim *sim, unsigned seconds, const char *kept)
 {
     for (; seconds > 0; seconds--) {
-        sim_run_until(sim, sim->now.mono + NS_PER_S);
+        for (int tenth = 0; tenth < 10; tenth++) {
+            sim_run_until(sim, sim->now.mono + NS_PER_S / 10);
+            expect_unique(sim);
+        }
         AUTO_FREE char *now = list_patient_tasks(sim);
         REQUIRE(sim, kept == NULL || strcmp(kept, now) == 0, "an outage has turned%sinto%s", kept,
                 now);
@@ -131,10 +143,15 @@ static void start_work(struct sim *sim)
     post(sim, "/v2/apps",
          "{'id':'patient','ports':[]," ENDLESS_TASK
          ",'unreachableStrategy':{'inactiveAfterSeconds':60,'expungeAfterSeconds':600}}");
+    post(sim, "/v2/apps",
+         arena_printf(sim->scratch,
+                      "{'id':'unique','ports':[],'instances':%zu," ENDLESS_TASK
+                      ",'constraints':[['hostname','UNIQUE']]}",
+                      nodes));
     post(sim, "/v1/runs", "{'run':{" ENDLESS_TASK "}}");
     pass(sim, DEADLINE_S, NULL);
     size_t count = count_tasks(sim, "", NOWHERE);
-    REQUIRE(sim, count == nodes + 3, "only %zu tasks have started", count);
+    REQUIRE(sim, count == 2 * nodes + 3, "only %zu tasks have started", count);
     expect_spread(sim);
 }
 

@@ -112,6 +112,7 @@ marathon_sources = files(
   'instances/instance.c',
   'instances/instance_store.c',
   'instances/instances.c',
+  'instances/lingering.c',
   'instances/outcome.c',
   'instances/pod_tasks.c',
   'instances/queue.c',

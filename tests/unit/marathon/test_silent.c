@@ -110,6 +110,141 @@ static void a_scale_down_prefers_a_silent_instance_to_none(void **state)
     finish(&w);
 }
 
+static void an_app_with_a_published_port_gets_a_stand_in(void **state)
+{
+    static const char resources[] = "cpus:4;mem:4096;ports:[31000-31099]";
+    struct world w;
+    begin(&w, 0, state);
+    world_add_agent_as(&w, resources, "mesos_oci:yes;mesos_bridge:yes");
+    deploy(&w, "'container':{'runtime':'oci','docker':{'image':'x@sha256:"
+               "0123456789012345678901234567890123456789012345678901234567890123'},"
+               "'portMappings':[{'containerPort':80,'hostPort':31000}]}");
+    world_add_agent_as(&w, resources, "mesos_oci:yes;mesos_bridge:yes");
+    tell(&w, DEAD);
+    assert_int_equal(count_on(&w, 1), 1);
+    NAMES(&w, "");
+    tell(&w, ANSWERS);
+    assert_int_equal(count_on(&w, 0), 1); // Its clients know that node.
+    assert_int_equal(count_on(&w, 1), 0);
+    assert_int_equal(w.task_count, 2);
+    finish(&w);
+}
+
+static void a_mount_of_the_sandbox_is_no_state(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, "'cmd':'x','container':{'type':'MESOS','volumes':[{'containerPath':'/tmp','"
+               "hostPath':'tmp'}]}");
+    world_add_agent(&w);
+    tell(&w, DEAD);
+    assert_int_equal(count_on(&w, 1), 1);
+    finish(&w);
+}
+
+static void the_status_names_the_drain_that_replaces_a_waiting_app(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    deploy(&w, "'cmd':'x','sticky':{}");
+    world_add_agent(&w);
+    tell(&w, DEAD);
+    assert_int_equal(count_on(&w, 1), 0);
+    const struct json_tree *trouble = json_tree_get(list(&w), "troubles")->first;
+    assert_non_null(strstr(json_tree_text(trouble, "remedy"), "`mesos node drain`"));
+    assert_int_equal(world_ask(&w, "PUT", "/v2/drains/a0", NULL), 200);
+    play(&w, 10);
+    assert_int_equal(count_on(&w, 1), 1);
+    finish(&w);
+}
+
+// The master offers the first agent again, before it has told the service of the agent's tasks.
+static void offer_first_agent(struct world *w)
+{
+    w->agents[0].is_inactive = w->agents[0].is_away = false;
+    map_clear(&w->refused);
+    play(w, 3);
+}
+
+static void a_returning_node_gets_no_second_instance(void **state)
+{
+    static const char *const definitions[] = {
+        APP ",'constraints':[['hostname','UNIQUE']]",
+        APP ",'constraints':[['rack','MAX_PER','1']]",
+    };
+    for (size_t way = 0; way < 2 * ARRAY_COUNT(definitions); way++) {
+        struct world w;
+        begin(&w, 2, state);
+        w.has_racks = true;
+        deploy(&w, definitions[way / 2]);
+        tell(&w, DEAD);
+        if (way % 2 == 1) {
+            restart(&w);
+            tell(&w, DEAD);
+        }
+        offer_first_agent(&w);
+        assert_int_equal(count_on(&w, 0), 1);
+        tell(&w, ANSWERS);
+        assert_int_equal(w.task_count, 2);
+        finish(&w);
+    }
+}
+
+static void an_unreachable_instance_counts_on_its_returning_node(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    deploy(&w, APP ",'constraints':[['hostname','UNIQUE']],"
+                   "'unreachableStrategy':{'inactiveAfterSeconds':1,'expungeAfterSeconds':600}");
+    world_lose_agent(&w, 0);
+    play(&w, 3);
+    offer_first_agent(&w);
+    assert_int_equal(count_on(&w, 0), 1);
+    finish(&w);
+}
+
+static void a_successor_waits_for_a_given_up_task_on_a_returning_node(void **state)
+{
+    static const char *const definitions[] = {
+        APP ",'constraints':[['hostname','UNIQUE']]",
+        "'cmd':'serve','cpus':0.1,'scheduler':'daemon'",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(definitions); i++) {
+        struct world w;
+        begin(&w, 1, state);
+        deploy(&w, definitions[i]);
+        world_lose_agent(&w, 0);
+        play(&w, 3);
+        w.ends_slowly = true;
+        world_return_agent(&w, 0);
+        offer_first_agent(&w);
+        assert_true(w.tasks[0].is_killed);
+        assert_int_equal(w.task_count, 1);
+        w.ends_slowly = false;
+        play(&w, 3);
+        assert_true(w.tasks[0].is_over);
+        assert_int_equal(count_on(&w, 0), 1);
+        finish(&w);
+    }
+}
+
+// A kill may wait for the ingress, or get lost with a master. The agent's return brings no update.
+static void a_given_up_task_is_killed_when_its_node_returns(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    deploy(&w, APP);
+    struct world_task *task = w.tasks[0].agent == 0 ? &w.tasks[0] : &w.tasks[1];
+    w.loses_calls = true;
+    const char *path = FORMAT(&w, "/v2/apps/web/tasks/%s?scale=true", task->id);
+    assert_int_equal(world_ask(&w, "DELETE", path, ""), 200);
+    tell(&w, DEAD);
+    w.loses_calls = false;
+    tell(&w, ANSWERS);
+    assert_true(task->is_killed);
+    finish(&w);
+}
+
 static void some_apps_wait_for_their_agent(void **state)
 {
     static const char *const definitions[] = {
@@ -208,6 +343,13 @@ int main(void)
         cmocka_unit_test(a_deletion_reaches_the_silent_task),
         cmocka_unit_test(a_scale_down_keeps_the_instance_that_answers),
         cmocka_unit_test(a_scale_down_prefers_a_silent_instance_to_none),
+        cmocka_unit_test(an_app_with_a_published_port_gets_a_stand_in),
+        cmocka_unit_test(a_mount_of_the_sandbox_is_no_state),
+        cmocka_unit_test(the_status_names_the_drain_that_replaces_a_waiting_app),
+        cmocka_unit_test(a_returning_node_gets_no_second_instance),
+        cmocka_unit_test(an_unreachable_instance_counts_on_its_returning_node),
+        cmocka_unit_test(a_successor_waits_for_a_given_up_task_on_a_returning_node),
+        cmocka_unit_test(a_given_up_task_is_killed_when_its_node_returns),
         cmocka_unit_test(some_apps_wait_for_their_agent),
         cmocka_unit_test(a_silent_instance_is_neither_healthy_nor_blamed),
         cmocka_unit_test(the_last_instance_keeps_its_traffic_until_a_stand_in_is_ready),

@@ -17,6 +17,7 @@ struct fleet {
     struct map freed;            // id of a reservation that was given up -> when (freed.c)
     struct map given_up;         // id of a task -> when (freed.c)
     struct map silent_agents;    // the ids in the master's last list (silent.c)
+    struct map lingering;        // lingering.h
     struct list touched;         // struct app
     struct list later;           // apps that count as touched in the next step
     size_t add_room;             // how many more instances this step may create

@@ -7,6 +7,7 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
+#include "marathon/instances/lingering.h"
 
 enum { RESERVATIONS_MAX = 2000, TASKS_MAX = 50000 }; // then the older half goes
 
@@ -100,8 +101,11 @@ void freed_add_tasks(const struct instance *i)
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     size_t at = 0;
-    for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;)
+    for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;) {
         add(m, &m->fleet->given_up, &stored_given_up, TASKS_MAX, id);
+        if (i->is_silent)
+            lingering_add(m, id, i->agent_id);
+    }
 }
 
 bool freed_has_task(const struct marathon *m, const char *task_id)

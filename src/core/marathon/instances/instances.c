@@ -3,6 +3,7 @@
 #include "marathon/instances/instances.h"
 
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/lingering.h"
 #include "marathon/instances/queue.h"
 
 enum { ADDS_MAX = 2000 }; // the most new instances in one step
@@ -28,6 +29,7 @@ void instances_free(struct marathon *m)
     map_free(&m->fleet->given_up);
     map_free(&m->fleet->freed);
     map_free(&m->fleet->silent_agents);
+    lingering_free(m);
 }
 
 // ---- a step ----

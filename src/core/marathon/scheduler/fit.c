@@ -6,6 +6,7 @@
 #include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
+#include "marathon/instances/lingering.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/blame_place.h"
 #include "marathon/scheduler/claims.h"
@@ -238,22 +239,50 @@ struct offer *placing_choose(struct placing *p)
 
 // ---- counting ----
 
+// Returns the agent's offer, or NULL. `offers` gets those of this round, by agent, at its first
+// use.
+static struct offer *find_offer(const struct placing *p, struct map *offers, const char *agent_id)
+{
+    if (offers->count == 0)
+        LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, each)
+            map_put(offers, each->offer->agent_id->value, each);
+    return map_get(offers, agent_id);
+}
+
 // A node's labels may have changed since the instance started there, with the value `stored`.
-// `offers` gets those of this round, by agent, at its first use.
 static const char *find_present_value(const struct placing *p, struct map *offers,
                                       const char *agent_id, const char *field, const char *stored)
 {
     if (field[0] == '@')
         return stored;
-    if (offers->count == 0)
-        LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, each)
-            map_put(offers, each->offer->agent_id->value, each);
-    const struct offer *o = map_get(offers, agent_id);
+    const struct offer *o = find_offer(p, offers, agent_id);
     const struct node *node = nodes_find(p->marathon, agent_id);
     if (o != NULL)
         return offer_value_of(o, field);
     bool is_current = node != NULL && node->state == NODE_ACTIVE && nodes_are_current(p->marathon);
     return is_current ? node_value_of(node, field) : stored;
+}
+
+static void count_on_agent(struct placing *p, const char *agent_id)
+{
+    size_t count = (size_t)(uintptr_t)map_get(&p->counts, agent_id);
+    map_put(&p->counts, agent_id, (void *)(uintptr_t)(count + 1));
+}
+
+// Counts a task that was replaced or given up while its agent was away, if that agent is on offer
+// again. The offer may come before the task's status, and long before its end.
+static void count_returned(struct placing *p, struct map *offers, const char *agent_id)
+{
+    const struct offer *o = find_offer(p, offers, agent_id);
+    if (o == NULL)
+        return;
+    count_on_agent(p, agent_id);
+    for (size_t at = 0; at < p->version->spec.constraint_count; at++) {
+        const struct constraint *c = &p->version->spec.constraints[at];
+        const char *value = offer_value_of(o, c->field);
+        if (value != NULL && (c->op == CONSTRAINT_UNIQUE || c->op == CONSTRAINT_MAX_PER))
+            tally_add(&p->tallies[at], value);
+    }
 }
 
 // Counts the app's other instances, by agent and by the values of its constraints.
@@ -273,14 +302,16 @@ static void count_others(struct placing *p)
     LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
         const struct reservation *kept = i->state == INSTANCE_SCHEDULED ? i->reservation : NULL;
         bool is_old = instance_differs(i, p->version) || i->is_stopping;
-        if ((i->state == INSTANCE_SCHEDULED && kept == NULL) || i->state == INSTANCE_INACTIVE ||
-            (is_old && !is_daemon))
+        if (i->state >= INSTANCE_UNREACHABLE) {
+            count_returned(p, &offers, i->agent_id);
+            continue;
+        }
+        if ((i->state == INSTANCE_SCHEDULED && kept == NULL) || (is_old && !is_daemon))
             continue;
         const char *agent = kept != NULL ? kept->agent_id : i->agent_id;
         char *const *values = kept != NULL ? kept->values : i->values;
         size_t value_count = kept != NULL ? kept->value_count : i->value_count;
-        size_t count = (size_t)(uintptr_t)map_get(&p->counts, agent);
-        map_put(&p->counts, agent, (void *)(uintptr_t)(count + 1));
+        count_on_agent(p, agent);
         if (is_old)
             continue;
         // GROUP_BY spreads the instances that will be there when a closed agent is empty.
@@ -291,10 +322,14 @@ static void count_others(struct placing *p)
                 continue;
             const char *value = find_present_value(
                 p, &offers, agent, p->version->spec.constraints[at].field, values[at]);
-            if (value != NULL && i->state != INSTANCE_UNREACHABLE)
+            if (value != NULL)
                 tally_add(&p->tallies[at], value);
         }
     }
+    const struct map *lingering = map_get(lingering_all(p->marathon), p->app->id);
+    if (lingering != NULL)
+        MAP_FOREACH (lingering, task)
+            count_returned(p, &offers, task->value);
     map_free(&offers);
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, offer)
         offer->here = (size_t)(uintptr_t)map_get(&p->counts, offer->offer->agent_id->value);

@@ -5,16 +5,17 @@
 #include "base/log.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/lingering.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/state/listing.h"
 
 // ---- which instances get stand-ins ----
 
-// A path of the host may be on a shared file system.
+// A path of the host may be on a shared file system. A relative path is in the sandbox.
 static bool writes_to_volume(const Marathon__App *definition)
 {
     WIRE_FOREACH (definition->container, volumes, one)
-        if (one->host_path != NULL && !text_is_equal(one->mode, "RO"))
+        if (one->host_path != NULL && one->host_path[0] == '/' && !text_is_equal(one->mode, "RO"))
             return true;
     WIRE_FOREACH (definition, volumes, one)
         if (one->host != NULL)
@@ -33,8 +34,10 @@ static bool takes_stand_in(const struct instance *i)
         return false; // It has an unreachableStrategy of its own.
     if (spec->is_daemon || rollout_is_sticky(i->app->current.definition))
         return false; // It belongs to its node.
-    if (spec->instances == 1 && spec->maximum_over == 0)
-        return false; // Even an update must not run it twice.
+    // An app that even an update must not run twice waits. With a published port, that is only the
+    // default, by which the successor gets the port.
+    if (spec->instances == 1 && spec->maximum_over == 0 && !spec->publishes)
+        return false;
     return !spec->ends_first && i->reservation == NULL &&
            !writes_to_volume(i->app->current.definition);
 }
@@ -42,7 +45,7 @@ static bool takes_stand_in(const struct instance *i)
 // May free the instance.
 static void give_way(struct instance *i)
 {
-    if (i->is_stopping) { // The master keeps its kill, and no deployment should wait for that.
+    if (i->is_stopping) { // Its task lingers, and no deployment should wait for that.
         event_instance_changed(i->marathon, i, "Gone");
         instance_remove(i->marathon, i);
         return;
@@ -66,7 +69,7 @@ void silent_forget_list(struct marathon *m)
 void silent_take_list(struct marathon *m, const Mesos__V1__Scheduler__Event__SilentAgents *list)
 {
     struct map dead = MAP_INIT;
-    bool has_questions = false;
+    bool has_questions = lingering_all(m)->count > 0;
     silent_forget_list(m);
     for (size_t at = 0; at < list->n_awaited; at++)
         map_put(&m->fleet->silent_agents, list->awaited[at], m);

@@ -11,6 +11,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
+#include "marathon/instances/lingering.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/published.h"
@@ -85,6 +86,19 @@ static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
            status_has_reason(status, REASON(INVALID_OFFERS));
 }
 
+static void note_lingering(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    bool is_live = status->state == TASK(STAGING) || status->state == TASK(STARTING) ||
+                   status->state == TASK(RUNNING) || status->state == TASK(KILLING);
+    if (!is_live || status->agent_id == NULL) {
+        lingering_remove(m, status->task_id->value);
+        return;
+    }
+    lingering_add(m, status->task_id->value, status->agent_id->value);
+    if (!timer_is_set(&m->reconciler->ask_timer))
+        ask_later(m, ASK_FIRST_NS);
+}
+
 // Kills a task that belongs to no instance, unless it is inherited. Such a task was given up while
 // its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
@@ -93,6 +107,7 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
         return;
     if (inherit_take_status(m, status))
         return;
+    note_lingering(m, status);
     if (is_end_for_good(status))
         freed_remove_task(m, status->task_id->value);
     if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
@@ -374,9 +389,20 @@ bool status_find_troubles(struct findings *f)
 
 // ---- reconciliation ----
 
-static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const char *agent_id,
-                      const char *task_id, struct arena *arena)
+static void send_reconcile(struct marathon *m, Mesos__V1__Scheduler__Call__Reconcile *body)
 {
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    call.reconcile = body;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
+    body->n_tasks = 0;
+}
+
+// Adds the task to the question, and sends the question when it is full.
+static void ask_about(struct marathon *m, Mesos__V1__Scheduler__Call__Reconcile *body,
+                      const char *agent_id, const char *task_id, struct arena *arena)
+{
+    if (body->tasks == NULL)
+        body->tasks = arena_alloc(arena, ASKED_MAX * sizeof(*body->tasks));
     Mesos__V1__Scheduler__Call__Reconcile__Task *task =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Call__Reconcile__Task,
                  mesos__v1__scheduler__call__reconcile__task);
@@ -385,14 +411,8 @@ static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const char *a
     task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
     task->agent_id->value = TEXT(agent_id);
     body->tasks[body->n_tasks++] = task;
-}
-
-static void send_reconcile(struct marathon *m, Mesos__V1__Scheduler__Call__Reconcile *body)
-{
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    call.reconcile = body;
-    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
-    body->n_tasks = 0;
+    if (body->n_tasks == ASKED_MAX)
+        send_reconcile(m, body);
 }
 
 // A new master says nothing about the tasks of an agent that has not returned yet, and nothing when
@@ -406,14 +426,14 @@ static void ask_unanswered(struct marathon *m, int64_t pause_ns)
         size_t at = 0;
         if (i->state == INSTANCE_SCHEDULED || !i->is_unanswered)
             continue;
-        if (body.tasks == NULL)
-            body.tasks = arena_alloc(arena, ASKED_MAX * sizeof(*body.tasks));
-        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;) {
-            ask_about(&body, i->agent_id, id, arena);
-            if (body.n_tasks == ASKED_MAX)
-                send_reconcile(m, &body);
-        }
+        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;)
+            ask_about(m, &body, i->agent_id, id, arena);
     }
+    // The answer about a live task repeats its kill, which may never have reached a master.
+    MAP_FOREACH (lingering_all(m), app)
+        MAP_FOREACH ((struct map *)app->value, task)
+            if (!silent_has_agent(m, task->value))
+                ask_about(m, &body, task->value, task->key, arena);
     if (body.n_tasks > 0)
         send_reconcile(m, &body);
     if (body.tasks != NULL)
