@@ -477,18 +477,20 @@
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
       "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away: {3} ({4}).",                                                                       \
-      "Start or reactivate that agent. If a restore of the cluster state has locked it out, run "  \
-      "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
-      "`mesos node remove`, or to `mesos agent gone` if its node has a new agent. That cannot "    \
-      "be undone, and its instances get new, empty volumes.",                                      \
+      "Start or reactivate that agent. If the app has no volumes, `mesos node drain` with that "   \
+      "name starts it elsewhere, though its task may still run there. If a restore of the "        \
+      "cluster state has locked the agent out, run `mesos cluster join --again` there. Only if "   \
+      "it will never return, give its id to `mesos node remove`, or to `mesos agent gone` if its " \
+      "node has a new agent. That cannot be undone, and its instances get new, empty volumes.",    \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_AWAY, "app_short_agent_away", WARNING, "app",                                \
       "{0} has only {1} of {2} instances ready, since an agent with its tasks or volumes is "      \
       "away: {3} ({4}).",                                                                          \
-      "Start or reactivate that agent. If a restore of the cluster state has locked it out, run "  \
-      "`mesos cluster join --again` there. Only if it will never return, give its id to "          \
-      "`mesos node remove`, or to `mesos agent gone` if its node has a new agent. That cannot "    \
-      "be undone, and its instances get new, empty volumes.",                                      \
+      "Start or reactivate that agent. If the app has no volumes, `mesos node drain` with that "   \
+      "name starts it elsewhere, though its task may still run there. If a restore of the "        \
+      "cluster state has locked the agent out, run `mesos cluster join --again` there. Only if "   \
+      "it will never return, give its id to `mesos node remove`, or to `mesos agent gone` if its " \
+      "node has a new agent. That cannot be undone, and its instances get new, empty volumes.",    \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
       "{0} is down, with none of {2} instances ready, since a volume of it is on {3} ({4}), "      \
@@ -502,6 +504,13 @@
       "When the work on that machine is done, give its name to `mesos node "                       \
       "resume`. It then takes all kinds of work again.",                                           \
       "mesos app info {0}")                                                                        \
+    K(APP_VOLUME_GONE, "app_volume_gone", CRITICAL, "app",                                         \
+      "An instance of {0} does not start, since its volume {1} is on a node that the restored "    \
+      "cluster lacks, such as a former master.",                                                   \
+      "Save the data from that node's disk, or find an export. Then give the volume's id to "      \
+      "`mesos volume remove`. The instance starts on a new, empty volume. Scale the app to 0, and "\
+      "fill that volume with `mesos volume import --replace`.",                                    \
+      "mesos volume list")                                                                         \
     K(APP_DOWN_NOT_READY, "app_down_not_ready", CRITICAL, "app",                                   \
       "{0} is down, with none of {2} instances ready, since they take long to become ready.",      \
       "Fix what they wait for: an image, a download or a check. Then restart the app.",            \

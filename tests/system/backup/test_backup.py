@@ -126,6 +126,27 @@ def test_a_service_takes_no_backup_of_another_cluster(cluster):
     assert cli.json([*restore, "--other-cluster"])["restored"]
 
 
+def test_a_restored_app_waits_for_its_volume_on_a_gone_agent(cluster):
+    """`mesos cluster restore` marks the agents of the former masters as gone in the same way."""
+    master, agent = start_durable(cluster)
+    service = Marathon(cluster, master, mesos_role="services").start()
+    mesos, path = command_line.Cli(cluster, master), cluster.path("saved.db")
+    container = {"type": "MESOS", "volumes": [{"containerPath": "data", "persistent": {"size": 1}}]}
+    service.change("POST", "/v2/apps", {"id": "db", "container": container, **SLEEP}, 201)
+    volume = service.tasks("db")[0]["localVolumes"][0]["persistenceId"]
+    mesos(["group", "backup", "--service=" + service.address, path])
+    service.kill()
+    mesos(["agent", "gone", "--yes", agent.state()["id"]])
+    mesos(["group", "restore", "--yes", "--marathon", "--work-dir=" + service.flags["work_dir"], path])
+    cluster.start_agent(master)
+    service.start()
+    wait_for(lambda: "/db does not start, since its volume " + volume in " ".join(mesos.run("status").stdout.decode().split()), 30,
+             "the problem")
+    assert not running(master)
+    mesos(["volume", "remove", "--yes", volume])
+    wait_for(lambda: running(master), 60, "the instance on a new volume")
+
+
 def test_no_member_takes_a_backup_of_another_cluster(cluster):
     other = cluster.start_master(registry="replicated_log")
     stranger = Marathon(cluster, other, "stranger").start()

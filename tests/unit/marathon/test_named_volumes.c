@@ -615,6 +615,31 @@ static void test_a_move_seals_only_after_the_tasks_have_ended(void **state)
     finish(&c);
 }
 
+// The master lists and offers a new copy before its agent has made it.
+static void test_a_move_ends_no_task_until_the_target_has_its_copy(void **state)
+{
+    (void)state;
+    for (int fails_over = 0; fails_over < 2; fails_over++) {
+        struct cluster c;
+        struct world *w = begin_with_db(&c);
+        struct resources *before = resources_copy(w->agents[2].left);
+        w->agents[2].is_frozen = true;
+        move_to(&c, "a2");
+        pass(&c, 100);
+        if (fails_over)
+            restart(&c);
+        pass(&c, 100);
+        assert_false(w->tasks[0].is_killed);
+        // The agent returns without the copy, and the master takes the operations back.
+        resources_free(w->agents[2].left);
+        w->agents[2].left = before;
+        w->agents[2].is_frozen = false;
+        pass(&c, 300);
+        expect_db(&c, 2, 2);
+        finish(&c);
+    }
+}
+
 static void test_an_instance_moves_only_when_all_its_volumes_are_copied(void **state)
 {
     (void)state;
@@ -719,6 +744,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_without_a_filled_copy_can_be_removed),
         cmocka_unit_test(test_an_apps_sealed_volume_is_opened_by_a_choice),
         cmocka_unit_test(test_a_move_seals_only_after_the_tasks_have_ended),
+        cmocka_unit_test(test_a_move_ends_no_task_until_the_target_has_its_copy),
         cmocka_unit_test(test_an_instance_moves_only_when_all_its_volumes_are_copied),
         cmocka_unit_test(test_a_volume_stays_while_its_app_is_between_two_tasks),
         cmocka_unit_test(test_copies_that_get_their_name_back_wait_for_a_choice),

@@ -59,6 +59,8 @@ struct world_agent {
     bool is_forgotten; // the master does not know its tasks
     bool is_inactive;  // disconnected or deactivated: it has no offers, and its tasks seem to run
     bool is_full, is_disconnected; // why it is inactive, by the master's list
+    char *operation_id; // of its last operation, whose status a new subscriber gets again
+    bool is_frozen;     // it confirms no operation
     bool has_gpus;
     bool is_deactivated;                 // the master's list says so; it has no offers
     const char *attributes;              // like "gpu_type:a100;rack:2"; NULL: none

@@ -74,6 +74,21 @@ void world_set_window(struct world *w, unsigned agent, int64_t in_s, int64_t len
     tell_window(w, &w->agents[agent], false);
 }
 
+static void confirm_operation(struct world *w, const struct world_agent *agent)
+{
+    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
+    Mesos__V1__Scheduler__Event__UpdateOperationStatus update =
+        MESOS__V1__SCHEDULER__EVENT__UPDATE_OPERATION_STATUS__INIT;
+    Mesos__V1__OperationStatus status = MESOS__V1__OPERATION_STATUS__INIT;
+    Mesos__V1__OperationID id = MESOS__V1__OPERATION_ID__INIT;
+    id.value = agent->operation_id;
+    status.operation_id = &id;
+    status.state = MESOS__V1__OPERATION_STATE__OPERATION_FINISHED;
+    update.status = &status;
+    event.update_operation_status = &update;
+    send(w, &event, EVENT(UPDATE_OPERATION_STATUS));
+}
+
 void world_connect(struct world *w)
 {
     Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
@@ -86,6 +101,9 @@ void world_connect(struct world *w)
     send(w, &event, EVENT(SUBSCRIBED));
     for (size_t i = 0; i < w->agent_count; i++)
         tell_window(w, &w->agents[i], false);
+    for (size_t i = 0; i < w->agent_count; i++)
+        if (w->agents[i].operation_id != NULL)
+            confirm_operation(w, &w->agents[i]);
     map_clear(&w->refused);
     w->is_connected = w->wants_offers = true;
     w->takes_gpus = marathon_takes_gpus(w->core);
@@ -217,6 +235,10 @@ static void operate(struct world *w, unsigned agent, Mesos__V1__Offer__Operation
     if (conversions_apply(&conversions, w->agents[agent].left, w->arena, &why) < 0)
         fail_msg("%s", why);
     note_change(w, agent);
+    if (operation->id == NULL || w->agents[agent].is_frozen)
+        return;
+    w->agents[agent].operation_id = arena_strdup(w->arena, operation->id->value);
+    confirm_operation(w, &w->agents[agent]);
 }
 
 // The executor's resources are kept with the first task.

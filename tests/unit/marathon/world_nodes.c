@@ -121,7 +121,7 @@ static void put_agents(struct world *world, const char *key, bool are_away, stru
     for (unsigned i = 0; i < world->agent_count; i++) {
         const struct world_agent *agent = &world->agents[i];
         const char *host = strchr(agent->name, '@');
-        if (agent->is_away != are_away)
+        if (agent->is_away != are_away || agent->is_gone)
             continue;
         json_object_open(w);
         JSON_KEY_STRING(w, "id", agent->name);

@@ -131,11 +131,10 @@ static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *
 
 void deployed_leave_volumes(struct instance *i)
 {
-    const char *agent_id = reservation_agent_with_data(i);
-    if (agent_id != NULL)
+    AUTO_FREE char *agent_id = mem_strdup(reservation_agent_with_data(i));
+    if (reservation_abandon(i) && agent_id != NULL)
         app_note_undone(i->app, "the agent %s was marked as gone, so its instance gets new volumes",
                         agent_id);
-    reservation_abandon(i);
 }
 
 // Returns whether the app would lack an instance without this one.

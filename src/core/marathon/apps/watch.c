@@ -117,6 +117,7 @@ struct look {
     size_t sick, away;
     size_t volumes_away;               // of `away`: those that wait for their volumes' agent
     const struct instance *named_away; // one of those
+    const char *gone_volume;           // that an instance waits for since a restore; NULL: none
     bool waits_by_design;              // for a grace period or a trial to end
     bool has_relaunch; // an instance of the current definition has had a task before
     bool is_looping;
@@ -147,6 +148,8 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     look->has_relaunch |= !is_old && i->incarnation > 1;
     look->sick += i->state == INSTANCE_RUNNING && i->health == HEALTH_BAD;
     look->silent += i->is_silent;
+    if (look->gone_volume == NULL)
+        look->gone_volume = reservation_gone_volume(i);
     bool is_unreachable = i->state == INSTANCE_UNREACHABLE || i->is_silent;
     if (is_unreachable || awaits_its_agent(i)) {
         look->away++;
@@ -564,6 +567,9 @@ static void examine(struct findings *f, struct app *app)
         raise_about(f, app, (struct trouble){.kind = barred}, 0);
     else if (is_deployed(app) && once_state(app) == ONCE_FAILED)
         raise_about(f, app, (struct trouble){.kind = TROUBLE_STEP_FAILED}, 0);
+    else if (look.gone_volume != NULL)
+        raise_about(f, app, (struct trouble){TROUBLE_APP_VOLUME_GONE, .values = {look.gone_volume}},
+                    0);
     else if (is_short)
         examine_shortage(f, app, &look);
     else

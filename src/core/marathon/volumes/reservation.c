@@ -211,16 +211,6 @@ void reservation_wipe(struct instance *i)
         reservation_give_up(i->reservation);
 }
 
-void reservation_abandon(struct instance *i)
-{
-    if (i->reservation == NULL)
-        return;
-    if (i->reservation->is_used)
-        reservation_free(i->reservation);
-    else
-        reservation_give_up(i->reservation);
-}
-
 const char *reservation_agent_with_data(const struct instance *i)
 {
     return i->reservation != NULL && i->reservation->is_used ? i->reservation->agent_id : NULL;

@@ -22,7 +22,11 @@
 void reservation_wipe(struct instance *i); // frees its reservation once its task has ended
 void reservation_wipe_all(struct app *app);
 // Lets the instance go elsewhere, and destroys nothing: the machine may return with its volumes.
-void reservation_abandon(struct instance *i);
+// Returns false if the instance waits for a person instead, since a restore has found the agent
+// gone.
+bool reservation_abandon(struct instance *i);
+// Returns the id of a volume that the instance waits for in that way, or NULL.
+const char *reservation_gone_volume(const struct instance *i);
 bool reservation_is_of_role(const struct app *app); // it has volumes, and of its present role
 // Names what `definition` would change of the app's reserved resources. Returns NULL if nothing.
 const char *reservation_find_difference(const struct app *app, const Marathon__App *definition);

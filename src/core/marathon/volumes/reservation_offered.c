@@ -100,6 +100,7 @@ void reservation_follow(struct reservation *r, const char *agent_id)
         return;
     mem_free(r->agent_id);
     r->agent_id = mem_strdup(agent_id);
+    r->is_gone = false;
     marathon_keep(r->marathon, &stored_reservation, r->id);
     if (r->holder != NULL)
         instance_forget_task(r->marathon, r->holder);

@@ -47,6 +47,8 @@ struct reservation {
     bool was_live;       // some list had, and nobody has killed that task
     // It is doubted, a spare or awaited, and that list shows its agent without some of its volumes.
     bool is_missing;
+    bool was_listed; // it is doubted, and the master has listed its agent to this leader
+    bool is_gone;    // it is doubted, and its agent was gone already; `is_missing` is set too
     // For a stray (reservation_stray.c).
     bool is_stray;
     char *stray_of; // the id of the app in its label; "": that names none

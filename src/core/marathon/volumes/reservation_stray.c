@@ -129,6 +129,7 @@ void reservations_take_agents(struct marathon *m, const struct map *agents)
                 r->is_used && r->holder != NULL && r->holder->state == INSTANCE_SCHEDULED;
             r->is_missing = (r->is_doubted || r->is_spare || is_awaited) && agent != NULL &&
                             json_tree_has(agent, "reserved_resources_full");
+            r->is_missing |= r->is_gone;
             for (size_t at = 0; at < r->volume_count; at++)
                 r->volumes[at].is_missing = r->is_missing;
         }

@@ -259,6 +259,8 @@ static char *write_copy(const struct marathon *m, const char *id)
     JSON_KEY_I64(&w, "size", copy->size);
     JSON_KEY_STRING(&w, "state", state_names[copy->state]);
     JSON_KEY_BOOL(&w, "unsettled", copy->is_unsettled);
+    if (copy->is_unconfirmed)
+        JSON_KEY_BOOL(&w, "unconfirmed", true);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -282,6 +284,7 @@ static int read_copy(struct marathon *m, const struct stored_record *record, str
                           : doc_is(json, "state", "new")    ? COPY_NEW
                                                             : COPY_MADE,
                  .is_unsettled = json_tree_is_true(json, "unsettled"),
+                 .is_unconfirmed = json_tree_is_true(json, "unconfirmed"),
                  .has_old_order = doc_is(json, "state", "removing") || doc_is(json, "state", "new"),
              });
     return 0;

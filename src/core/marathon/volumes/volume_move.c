@@ -2,8 +2,8 @@
 //
 // Moves a volume to another node:
 //
-//   the target is created ──> the tasks end ──> the source is sealed ──> the target's agent copies
-//   and verifies ──> the target becomes the current copy
+//   the target's agent confirms its empty copy ──> the tasks end ──> the source is sealed ──> the
+//   target's agent copies and verifies ──> the target becomes the current copy
 //
 // Only the two copies are stored. Each request to an agent can be repeated, so a move goes on after
 // a restart of the service or of either node. The source stays until a person removes it.
@@ -390,6 +390,22 @@ static void finish_move(struct marathon *m, struct volume *v)
     end_move(m, v);
 }
 
+static bool has_confirmed_target(const struct volume *v)
+{
+    return v != NULL && v->target != NULL && v->target->state == COPY_MADE &&
+           !v->target->is_unconfirmed;
+}
+
+// The master lists a copy before its agent has made it. An instance's volumes move together.
+static bool are_targets_ready(const struct marathon *m, const struct volume *v)
+{
+    const struct reservation *r = reservation_of(m, v);
+    for (size_t at = 0; r != NULL && at < r->volume_count; at++)
+        if (!has_confirmed_target(find_sibling(m, r, at)))
+            return false;
+    return has_confirmed_target(v);
+}
+
 static void go_on_moving(struct marathon *m, struct volume *v)
 {
     struct reservation *r = reservation_of(m, v);
@@ -403,7 +419,7 @@ static void go_on_moving(struct marathon *m, struct volume *v)
         finish_reservation(m, r);
     } else if (v->transfer.is_done) {
         finish_move(m, v);
-    } else if (v->target->state != COPY_MADE || end_tasks(m, v)) {
+    } else if (!are_targets_ready(m, v) || end_tasks(m, v)) {
         return;
     } else if (v->transfer.ticket == NULL) {
         if (may_ask(m, v->current))

@@ -300,11 +300,18 @@ void volumes_take_status(struct marathon *m, const Mesos__V1__OperationStatus *s
     bool is_of_agent = status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED;
     bool is_of_master = status->state == MESOS__V1__OPERATION_STATE__OPERATION_ERROR &&
                         operation_cause(status) != CODE_INVALID_OFFERS;
-    if (id == NULL || !text_starts_with(id, ID_PREFIX) || (!is_of_agent && !is_of_master))
+    if (id == NULL || !text_starts_with(id, ID_PREFIX))
         return;
     id += strlen(ID_PREFIX);
     struct volume_copy *copy = map_get_n(&m->volumes->copies, id, strcspn(id, "/"));
     if (copy == NULL)
+        return;
+    if (status->state == MESOS__V1__OPERATION_STATE__OPERATION_FINISHED && copy->is_unconfirmed) {
+        copy->is_unconfirmed = false;
+        copy_keep(m, copy);
+        m->volumes->is_touched = true;
+    }
+    if (!is_of_agent && !is_of_master)
         return;
     const char *why = status->message != NULL ? status->message : "no reason given";
     log_warning("A change of the volume %s on %s was refused: %s", copy->id, copy->node, why);

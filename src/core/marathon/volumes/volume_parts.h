@@ -21,7 +21,9 @@ struct volume_copy {
     char *reservation, *path; // for an app's own volume: its labels' id, and its place; else NULL
     int64_t size;             // MB
     enum copy_state state;
-    bool is_unsettled; // its agent has yet to seal it, or to unseal it if it is the current copy
+    bool is_unsettled;   // its agent has yet to seal it, or to unseal it if it is the current copy
+    bool is_unconfirmed; // it is the target of a move, and its agent has not said that it has made
+                         // it
     // The rest is not stored.
     bool is_missing;     // the master lists its agent without it
     bool has_old_order;  // the order to create or remove it is from the loaded state, which may be

@@ -257,6 +257,7 @@ static void begin_move(struct marathon *m, struct volume *v, const struct node *
                        const char *reservation)
 {
     v->target = copy_plan(m, v, node->id, node->name, reservation);
+    v->target->is_unconfirmed = true;
     mem_free(TAKE_PTR(v->message));
     volume_keep(m, v);
     log_info("Moving the volume '%s' from %s to %s", v->name, v->current->node, node->name);
@@ -425,7 +426,8 @@ static bool remove_named(struct rest_call *c, struct volume *v)
 
 static bool remove_reservation(struct rest_call *c, struct reservation *r)
 {
-    if (r->holder != NULL || volumes_hold_reservation(c->marathon, r->id))
+    bool is_held = r->holder != NULL && reservation_gone_volume(r->holder) == NULL;
+    if (is_held || volumes_hold_reservation(c->marathon, r->id))
         return REFUSE(c, 409, "An instance of '%s' has the volume '%s'. Scale the app down first",
                       r->app->id, c->id);
     if (r->is_live)

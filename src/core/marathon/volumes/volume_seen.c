@@ -125,6 +125,12 @@ static void take_absence(struct marathon *m, struct volume_copy *copy)
         copy_free(m, copy);
         return;
     }
+    const struct volume *v = copy_find_volume(m, copy);
+    if (copy->is_unconfirmed && v != NULL && v->target == copy) {
+        copy->state = COPY_NEW; // its CREATE has not reached the agent, and is sent again
+        copy_keep(m, copy);
+        return;
+    }
     copy->is_missing = true;
 }
 
