@@ -120,6 +120,7 @@ static void an_app_with_a_published_port_gets_a_stand_in(void **state)
                "0123456789012345678901234567890123456789012345678901234567890123'},"
                "'portMappings':[{'containerPort':80,'hostPort':31000}]}");
     world_add_agent_as(&w, resources, "mesos_oci:yes;mesos_bridge:yes");
+    restart(&w); // Its node was the leader.
     tell(&w, DEAD);
     assert_int_equal(count_on(&w, 1), 1);
     NAMES(&w, "");
