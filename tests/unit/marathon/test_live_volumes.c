@@ -8,7 +8,6 @@
 
 #include "marathon/adopt.h"
 #include "marathon/definition/doc.h"
-#include "marathon/inspection.h"
 #include "marathon/volumes/reservation.h"
 #include "volume_stories.h"
 
@@ -23,21 +22,6 @@ static const char *find_warning(struct world *w, const char *text)
         if (strstr(one->text, text) != NULL)
             return strstr(one->text, text);
     return NULL;
-}
-
-static const char *show_troubles(struct world *w)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct inspection *inspection = inspection_new(w->core);
-    for (int round = 0; round < 2; round++) {
-        world_pass(w, 11);
-        inspection_begin(inspection);
-        while (!inspection_go_on(inspection, w->now))
-            continue;
-    }
-    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
-    inspection_free(inspection);
-    return arena_strdup(w->arena, text.data);
 }
 
 // The status must offer that choice.
@@ -165,61 +149,6 @@ static void test_a_machine_that_was_gone_since_the_backup(void **state)
     const char *volume = live_volume(w);
     story_restore(&s);
     expect_volume_to_stay(&s, volume);
-    story_end(&s);
-}
-
-static void mark_gone(struct story *s, struct world_task *task)
-{
-    s->w.agents[task->agent].is_gone = true;
-    if (!task->is_over)
-        world_end_task(&s->w, task, TASK(GONE_BY_OPERATOR));
-}
-
-// A restore of the cluster marks the agents of the former masters as gone.
-static void test_an_app_waits_for_the_volume_of_a_former_master(void **state)
-{
-    (void)state;
-    for (int was_stopped = 0; was_stopped < 2; was_stopped++) {
-        struct story s;
-        struct world *w = story_begin(&s, true, 2);
-        change(&s, "POST", "/v2/apps", DB, 201);
-        const char *volume = live_volume(w);
-        if (was_stopped)
-            change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
-        story_save(&s);
-        world_lose_agent(w, w->tasks[0].agent);
-        mark_gone(&s, &w->tasks[0]);
-        story_restore(&s);
-        if (was_stopped)
-            change(&s, "PUT", "/v2/apps/db", "{'instances':1}", 200);
-        story_pass(&s, 100);
-        story_restart(&s);
-        story_pass(&s, 1000);
-        assert_int_equal(world_count(w, "/db"), 0);
-        const char *troubles = show_troubles(w);
-        assert_non_null(strstr(troubles, "app_volume_gone"));
-        assert_non_null(strstr(troubles, volume));
-        change(&s, "DELETE", arena_printf(w->arena, "/v2/volumes/%s", volume), NULL, 204);
-        assert_string_not_equal(live_volume(w), volume);
-        assert_null(strstr(show_troubles(w), "/db"));
-        story_end(&s);
-    }
-}
-
-static void test_an_agent_that_is_marked_gone_after_a_restore_frees_its_app(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, true, 2);
-    change(&s, "POST", "/v2/apps", DB, 201);
-    const char *volume = live_volume(w);
-    story_save(&s);
-    world_lose_agent(w, w->tasks[0].agent);
-    story_restore(&s);
-    story_pass(&s, 40);
-    mark_gone(&s, &w->tasks[0]);
-    story_pass(&s, 40);
-    assert_string_not_equal(live_volume(w), volume);
     story_end(&s);
 }
 
@@ -907,8 +836,6 @@ int main(void)
         cmocka_unit_test(test_a_machine_that_was_gone_since_the_backup),
         cmocka_unit_test(test_a_fitting_definition_is_not_told_to_be_deleted),
         cmocka_unit_test(test_the_way_to_a_former_framework_names_its_price),
-        cmocka_unit_test(test_an_app_waits_for_the_volume_of_a_former_master),
-        cmocka_unit_test(test_an_agent_that_is_marked_gone_after_a_restore_frees_its_app),
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "copies.h"
+#include "marathon/inspection.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 #define DB_WITH(cpus, size)                                                                        \
@@ -32,6 +33,21 @@ static inline const char *live_volume(struct world *w)
         if (info->resources[i]->disk != NULL)
             return info->resources[i]->disk->persistence->id;
     return "";
+}
+
+static inline const char *show_troubles(struct world *w)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct inspection *inspection = inspection_new(w->core);
+    for (int round = 0; round < 2; round++) {
+        world_pass(w, 11);
+        inspection_begin(inspection);
+        while (!inspection_go_on(inspection, w->now))
+            continue;
+    }
+    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
+    inspection_free(inspection);
+    return arena_strdup(w->arena, text.data);
 }
 
 static inline void define_and_expect(struct story *s, const char *volume)

@@ -236,7 +236,7 @@ static void show_row(struct rest_call *c, const struct volume_row *row, struct m
         show_move(v, w);
     struct json_tree *users =
         v != NULL && r == NULL ? find_users(c, lists, v->name) : doc_list(c->arena);
-    if (r != NULL && r->holder != NULL)
+    if (r != NULL && r->holder != NULL && reservation_gone_volume(r->holder) == NULL)
         note_user(c, users, r->app->id);
     DOC_KEY_TREE(w, "usedBy", users);
     json_object_close(w);
