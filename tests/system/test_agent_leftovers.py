@@ -140,7 +140,7 @@ def test_a_running_agent_ends_a_container_without_a_task(cluster, master):
     run_long(scheduler)
     (pid,) = wait_for(find_sleepers)
     (container,) = agent.get("/containers").json()
-    own = next(path for pattern in ("/*/", "/*/*/", "/*/*/*/") for path in glob.glob("/sys/fs/cgroup" + pattern + container["container_id"]))
+    own = next(path for depth in (1, 2, 3) for path in glob.glob("/sys/fs/cgroup/" + "*/" * depth + container["container_id"]))
     mark = os.getxattr(own, "trusted.mesos")
     # Beside the task's cgroup, one has this agent's mark, and one has the mark of another agent.
     cgroups = [os.path.join(os.path.dirname(own), str(uuid.uuid4())) for _ in range(2)]
