@@ -14,18 +14,6 @@ bool role_is_below(const char *role, const char *parent)
     return strncmp(role, parent, size) == 0 && role[size] == '/';
 }
 
-struct resources *resources_filter(const struct resources *r,
-                                   bool (*wanted)(const struct resource_entry *entry,
-                                                  const void *ctx),
-                                   const void *ctx)
-{
-    struct resources *kept = resources_new();
-    for (uint32_t i = 0; i < r->count; i++)
-        if (wanted(&r->entries[i], ctx))
-            resources_add_entry(kept, &r->entries[i]);
-    return kept;
-}
-
 static bool is_unreserved(const struct resource_entry *entry, const void *ctx)
 {
     (void)ctx;

@@ -248,6 +248,19 @@ static void append(struct resources *r, const struct resource_entry *entry)
     entry_hold(entry);
 }
 
+// No two entries of `r` match, so the kept ones need no search for a match.
+struct resources *resources_filter(const struct resources *r,
+                                   bool (*wanted)(const struct resource_entry *entry,
+                                                  const void *ctx),
+                                   const void *ctx)
+{
+    struct resources *kept = resources_new();
+    for (uint32_t i = 0; i < r->count; i++)
+        if (wanted(&r->entries[i], ctx))
+            append(kept, &r->entries[i]);
+    return kept;
+}
+
 void resources_assign(struct resources *r, const struct resources *other)
 {
     CHECK(r != other && r->sharers == 0);
