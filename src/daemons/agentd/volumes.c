@@ -26,6 +26,7 @@ enum { TRASH_MODE = 0700 };
 
 struct volume_making {
     struct env_work work;
+    struct env_hook hook; // passes the result on
     struct agent_daemon *daemon;
     char *path;
     char *work_dir, *disk;
@@ -55,10 +56,20 @@ static void make_on_thread(struct env_work *work)
 static void making_free(struct env_work *work)
 {
     struct volume_making *making = CONTAINER_OF(work, struct volume_making, work);
+    env_hook_cancel(&making->hook);
     mem_free(making->path);
     mem_free(making->work_dir);
     mem_free(making->disk);
     mem_free(making);
+}
+
+// A CREATE checkpoints all of the agent's volumes, so a series of them is spread over turns.
+static void pass_on(struct env_hook *hook, struct instant now)
+{
+    (void)now;
+    struct agent_daemon *d = CONTAINER_OF(hook, struct volume_making, hook)->daemon;
+    agent_held_go_on(d);
+    agent_daemon_touch(d);
 }
 
 static void on_made(struct env_work *work)
@@ -68,8 +79,7 @@ static void on_made(struct env_work *work)
     making->is_done = true;
     if (making->result < 0)
         agent_disks_doubt(d);
-    agent_held_go_on(d);
-    agent_daemon_touch(d);
+    env_in_background(d->env, &making->hook);
 }
 
 bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount)
@@ -80,6 +90,8 @@ bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount)
         return making->is_done;
     making = mem_zalloc(sizeof(*making));
     making->work = (struct env_work){.run = make_on_thread, .done = on_made, .drop = making_free};
+    making->hook.run = pass_on;
+    list_init(&making->hook.link);
     making->daemon = d;
     making->path = mem_strdup(path);
     making->work_dir = mem_strdup(d->work_dir);
