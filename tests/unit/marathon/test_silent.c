@@ -131,6 +131,22 @@ static void an_app_with_a_published_port_gets_a_stand_in(void **state)
     finish(&w);
 }
 
+static void a_published_app_that_must_not_run_twice_waits(void **state)
+{
+    static const char resources[] = "cpus:4;mem:4096;ports:[31000-31099]";
+    struct world w;
+    begin(&w, 0, state);
+    world_add_agent_as(&w, resources, "mesos_oci:yes;mesos_bridge:yes");
+    deploy(&w, "'container':{'runtime':'oci','docker':{'image':'x@sha256:"
+               "0123456789012345678901234567890123456789012345678901234567890123'},"
+               "'portMappings':[{'containerPort':80,'hostPort':31000}]},"
+               "'upgradeStrategy':{'minimumHealthCapacity':0,'maximumOverCapacity':0}");
+    world_add_agent_as(&w, resources, "mesos_oci:yes;mesos_bridge:yes");
+    tell(&w, DEAD);
+    assert_int_equal(count_on(&w, 1), 0);
+    finish(&w);
+}
+
 static void a_mount_of_the_sandbox_is_no_state(void **state)
 {
     struct world w;
@@ -345,6 +361,7 @@ int main(void)
         cmocka_unit_test(a_scale_down_keeps_the_instance_that_answers),
         cmocka_unit_test(a_scale_down_prefers_a_silent_instance_to_none),
         cmocka_unit_test(an_app_with_a_published_port_gets_a_stand_in),
+        cmocka_unit_test(a_published_app_that_must_not_run_twice_waits),
         cmocka_unit_test(a_mount_of_the_sandbox_is_no_state),
         cmocka_unit_test(the_status_names_the_drain_that_replaces_a_waiting_app),
         cmocka_unit_test(a_returning_node_gets_no_second_instance),

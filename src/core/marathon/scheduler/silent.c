@@ -34,9 +34,10 @@ static bool takes_stand_in(const struct instance *i)
         return false; // It has an unreachableStrategy of its own.
     if (spec->is_daemon || rollout_is_sticky(i->app->current.definition))
         return false; // It belongs to its node.
-    // An app that even an update must not run twice waits. With a published port, that is only the
-    // default, by which the successor gets the port.
-    if (spec->instances == 1 && spec->maximum_over == 0 && !spec->publishes)
+    // An app that even an update must not run twice waits. An app with a published port has that
+    // strategy by default, only so that the successor gets the port.
+    bool is_for_port = spec->publishes && spec->minimum_health == 0.5;
+    if (spec->instances == 1 && spec->maximum_over == 0 && !is_for_port)
         return false;
     return !spec->ends_first && i->reservation == NULL &&
            !writes_to_volume(i->app->current.definition);
