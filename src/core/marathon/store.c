@@ -238,15 +238,26 @@ static bool has_kind(const struct stored_kind *kind, const struct marathon_item 
     return false;
 }
 
+// Releases before 0.6.0 store no origin, so this looks for a key that only 0.5.0 stores. A new
+// state gets an epoch at once, and an upgraded state with its first launch.
+static bool has_run_0_5(const struct marathon_item *items, size_t count)
+{
+    static const struct stored_kind *const signs[] = {
+        &stored_epoch,   &stored_partition,  &stored_volume_copy,  &stored_stray,
+        &stored_digests, &stored_stack_past, &stored_ingress_host,
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(signs); i++)
+        if (has_kind(signs[i], items, count))
+            return true;
+    return false;
+}
+
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
     bool is_new = true;
     struct map orphans = MAP_INIT;
-    // Releases before 0.6.0 store no origin. Only 0.5.0 stores epochs: in a new state, and with its
-    // first launch.
-    m->is_from_0_4 =
-        has_kind(&stored_format, items, count) && !has_kind(&stored_epoch, items, count);
+    m->is_from_0_4 = has_kind(&stored_format, items, count) && !has_run_0_5(items, count);
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
         for (size_t i = 0; i < count; i++) {
             if (!stored_has_key(kinds[kind], items[i].key))

@@ -183,6 +183,17 @@ static void test_a_limit_of_0_5_still_counts_apps(void **state)
     close_cluster(&w);
 }
 
+static void test_a_state_of_0_5_is_known_before_its_first_launch(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    limit(&w, 1);
+    as(&w, "zoe", "PUT", "/v1/queue/partitions/p", "{'nodes':['a0']}", 200, "");
+    upgrade_from(&w, COMPATIBILITY_AS_0_4); // it has no epoch, but a partition
+    assert_false(marathon_acts_as_0_4(w.core));
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +204,7 @@ int main(void)
         cmocka_unit_test(test_an_app_counts_in_the_order_of_jobs),
         cmocka_unit_test(test_a_limit_of_0_4_counts_only_batch_jobs_until_an_admin_chooses),
         cmocka_unit_test(test_a_limit_of_0_5_still_counts_apps),
+        cmocka_unit_test(test_a_state_of_0_5_is_known_before_its_first_launch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
