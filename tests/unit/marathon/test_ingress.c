@@ -148,6 +148,20 @@ static void test_a_domain_has_one_owner(void **state)
     close_cluster(&w);
 }
 
+static void test_a_rollback_takes_no_name_in_another_owners_domain(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    w.core->options.has_owned_domains = true;
+    put(&w, "bob", "bob/a", "'ingress':[{'host':'www.a.test'}]", 201, "");
+    put(&w, "bob", "bob/a", "'ingress':[],'mem':1000000", 200, "");
+    const char *change = FORMAT(&w, "/v2/deployments/%s", json_tree_text(w.json, "deploymentId"));
+    as(&w, "bob", "DELETE", "/v2/ingress/www.a.test", "", 204, "");
+    claim(&w, "ann", "a.test", 201, "");
+    as(&w, "bob", "DELETE", change, "", 409, "'a.test', which belongs to 'ann'");
+    close_cluster(&w);
+}
+
 static void test_a_projects_people_share_its_domain(void **state)
 {
     struct world w;
@@ -286,6 +300,7 @@ int main(void)
         cmocka_unit_test(test_a_host_name_has_one_owner),
         cmocka_unit_test(test_a_name_goes_with_its_www),
         cmocka_unit_test(test_a_domain_has_one_owner),
+        cmocka_unit_test(test_a_rollback_takes_no_name_in_another_owners_domain),
         cmocka_unit_test(test_a_projects_people_share_its_domain),
         cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),
         cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),

@@ -467,10 +467,13 @@ const char *deployment_user(const struct rest_call *c, const struct deployment *
 // An admin may have taken something away from a member's app, and the rollback must not return it.
 bool rights_check_rollback(struct rest_call *c, const struct deployment *d)
 {
-    for (size_t i = 0; asker_is_member(c) && i < d->changed_count; i++) {
+    struct map index = MAP_INIT;
+    bool is_good = true;
+    for (size_t i = 0; asker_is_member(c) && i < d->changed_count && is_good; i++) {
         const Marathon__App *before = app_parse(d->changed[i].before, c->arena);
-        if (before != NULL && !check_definition(c, d->changed[i].id, before))
-            return false;
+        is_good = before == NULL || (check_definition(c, d->changed[i].id, before) &&
+                                     ingress_check_domains(c, before, &index));
     }
-    return true;
+    map_free(&index);
+    return is_good;
 }
