@@ -607,7 +607,7 @@
     K(JOB_OVER_LIMIT, "job_over_limit", WARNING, "job",                                            \
       "The job {0} does not start on time, since a run would exceed its user's limit.",            \
       "Let the job ask for less, or end other work of its user. An admin can raise the limit "     \
-      "with `mesos queue user`. The job's next start ends this.",                                  \
+      "with `mesos queue user`, or the setting `owner_limits`. The job's next start ends this.",                                  \
       "mesos job info job:{0}")                                                                    \
     K(JOB_NEVER_FITS, "job_never_fits", WARNING, "job",                                            \
       "A run of the job {0} waits for agents that the cluster lacks now: {1}.",                    \

@@ -147,6 +147,37 @@ static void test_rollbacks_stop_at_twice_a_limit(void **state)
     put_app(&w, "ann", "ann", 3, NOWHERE ",'instances':8", 201, "");
     as(&w, "ann", "DELETE", first, "", 200, "");
     as(&w, "ann", "DELETE", second, "", 403, "27 instances");
+    as(&w, "zoe", "DELETE", second, "", 200, "");
+    close_cluster(&w);
+}
+
+static void test_an_owner_far_above_a_limit_can_roll_a_release_back(void **state)
+{
+    struct world w;
+    open_limited(&w, state, NULL);
+    put_app(&w, "ann", "ann", 1, NOWHERE ",'instances':100", 201, "");
+    set_limits(&w, "standard,instances=20");
+    put_app(&w, "ann", "ann", 1, "'cmd':'other','instances':99", 200, "");
+    const char *release = FORMAT(&w, "/v2/deployments/%s", json_tree_text(w.json, "deploymentId"));
+    as(&w, "ann", "DELETE", release, "", 200, "");
+    close_cluster(&w);
+}
+
+// Each request is judged before any of the volumes exists.
+static void test_tasks_create_no_volume_above_the_limit(void **state)
+{
+    struct world w;
+    open_limited(&w, state, "volumes=2");
+    for (int i = 1; i <= 3; i++)
+        as(&w, "ann", "POST", "/v2/apps",
+           FORMAT(&w,
+                  "{'id':'/ann/a%d','cmd':'x','cpus':0.1,'container':{'type':'MESOS','volumes':[{"
+                  "'volume':'v%d','containerPath':'v','size':1}]}}",
+                  i, i),
+           201, "");
+    world_pass(&w, 30);
+    assert_int_equal(json_tree_get(world_get(&w, "/v2/volumes"), "volumes")->count, 2);
+    as(&w, "ann", "GET", "/v2/apps/ann/a3", "", 200, "3 volumes and copies, and may have 2");
     close_cluster(&w);
 }
 
@@ -208,6 +239,7 @@ static void test_cron_jobs_and_their_runs_are_limited(void **state)
         world_turn(&w, 2);
     }
     assert_int_equal(world_get(&w, "/v1/jobs/a/runs")->count, 2);
+    assert_non_null(strstr(map_get(&w.stored, "job/a"), "\"overLimit\":true"));
     as(&w, "ann", "POST", "/v1/jobs/a/runs", "", 422, "3 active runs");
     set_limits(&w, "cron_run_definitions=1KB");
     as(&w, "ann", "POST", "/v1/jobs/b/runs", "", 422, "bytes in active runs");
@@ -264,6 +296,8 @@ int main(void)
         cmocka_unit_test(test_empty_groups_have_an_owner),
         cmocka_unit_test(test_all_owners_routes_are_limited_together),
         cmocka_unit_test(test_rollbacks_stop_at_twice_a_limit),
+        cmocka_unit_test(test_an_owner_far_above_a_limit_can_roll_a_release_back),
+        cmocka_unit_test(test_tasks_create_no_volume_above_the_limit),
         cmocka_unit_test(test_the_oldest_versions_go),
         cmocka_unit_test(test_two_owners_leave_deployments_to_a_third),
         cmocka_unit_test(test_cron_jobs_and_their_runs_are_limited),

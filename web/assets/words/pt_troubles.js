@@ -236,7 +236,7 @@ export default {
   job_no_room: ['O job {0} perdeu um início, porque nenhum agente o aceitou antes do prazo.',
     'Adicione um agente que sirva, ou faça o job pedir menos. O próximo início encerra isto; `mesos job run` o inicia já, mesmo ao lado de uma execução ativa.'],
   job_over_limit: ['O job {0} não inicia na hora, porque uma execução excederia o limite do seu usuário.',
-    'Faça o job pedir menos, ou encerre outro trabalho desse usuário. Um admin pode aumentar o limite com `mesos queue user`. O próximo início do job encerra isto.'],
+    'Faça o job pedir menos, ou encerre outro trabalho desse usuário. Um admin pode aumentar o limite com `mesos queue user` ou com a configuração `owner_limits`. O próximo início do job encerra isto.'],
   job_never_fits: ['Uma execução do job {0} espera por agentes que o cluster não tem agora: {1}.',
     'Adicione um agente que sirva. Ou faça o job pedir menos e desista das execuções que esperam com `mesos job stop`, que também encerra as que estão rodando.'],
   job_overruns: ['O job {0} perde os seus inícios, porque a execução {1} não termina.',

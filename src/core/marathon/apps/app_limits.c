@@ -148,20 +148,25 @@ static void count_groups(const struct marathon *m, struct change_set *set,
 
 // ---- a change ----
 
-// A rollback returns what the owner had, so it may pass her limits. It stops at twice a limit, or
-// she could grow without end by taking deletions back.
-static void excuse_rollback(const struct marathon *m, struct owner_tally *after)
+// A rollback returns what the owner had, so it may pass her limits. Beyond twice a limit it may add
+// only a tenth of the limit, or she could grow quickly by taking deletions back.
+static void excuse_rollback(const struct marathon *m, const struct owner_tally *before,
+                            struct owner_tally *after)
 {
-    for (size_t kind = 0; kind < LIMIT_COUNT; kind++)
-        if (!m->limits->is_standard || after->of[kind] / 2 <= m->limits->most[kind])
+    for (size_t kind = 0; kind < LIMIT_COUNT; kind++) {
+        int64_t most = m->limits->most[kind];
+        if (!m->limits->is_standard || after->of[kind] / 2 <= most ||
+            after->of[kind] - before->of[kind] <= most / 10)
             after->of[kind] = 0;
+    }
 }
 
 bool app_limits_check(const struct marathon *m, struct change_set *set,
                       struct marathon_answer *answer)
 {
     const char *owner = change_find_owner(m, set);
-    bool is_members_rollback = set->undone != NULL && owner != NULL && m->options.roster != NULL &&
+    bool is_members_rollback = set->undone != NULL && !set->is_admins_rollback && owner != NULL &&
+                               m->options.roster != NULL &&
                                roster_is_members_owner(m->options.roster, owner);
     if (owner == NULL || (set->member == NULL && !is_members_rollback))
         return true;
@@ -170,7 +175,7 @@ bool app_limits_check(const struct marathon *m, struct change_set *set,
     count_apps(m, set, &before, &after);
     count_groups(m, set, &before, &after);
     if (is_members_rollback)
-        excuse_rollback(m, &after);
+        excuse_rollback(m, &before, &after);
     bool is_good = owner_tally_check(m, owner, &before, &after, answer);
     owner_tally_free(&before);
     owner_tally_free(&after);

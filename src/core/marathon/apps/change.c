@@ -549,7 +549,8 @@ static void report(struct marathon *m, const char *id, const char *deployment, c
                              "Scale it up to use them. Its deletion destroys them");
 }
 
-bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer)
+bool deployment_revert(struct marathon *m, struct deployment *d, bool is_by_admin,
+                       struct marathon_answer *answer)
 {
     if (d->is_restore && m->inheritance != NULL) {
         marathon_answer_error(answer, 409,
@@ -561,8 +562,11 @@ bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon
     }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct group_changes groups = {0};
-    struct change_set set = {
-        .arena = arena, .groups = &groups.replaced, .is_forced = true, .undone = d};
+    struct change_set set = {.arena = arena,
+                             .groups = &groups.replaced,
+                             .is_forced = true,
+                             .undone = d,
+                             .is_admins_rollback = is_by_admin};
     const char *id = arena_strdup(arena, d->id), *reason = d->reason; // the change frees `d`
     bool *stays = arena_calloc(arena, d->changed_count + 1, sizeof(*stays));
     set.changes = arena_calloc(arena, d->changed_count + 1, sizeof(*set.changes));

@@ -36,6 +36,7 @@ struct change_set {
     bool shows_changes;        // that report also has the definitions, before and after
     bool keeps_tasks;          // restart nothing; 422 if that is impossible
     struct deployment *undone; // the deployment that it rolls back; NULL: none
+    bool is_admins_rollback;   // the owner's limits do not apply
     bool replaces_groups;      // an app replaces an empty group; set by plan.c
     // These are set by app_limits.c.
     const char *owner;            // whose limits apply; NULL: none do
@@ -49,7 +50,8 @@ const char *change_find_owner(const struct marathon *m, const struct change_set 
 // While so many run, a member can at most delete and scale down. The rest is kept for admins.
 size_t change_places_for_members(const struct marathon *m);
 // Rolls the deployment back by starting a new one.
-bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer);
+bool deployment_revert(struct marathon *m, struct deployment *d, bool is_by_admin,
+                       struct marathon_answer *answer);
 
 // ---- plan.c ----
 // Sets each change's depth in the graph of dependencies. Returns -EINVAL for a cycle, and -EEXIST

@@ -10,6 +10,7 @@
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/queue.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/rest.h"
 
 static void list_queue(struct rest_call *c)
@@ -102,6 +103,6 @@ void rest_deployments(struct rest_call *c)
         deployment_cancel(m, d);
         c->answer->status = 202;
     } else if (rights_check_rollback(c, d)) {
-        deployment_revert(m, d, c->answer);
+        deployment_revert(m, d, !asker_is_member(c), c->answer);
     }
 }

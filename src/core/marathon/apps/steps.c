@@ -195,7 +195,7 @@ static void take_back(struct marathon *m, struct deployment *d, struct app *late
     d->reason = "A step took longer than upgradeStrategy.timeoutSeconds";
     if (!d->is_stuck)
         log_warning("'%s' is not ready within its upgradeStrategy.timeoutSeconds", late->id);
-    deployment_revert(m, d, &answer);
+    deployment_revert(m, d, false, &answer);
     if (map_has(&m->apps->deployments, id)) {
         // The rollback was refused, for example because it would drop a volume. Try again later.
         struct step *step = &d->steps[d->current];

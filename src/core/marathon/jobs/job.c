@@ -218,8 +218,9 @@ static void on_due(struct timer *timer, struct instant instant)
             // The waiting run makes up for this start too, or they would all start together.
             job_run_extend(waiting, now + job->schedule.deadline_ms);
         } else if (is_free && is_in_time(job, now)) {
-            job->left -= job->left > 0;
-            job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
+            bool has_started =
+                job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL) != NULL;
+            job->left -= has_started && job->left > 0;
         } else if (is_free) {
             job_note_miss(job, job->due, JOB_MISS_NO_LEADER);
         }

@@ -147,7 +147,7 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
     if (excess != NULL && problems != NULL)
         problem_add(problems, NULL, "%s", excess);
     else if (excess != NULL)
-        job_note_miss(job, marathon_now_ms(m), true);
+        job_note_miss(job, marathon_now_ms(m), JOB_MISS_LIMIT);
     if (excess != NULL)
         return NULL;
     int64_t launch_ms = job->definition->run->max_launch_delay * 1000;

@@ -120,16 +120,21 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
     return true;
 }
 
-bool volumes_check_count(struct rest_call *c, const char *user)
+static int64_t count_copies(const struct marathon *m, const char *user)
 {
-    const struct marathon *m = c->marathon;
     int64_t count = 0;
-    user = doc_filled(user) != NULL ? user : m->options.user;
     MAP_FOREACH (&m->volumes->copies, entry) {
         const struct volume_copy *copy = entry->value;
         count += copy->state != COPY_REMOVING && strcmp(copy->user, user) == 0;
     }
-    return owner_limit_check(m, LIMIT_VOLUMES, user, count, count + 1, c->answer);
+    return count;
+}
+
+bool volumes_check_count(struct rest_call *c, const char *user)
+{
+    user = doc_filled(user) != NULL ? user : c->marathon->options.user;
+    int64_t count = count_copies(c->marathon, user);
+    return owner_limit_check(c->marathon, LIMIT_VOLUMES, user, count, count + 1, c->answer);
 }
 
 // ---- placing ----
@@ -169,10 +174,28 @@ static bool is_within_limit(const struct marathon *m, const struct version *vers
     return lacking == 0 || lacking <= volumes_find_allowance(m, owner_of(m, version), node);
 }
 
+// Returns why the owner may not have the version's missing volumes as well, or NULL if she may.
+static const char *judge_count(const struct marathon *m, const struct version *version,
+                               struct arena *arena)
+{
+    int64_t missing = 0;
+    for (size_t at = 0; at < version->spec.mount_count; at++)
+        missing += find(m, version->spec.mounts[at].name) == NULL;
+    if (missing == 0)
+        return NULL;
+    const char *owner = owner_of(m, version);
+    int64_t count = count_copies(m, owner);
+    return owner_limit_judge(m, LIMIT_VOLUMES, owner, count, count + missing, arena);
+}
+
 bool volumes_may_create(const struct marathon *m, const struct version *version,
                         const char *agent_id)
 {
-    return is_within_limit(m, version, nodes_find(m, agent_id));
+    if (version->spec.mount_count == 0)
+        return true;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return is_within_limit(m, version, nodes_find(m, agent_id)) &&
+           judge_count(m, version, arena) == NULL;
 }
 
 static const char *tell_obstacle(const struct marathon *m, const struct volume *v, const char *user,
@@ -219,7 +242,7 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
         first = first != NULL ? first : v;
     }
     if (is_within_limit(m, version, first != NULL ? nodes_find(m, first->current->agent_id) : NULL))
-        return NULL;
+        return judge_count(m, version, arena);
     return arena_printf(arena, "its new volumes exceed a limit. The %s",
                         volumes_tell_limit(m, owner_of(m, version), arena));
 }
