@@ -95,15 +95,3 @@ int json_check_repeats(const char *text, size_t size, struct error *err)
     json_scan_init(&c.scan, text, size);
     return check_value(&c, 0) == -EINVAL ? -EINVAL : 0;
 }
-
-int json_read_strictly(struct arena *arena, const char *text, struct json_tree **ret_json,
-                       struct error *err)
-{
-    struct json_tree *json;
-    int r = json_tree_read(arena, text, strlen(text), &json, err);
-    if (r == 0)
-        r = json_check_repeats(text, strlen(text), err);
-    if (r == 0)
-        *ret_json = json;
-    return r;
-}

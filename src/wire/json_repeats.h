@@ -11,7 +11,3 @@
 // error names the key and both lines, and quotes no value. The keys "//", "#" and "_comment" are
 // comments, and may repeat. Syntax errors are left to the reader: the check ends at the first.
 int json_check_repeats(const char *text, size_t size, struct error *err);
-
-// Reads a text as json_tree_read() does, and then fails as json_check_repeats() does.
-int json_read_strictly(struct arena *arena, const char *text, struct json_tree **ret_json,
-                       struct error *err);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""JSON with a key twice: `mesos` refuses it. Daemons, their APIs and mesos-execute read it as ever, and warn."""
+"""JSON with a key twice: a new setting is refused. Every other reader takes it as ever, and warns."""
 
 import json
 import os
@@ -32,22 +32,27 @@ def wait_named(master, *expected):
     wait_for(lambda: find() == sorted(expected), 30, lambda: "%s in %s" % (expected, find()))
 
 
+@pytest.mark.parametrize("words", ["auth can-i bob view_flags --acls={}", "cluster set master.acls=@{}"], ids=["can-i", "setting"])
+def test_the_command_refuses(cluster, master, words):
+    Cli(cluster, master).fails(words.format(save(cluster, "file.json", ACLS)), USAGE, REPEAT % "view_flags")
+
+
 @pytest.mark.parametrize("words, text, key", [
-    ("auth can-i bob view_flags --acls={}", ACLS, "view_flags"),
-    ("cluster set master.acls=@{}", ACLS, "view_flags"),
     ("app deploy {}", '{"id": "a", "cmd": "true", "instances": 0, "env": {"A": "1",\n"A": "2"}}', "A"),
+    ("app deploy {}", '{"app": {"id": "a", "cmd": "true", "instances": 0, "env": {"A": "1",\n"A": "2"}}}', "A"),
     ("job add {}", '{"id": "a", "run": {"cmd": "true", "cpus": 1, "mem": 32,\n"mem": 64}}', "mem")],
-    ids=["can-i", "setting", "app", "job"])
-def test_the_command_refuses(cluster, master, words, text, key):
+    ids=["app", "wrapped", "job"])
+def test_a_definition_gets_one_warning(cluster, master, words, text, key):
     Marathon(cluster, master).start()
-    Cli(cluster, master).fails(words.format(save(cluster, "file.json", text)), USAGE, REPEAT % key)
+    done = Cli(cluster, master).run(words.format(save(cluster, "file.json", text)).split())
+    assert done.returncode == 0 and (done.stdout + done.stderr).decode().count(REPEAT % key) == 1, done
 
 
-def test_a_package_is_refused(cluster, master):
+def test_a_package_gets_a_warning(cluster, master):
     package = Path(shutil.copytree(ROOT + "/catalogue/zookeeper", cluster.path("catalogue/zookeeper")), "package.json")
     package.write_text('{"title": "Other",\n"title": "Ours",' + package.read_text("utf-8").lstrip()[1:], "utf-8")
     done = Cli(cluster, master).run(["package", "describe", "zookeeper", "--catalogue=" + cluster.path("catalogue")])
-    assert done.returncode != 0 and "package.json: " + REPEAT % "title" in done.stderr.decode(), done
+    assert done.returncode == 0 and "package.json: " + REPEAT % "title" in done.stderr.decode(), done
 
 
 def test_daemons_start_as_ever_and_are_named(cluster):

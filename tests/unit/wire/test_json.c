@@ -375,7 +375,9 @@ static void test_written_json(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct json_tree *json;
         struct error err = {0};
-        int r = json_read_strictly(arena, cases[i].text, &json, &err);
+        int r = json_tree_read(arena, cases[i].text, strlen(cases[i].text), &json, &err);
+        if (r == 0)
+            r = json_check_repeats(cases[i].text, strlen(cases[i].text), &err);
         if (cases[i].error == NULL ? r != 0 : r == 0 || strstr(err.text, cases[i].error) == NULL)
             fail_msg("%s: %d, %s", cases[i].text, r, err.text);
         assert_null(strchr(err.text, '\n'));

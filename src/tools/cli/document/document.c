@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/document/document_parts.h"
-#include "wire/json_repeats.h"
 #include "wire/json_scan.h"
 
 struct document_node *document_node_new(struct arena *arena, enum json_tree_type type,
@@ -72,7 +71,7 @@ static int read_json(struct arena *arena, const char *text, struct json_tree **r
 {
     struct json_tree *plain;
     struct json_lines lines = {.arena = arena, .counted = text, .line = 1};
-    int r = json_read_strictly(arena, text, &plain, err);
+    int r = json_tree_read(arena, text, strlen(text), &plain, err);
     if (r < 0)
         return r;
     json_scan_init(&lines.scan, text, strlen(text));

@@ -243,7 +243,7 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
                    {"description", JSON_TREE_TEXT},
                    {"options", JSON_TREE_OBJECT}};
     struct json_tree *json;
-    if (json_read_strictly(arena, text, &json, err) < 0)
+    if (json_tree_read(arena, text, strlen(text), &json, err) < 0)
         return error_wrap(err, -EINVAL, "%s/package.json", name);
     if (json->type != JSON_TREE_OBJECT)
         return error_set(err, -EINVAL, "%s/package.json: it has to be an object", name);
@@ -295,6 +295,10 @@ int package_read_file(struct arena *arena, const char *name, const char *folder,
     if (r < 0)
         return error_wrap(err, r == -ENOENT ? r : -EINVAL, "Package %s: cannot read %s", name,
                           file);
+    struct error repeat = {0};
+    if (text_ends_with(file, ".json") && json_check_repeats(text, strlen(text), &repeat) < 0)
+        fprintf(stderr, "Warning: %s/%s: %s. Only one of the values counts\n", name, file,
+                repeat.text);
     *ret_text = arena_strdup(arena, text);
     return 0;
 }

@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/packages/package_parts.h"
-#include "wire/json_repeats.h"
 
 #define DIGITS "0123456789"
 
@@ -144,7 +143,7 @@ int package_make_checks(struct arena *arena, const struct package *package,
     int r = package_read_file(arena, package->name, package->folder, "checks.json", &text, err);
     if (r < 0 && r != -ENOENT)
         return r;
-    if (json_read_strictly(arena, text, &json, err) < 0)
+    if (json_tree_read(arena, text, strlen(text), &json, err) < 0)
         return error_wrap(err, -EINVAL, "%s/checks.json", package->name);
     r = package_fill(arena, package, given, "checks.json", json, &checks, err);
     if (r < 0)

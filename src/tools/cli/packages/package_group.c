@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/packages/package_parts.h"
-#include "wire/json_repeats.h"
 
 // ---- substitution of ${...} ----
 
@@ -43,7 +42,7 @@ static int splice_files(struct arena *arena, const struct package *package, cons
         int r = read_named_file(arena, package, file, name, false, &part, err);
         if (r < 0)
             return r;
-        if (json_read_strictly(arena, part, &json, err) < 0)
+        if (json_tree_read(arena, part, strlen(part), &json, err) < 0)
             return error_wrap(err, -EINVAL, "%s/%s", package->name, name);
         buf_append(out, text, (size_t)(begin - text));
         r = splice_files(arena, package, name, part, depth + 1, out, err);
@@ -81,7 +80,7 @@ int package_read_group(struct arena *arena, const struct package *package,
 {
     const char *text = "";
     int r = read_group_text(arena, package, &text, err);
-    return r < 0 ? r : json_read_strictly(arena, text, ret_json, err);
+    return r < 0 ? r : json_tree_read(arena, text, strlen(text), ret_json, err);
 }
 
 struct filling {
@@ -342,7 +341,7 @@ int package_make_group(struct arena *arena, const struct package *package,
         r = read_group_text(arena, package, &text, err);
     if (r < 0)
         return r;
-    if (json_read_strictly(arena, text, &json, err) < 0)
+    if (json_tree_read(arena, text, strlen(text), &json, err) < 0)
         return error_wrap(err, -EINVAL, "%s/group.json", package->name);
     r = fill(&f, json, &group);
     if (r < 0)

@@ -10,7 +10,6 @@
 #include "base/buf.h"
 #include "base/text.h"
 #include "cli/packages/package_parts.h"
-#include "wire/json_repeats.h"
 
 // ---- setting ----
 
@@ -38,8 +37,6 @@ static int read_value(struct arena *arena, const struct json_tree *option, const
     else if (json_tree_read(arena, text, strlen(text), &value, NULL) < 0)
         return error_set(err, -EINVAL, "'%s' is no %s%s", text, type,
                          strcmp(type, "boolean") == 0 ? ": say true or false" : "");
-    else if (json_check_repeats(text, strlen(text), err) < 0)
-        return -EINVAL;
     *ret_value = value;
     return package_check_value(option, value, err);
 }

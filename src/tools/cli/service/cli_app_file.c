@@ -13,6 +13,7 @@
 #include "cli/cli_parts.h"
 #include "cli/document/document.h"
 #include "cli/service/cli_app.h"
+#include "wire/json_repeats.h"
 
 static struct document file; // a command reads at most one; its `root` is NULL until then
 
@@ -70,6 +71,11 @@ static int read_file(struct cli *cli, enum document_kind kind, size_t size_max, 
         return r;
     *ret_text = mem_strdup(project != NULL ? cli_json_text(cli, file.root) : file.json);
     *ret_json = file.root;
+    // The service warns about a text that it gets unchanged.
+    struct error repeat = {0};
+    if (!file.is_yaml && strcmp(*ret_text, text) != 0 &&
+        json_check_repeats(text, strlen(text), &repeat) < 0)
+        fprintf(stderr, "Warning: %s: %s. Only one of the values counts\n", name, repeat.text);
     return 0;
 }
 
