@@ -156,6 +156,7 @@ COMMANDS = {
     "machine list": (ADMIN, ""), "machine vouch": (ADMIN, "a1 --off"), "machine remove": (ADMIN, "none --yes", "no machine"),
     "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
+    "project allow": (ADMIN, "shop"), "project deny": (ADMIN, "shop"),
     "project remove": (ADMIN, "shop eve", "not in the project"), "project delete": (ADMIN, "shop --force"),
     "user invite": (ADMIN, "carla --url=https://cluster.example.com"),
     "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),

@@ -25,7 +25,8 @@ static void test_task_too_large(void **state)
     (void)state;
     struct world w;
     world_open(&w, 1);
-    const char *labels = make_labels(&w, 4500000);
+    // The definition is accepted. The task exceeds 4 MiB only with what the service adds.
+    const char *labels = make_labels(&w, 4194304 - 40);
     const char *app = arena_printf(w.arena, "{\"id\":\"big\",\"cmd\":\"x\",\"cpus\":4,%s}", labels);
     const char *pod = arena_printf(w.arena,
                                    "{\"id\":\"pod\",\"containers\":[{\"name\":\"a\",\"exec\":{"
