@@ -73,10 +73,10 @@ class Marathon:
 
     def check_unread(self):
         """With --max_answers_size=1MB: who does not read answers is cut off, and others are answered again."""
-        app = {"id": "/long", "cmd": "true", "cpus": 1000, "labels": {"text": "x" * 8000000}}
-        answer = self.ask("POST", "/v2/apps", app, timeout=60)
+        apps = [{"id": name, "cmd": "true", "cpus": 1000, "labels": {"text": "x" * 4000000}} for name in ("/long", "/also-long")]
+        answer = self.ask("PUT", "/v2/apps", apps, timeout=60)
         # A busy ZooKeeper may need more than the 5 s after which the service puts its client off.
-        assert answer.status == 201 or "This change is made when it can" in answer.text, answer.text
+        assert answer.status == 200 or "This change is made when it can" in answer.text, answer.text
         wait_for(lambda: self.ask("POST", "/v2/apps", {"id": "/long", "cmd": "true"}).status == 409, 60, "the end of the write")
         clients = []
 
@@ -92,7 +92,8 @@ class Marathon:
         finally:
             for client in clients:
                 client.close()
-        assert self.ask("DELETE", "/v2/apps/long?force=true").status == 200
+        for app in apps:
+            assert self.ask("DELETE", f"/v2/apps{app['id']}?force=true").status == 200
 
     def wait_done(self, deployment, timeout=30):
         def is_done():
