@@ -100,7 +100,8 @@ def start_on_lacking_server(cluster, master, ensemble):
     """An agent that knows its leader, and must move to a server without that znode."""
     wrong, right, last = ensemble.nodes
     right.kill()
-    wait_for(lambda: wrong.serves() and last.serves(), 60, "a quorum")
+    # Both still answer as followers for a moment, if their leader was killed.
+    wait_for(lambda: {wrong.mode(), last.mode()} == {"leader", "follower"}, 60, "a quorum")
     port = master.flags["port"]
     with ensemble.client() as client:
         client.create("/mesos")
