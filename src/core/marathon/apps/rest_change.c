@@ -6,6 +6,7 @@
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
+#include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
 #include "marathon/instances/digests.h"
@@ -268,11 +269,14 @@ static bool check_volumes(struct rest_call *c, const struct change *change)
                              next->container->n_volumes);
 }
 
-// An app that is too large already can still be scaled and deleted.
+// An app that is too large already can still be scaled and deleted. An app without instances
+// launches nothing, so earlier releases served it in full, and it is accepted.
 static bool check_size(struct rest_call *c, const struct change *change)
 {
-    return change->definition == NULL || change->is_scaling ||
-           task_size_check(c, change->id, change->definition);
+    const Marathon__App *next = change->definition;
+    if (next == NULL || change->is_scaling || (next->instances == 0 && !rollout_is_daemon(next)))
+        return true;
+    return task_size_check(c, change->id, next);
 }
 
 static void warn_of_predecessor(struct rest_call *c, const struct change *change)
