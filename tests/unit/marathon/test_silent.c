@@ -124,6 +124,7 @@ static void an_app_with_a_published_port_gets_a_stand_in(void **state)
     tell(&w, DEAD);
     assert_int_equal(count_on(&w, 1), 1);
     NAMES(&w, "");
+    expect_answer(&w, "GET", "/v2/apps/web", "", 200, "published ports have moved from a0 to a1");
     tell(&w, ANSWERS);
     assert_int_equal(count_on(&w, 0), 1); // Its clients know that node.
     assert_int_equal(count_on(&w, 1), 0);

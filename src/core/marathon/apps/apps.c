@@ -54,6 +54,7 @@ const struct owner apps_owner = {
     .place = deployed_place,
     .free = free_deployed,
     .complete_task = task_add_shell_variables,
+    .take_state = deployed_take_state,
     .take_end = deployed_take_end,
     .leave_volumes = deployed_leave_volumes,
     .lose_task = deployed_lose_task,

@@ -74,6 +74,7 @@ char *app_store_whole(const struct app *app); // the same, with its former defin
 
 // ---- deployed_tasks.c: members of apps_owner ----
 size_t deployed_place(struct app *app, size_t *room);
+void deployed_take_state(struct instance *i);
 void deployed_lose_task(struct instance *i);
 void deployed_leave_volumes(struct instance *i);
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -75,6 +75,24 @@ size_t deployed_place(struct app *app, size_t *room)
     return looks;
 }
 
+// Warns when a stand-in takes the app's published ports to another node.
+void deployed_take_state(struct instance *i)
+{
+    struct app *app = i->app;
+    if (i->state != INSTANCE_PROVISIONED || !app->current.spec.publishes ||
+        app->inactive_count == 0)
+        return;
+    LIST_FOREACH (&app->instances, struct instance, in_app, other) {
+        if (other->state != INSTANCE_INACTIVE)
+            continue;
+        app_note_undone(app,
+                        "its published ports have moved from %s to %s, unless the former instance "
+                        "returns. For a fixed address, use the ingress or a hostname constraint",
+                        instance_node_name(other), instance_node_name(i));
+        return;
+    }
+}
+
 // ---- the end of a task ----
 
 // Returns whether the end counts against the app, so that it backs off.
