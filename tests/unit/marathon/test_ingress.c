@@ -88,7 +88,7 @@ static void test_a_host_name_has_one_owner(void **state)
     as(&w, "ann", "DELETE", "/v2/apps/web", "", 200, "");
     world_turn(&w, 5);
     world_crash(&w);
-    put(&w, "bob", "b", SHOP, 409, "mesos ingress give shop.test");
+    put(&w, "bob", "b", SHOP, 409, "mesos ingress give shop.test --user=bob");
     as(&w, "bob", "DELETE", "/v2/ingress/shop.test", "", 403, "");
     as(&w, "zoe", "DELETE", "/v2/ingress/shop.test", "", 204, "");
 
@@ -129,7 +129,7 @@ static void test_a_domain_has_one_owner(void **state)
     open_site(&w, state);
     claim(&w, "bob", "old.shop.test", 201, "");
     w.core->options.has_owned_domains = true;
-    claim(&w, "bob", "a.api.shop.test", 409, "mesos ingress give a.api.shop.test");
+    claim(&w, "bob", "a.api.shop.test", 409, "mesos ingress give a.api.shop.test --user=bob");
     claim(&w, "bob", "www.shop.test", 409, "'shop.test', which belongs to 'ann'");
     claim(&w, "ann", "api.shop.test", 201, "");
     // The nearest name decides.

@@ -43,7 +43,8 @@ static void note_unchanged(struct review *r, const struct host *host, const stru
     }
 }
 
-static bool refuse_owner(struct review *r, const char *id, const char *host, const char *owner)
+static bool refuse_owner(struct review *r, const char *id, const struct claim *claim,
+                         const char *owner)
 {
     const char *advice =
         owner_is_project(owner) && !user_is_guest(owner)
@@ -51,10 +52,10 @@ static bool refuse_owner(struct review *r, const char *id, const char *host, con
                   r->arena,
                   "To deploy for that project, add --project=%s. Otherwise choose another name",
                   project_from_owner(owner))
-            : arena_printf(r->arena,
-                           "Choose another name, or ask an admin for: mesos ingress give %s", host);
-    marathon_answer_error(r->answer, 409, "%s: the host name '%s' belongs to '%s'. %s", id, host,
-                          owner, advice);
+            : arena_printf(r->arena, "Choose another name, or ask an admin for: %s",
+                           claim_tell_remedy(claim, r->arena));
+    marathon_answer_error(r->answer, 409, "%s: the host name '%s' belongs to '%s'. %s", id,
+                          claim->host, owner, advice);
     return false;
 }
 
@@ -78,7 +79,7 @@ static bool check_rivals(struct review *r, const char *id, const struct claim *c
     for (struct granted *one = map_get(&r->granted, claim->host); one != NULL; one = one->next) {
         const struct claim *other = one->claim;
         if (strcmp(other->owner, claim->owner) != 0 && !(other->is_label && claim->is_label))
-            return refuse_owner(r, id, claim->host, other->owner);
+            return refuse_owner(r, id, claim, other->owner);
         if (other->route == NULL || claim->route == NULL ||
             strcmp(other->route->path, claim->route->path) != 0)
             continue;
@@ -98,7 +99,7 @@ static bool check_claim(struct review *r, const char *id, const struct claim *cl
     if (host == NULL || host_has_lapsed(r->marathon, host))
         return (claim->is_label || check_count(r, claim)) && check_rivals(r, id, claim);
     if (!host_admits(host, claim))
-        return refuse_owner(r, id, host->name, host->owner);
+        return refuse_owner(r, id, claim, host->owner);
     if (!map_has(&r->granted, host->name))
         note_unchanged(r, host, next);
     return check_rivals(r, id, claim);

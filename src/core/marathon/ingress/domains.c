@@ -59,8 +59,9 @@ static bool refuse(struct rest_call *c, const char *id, const struct claim *clai
 {
     marathon_answer_error(c->answer, 409,
                           "%s: the host name '%s' is %s '%s', which belongs to '%s'. Choose "
-                          "another name, or ask an admin for: mesos ingress give %s",
-                          id, claim->host, relation, other->name, other->owner, claim->host);
+                          "another name, or ask an admin for: %s",
+                          id, claim->host, relation, other->name, other->owner,
+                          claim_tell_remedy(claim, c->arena));
     return false;
 }
 

@@ -10,6 +10,7 @@
 #include "marathon/definition/maker.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/state/event.h"
+#include "model/project.h"
 
 #define INGRESS_LABEL "MESOS_PACKAGE_INGRESS"
 #define HOLD_MS (HOUR_MS * 24 * 30)
@@ -67,6 +68,14 @@ bool host_has_lapsed(const struct marathon *m, const struct host *host)
 {
     return !host_is_dashboard(host) && host->unused_since != 0 &&
            marathon_now_ms(m) - host->unused_since > HOLD_MS;
+}
+
+const char *claim_tell_remedy(const struct claim *claim, struct arena *arena)
+{
+    bool is_project = owner_is_project(claim->owner);
+    return arena_printf(arena, "mesos ingress give %s --%s=%s", claim->host,
+                        is_project ? "project" : "user",
+                        is_project ? project_from_owner(claim->owner) : claim->owner);
 }
 
 bool host_is_dashboard(const struct host *host)

@@ -61,6 +61,8 @@ struct claim {
 struct claim *claims_read(const struct marathon *m, const Marathon__App *app, struct arena *arena);
 bool host_admits(const struct host *host, const struct claim *claim);
 bool host_has_lapsed(const struct marathon *m, const struct host *host); // so it is free again
+// Returns the command with which an admin gives the claim's host name to the claim's owner.
+const char *claim_tell_remedy(const struct claim *claim, struct arena *arena);
 bool host_is_dashboard(const struct host *host);
 // The host may be new. Under another owner, it loses its ordered certificate.
 void host_give(struct marathon *m, const char *name, const char *owner);
