@@ -132,7 +132,7 @@ def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):
     ci["stdin"] = json.dumps({**app, "id": "/shop/other"})
     assert "mesos project allow shop" in refusal(secure, "eve", "app deploy -", **ci)
     assert "may not" in refusal(secure, "eve", "project allow shop", **ci)
-    secure.mesos("admin", "project", "allow", "shop")
+    assert "every file" in secure.mesos("admin", "project", "allow", "shop")
     secure.mesos("eve", "app", "deploy", "-", **ci)
     assert json.loads(secure.mesos("bob", "project", "list", "-o", "json"))[0]["node_access"]
     secure.mesos("admin", "project", "deny", "shop")

@@ -183,7 +183,11 @@ static int run_allow(struct cli *cli, struct error *err)
     change.name = cli->words[0];
     change.has_node_access = true;
     change.node_access = strcmp(cli_command_word(cli->command), "allow") == 0;
-    return send_change(cli, path, &change.base, "changed", err);
+    int r = send_change(cli, path, &change.base, "changed", err);
+    if (r == 0 && change.node_access)
+        cli_say(cli, "Its work can now read every file that is open to all users of a node, also "
+                     "in their homes, and reach the servers on a node's localhost.");
+    return r;
 }
 
 static int run_remove(struct cli *cli, struct error *err)
