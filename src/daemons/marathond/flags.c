@@ -100,8 +100,8 @@ static const struct flag rows[] = {
         "one, and otherwise 0.5.0. See docs/admin/upgrading.md."),
     ROW(owned_domains, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Marathon. In a secure cluster, keeps the names below a host name for its owner, "
-        "and the DNS names of the group /NAME for the owner of that group. `mesos cluster init` "
-        "sets it."),
+        "and the DNS names of the group /NAME and the cron jobs NAME.* for the owner of that "
+        "group. `mesos cluster init` sets it."),
     ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard', and any changes, as in standard,routes=2000. "

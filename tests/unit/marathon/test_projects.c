@@ -296,6 +296,9 @@ static void test_an_owner_keeps_the_dns_names_of_its_group(void **state)
     w.core->options.has_personal_groups = true;
     add_id(&w, "cat", "/b-bob", 403, "'bob'");
     add_id(&w, "bob", "/b-bob", 201, "");
+    as(&w, "cat", "POST", "/v1/jobs", "{'id':'bob.backup','run':{'cmd':'x'}}", 403, "'bob'");
+    as(&w, "cat", "POST", "/v1/jobs", "{'id':'shop.dump','run':{'cmd':'x'}}", 403, "project:shop");
+    as(&w, "bob", "POST", "/v1/jobs", "{'id':'bob.backup','run':{'cmd':'x'}}", 201, "");
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/shop/wiki/web'," SHOP "," IMAGE "}", 201, "");
     // A namespace with a hyphen spans two parts of an id.
     set_project(&w, "'accounts':[]},{'name':'my-team'");

@@ -158,6 +158,14 @@ static bool check_lost_parent(struct rest_call *c, const Marathon__Job *definiti
     return false;
 }
 
+// With --owned_domains, new ids like "ann.backup" are kept for ann, as the names of volumes are.
+static bool check_namespace(struct rest_call *c, const Marathon__Job *definition)
+{
+    const char *id = definition->id;
+    return !c->marathon->options.has_owned_domains || job_find(c->marathon, id) != NULL ||
+           asker_check_dotted_name(c, definition->run->user, id);
+}
+
 bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
 {
     const struct job *former = map_get(&c->marathon->jobs->by_id, definition->id);
@@ -165,7 +173,8 @@ bool job_take_definition(struct rest_call *c, Marathon__Job *definition)
         return false;
     if (former != NULL && !former->is_removed && !check_same_user(c, former, definition))
         return false;
-    if (!check_unnamed(c, job_find(c->marathon, definition->id), definition))
+    if (!check_unnamed(c, job_find(c->marathon, definition->id), definition) ||
+        !check_namespace(c, definition))
         return false;
     // A job cannot be deleted while another follows it.
     WIRE_FOREACH (definition, dependencies, one) {

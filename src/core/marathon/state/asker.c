@@ -83,6 +83,13 @@ bool asker_check_namespace(struct rest_call *c, const char *user, const char *sp
     return false;
 }
 
+bool asker_check_dotted_name(struct rest_call *c, const char *user, const char *name)
+{
+    size_t size = strcspn(name, ".");
+    return name[size] == '\0' || asker_check_namespace(c, asker_choose_owner(c, user),
+                                                       arena_strndup(c->arena, name, size), name);
+}
+
 bool asker_reads(const struct rest_call *c, const char *user)
 {
     enum marathon_rights rights = c->request->rights;

@@ -24,6 +24,8 @@ bool asker_check_project(struct rest_call *c, const char *user);
 // A member takes no new `name` for `user` in the namespace `space` of another owner.
 bool asker_check_namespace(struct rest_call *c, const char *user, const char *space,
                            const char *name);
+// The same for a name like "NAMESPACE.db". `user` is the user that the request names, or NULL.
+bool asker_check_dotted_name(struct rest_call *c, const char *user, const char *name);
 bool asker_reads(const struct rest_call *c, const char *user); // all of it, not just its outline
 // Returns false after it has answered 403. `id` names the work.
 bool asker_may_change(struct rest_call *c, const char *user, const char *id);

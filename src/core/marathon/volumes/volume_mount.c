@@ -64,13 +64,6 @@ bool volumes_check_role(struct rest_call *c)
     return false;
 }
 
-bool volumes_check_namespace(struct rest_call *c, const char *user, const char *name)
-{
-    size_t size = strcspn(name, ".");
-    return name[size] == '\0' || asker_check_namespace(c, asker_choose_owner(c, user),
-                                                       arena_strndup(c->arena, name, size), name);
-}
-
 bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
                        Marathon__Volume *const *entries, size_t count)
 {
@@ -94,7 +87,7 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
         if (v == NULL) {
             lacking += volumes_choose_size(c->marathon, entry->size);
             if (!volumes_check_role(c) || !volumes_check_count(c, user) ||
-                !volumes_check_namespace(c, user, entry->volume) ||
+                !asker_check_dotted_name(c, user, entry->volume) ||
                 !volumes_check_limit(c, user, NULL, lacking))
                 return false;
             rest_warn(c, "%s: the volume '%s' does not exist, and is created empty", id,

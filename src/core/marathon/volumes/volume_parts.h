@@ -116,7 +116,6 @@ bool volumes_check_limit(struct rest_call *c, const char *user, const struct nod
                          int64_t more);
 // Returns the MB of a volume that a task creates. `given` is the size in its mount, or 0 for none.
 int64_t volumes_choose_size(const struct marathon *m, int64_t given);
-bool volumes_check_namespace(struct rest_call *c, const char *user, const char *name);
 
 // ---- volume_seen.c ----
 void volumes_take_list(struct marathon *m);

@@ -215,7 +215,7 @@ static void rest_create_volume(struct rest_call *c)
     const Marathon__NewVolume *given = read_body(c, &shape_new_volume);
     const char *user = given != NULL ? choose_user(c, doc_filled(given->user)) : NULL;
     if (user == NULL || !asker_may_change(c, user, given->name) || !check_name(c, given->name) ||
-        !volumes_check_namespace(c, user, given->name) || !volumes_check_role(c) ||
+        !asker_check_dotted_name(c, user, given->name) || !volumes_check_role(c) ||
         !volumes_check_count(c, user) || !check_nodes_known(c))
         return;
     const struct node *node = doc_filled(given->node) != NULL ? find_node(c, given->node)

@@ -64,8 +64,8 @@ const struct cluster_default cluster_defaults[] = {
          "show nodes by name. docs/admin/upgrading.md lists the rest."},
     {"marathon", "owned_domains", "true",
      .effect = "A member can no longer take a host name below or above another owner's name, or an "
-               "id such as /web-shop, if shop is a project or another user. She keeps the names "
-               "and groups that she has."},
+               "id such as /web-shop or shop.backup, if shop is a project or another user. She "
+               "keeps the names, groups and cron jobs that she has."},
     {"marathon", "owner_limits", "standard",
      .effect = "Members can store only so much for each owner, such as 300 apps and 1,000 routes. "
                "An owner keeps what she has, but only the newest 16MB of earlier versions."},
