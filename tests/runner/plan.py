@@ -166,7 +166,7 @@ def choose_gate(rows: list[Row], base: str, failed: set[str]) -> tuple[list[Row]
 
 def choose_check(rows: list[Row], base: str) -> tuple[list[Row], list[Row]]:
     """Returns the rows of `./dev check`, and the affected rows that do not fit."""
-    steps = [row for row in rows if row.name in ("linters", "checks", "unit")]
+    steps = [row for row in rows if row.name in ("linters", "checks", "gcc-changed", "unit")]
     tables = [row for row in rows if is_usual(row) and os.path.basename(row.name) in TABLE_TESTS]
     changed, left_out = fit(list_affected(rows, base), steps + tables, CHECK_CHANGES_CAP, CHECK_ROW_SECONDS)
     return steps + longest_first(tables + changed), left_out

@@ -138,7 +138,7 @@ class Run:
             failures.append(f"{unstarted} rows, which did not run without their needs")
         for failure in failures:
             say("  FAILED " + failure)
-        if failed_rows := [row.title for row, job in self.jobs.items() if job.failed]:
+        if failed_rows := [row.title for row, job in self.jobs.items() if job.failed or not job.has_ended]:
             say("To repeat the failed rows: tests/run " + " ".join(failed_rows))
         passed = sum(len(job.passed) for job in jobs.values())
         (OUT / "results").write_text(f"{passed} {len(failures)} {len(self.retried)}\n")

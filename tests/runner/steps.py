@@ -92,6 +92,17 @@ def build_with_gcc(job: Job) -> None:
     job.check("no warnings", is_strict_gcc("build") or job.run(["make", "all", "BUILD=build-gcc", "WERROR=true"], compiler) == 0)
 
 
+def compile_changed(job: Job) -> None:
+    """Compiles the changed C files again, and looks for warnings. ccache repeats them at once, where the step `gcc` needs a second build."""
+    changed = {ROOT / path for path in changes.list_changed(changes.read_base())}
+    for entry in json.loads((ROOT / "build/compile_commands.json").read_text(encoding="utf-8")):
+        if (ROOT / "build" / entry["file"]).resolve() in changed:
+            command = re.sub(r" -MF \S+ -o \S+ ", " -MF test/changed.d -o test/changed.o ", entry["command"])
+            job.run(["sh", "-c", f"cd build && {command} -fdiagnostics-color=never"])
+    warnings = re.findall(r"^.*: (?:warning|error): .*", job.log.read_text(encoding="utf-8", errors="replace"), re.M)
+    job.check("no warnings", not warnings, "\n".join(warnings))
+
+
 STEPS: dict[str, Callable[[Job], None]] = {
     "linters": lambda job: run_checks(job, "linters"),
     "checks": lambda job: run_checks(job, "others"),
@@ -99,9 +110,10 @@ STEPS: dict[str, Callable[[Job], None]] = {
     "unit-rest": lambda job: run_meson(job, "build", {"long"}),
     "sim": run_new_seeds,
     "gcc": build_with_gcc,
+    "gcc-changed": compile_changed,
     "clang": lambda job: job.check("no warnings", job.run(["make", "-s", "sanitized"]) == 0),
     **dict.fromkeys(["asan-quick", *SLOW_WITH_SANITIZERS], run_sanitized),
     "tidy-changed": lambda job: run_checks(job, "tidy-changed"),
     "tidy": lambda job: run_checks(job, "format tidy"),
 }
-HAVE_NO_FIXED_COST = {"linters", "sim", "gcc", "tidy-changed", "tidy"}
+HAVE_NO_FIXED_COST = {"linters", "sim", "gcc", "gcc-changed", "tidy-changed", "tidy"}

@@ -27,10 +27,11 @@ def test_rollbacks_get_past_a_change_of_labels(cluster, master):
     marathon.change("PUT", "/v2/apps/web", {"cmd": "bad"})
     marathon.change("PUT", "/v2/apps/web?restart=false", {"labels": {"incident": "17"}})
     rollback = ["app", "rollback", "web", "--wait", "--service=" + marathon.address]
-    assert "the program stays the same" in cli(rollback)
+    note = "the program stays the same"
+    assert note in cli(rollback)
     app = marathon.get("/v2/apps/web")["app"]
     assert (app["cmd"], app["labels"]) == ("bad", {})
-    assert "the program stays the same" not in cli(rollback)
+    assert note not in cli(rollback)
     assert marathon.get("/v2/apps/web")["app"]["cmd"] == "good"
 
 
