@@ -175,6 +175,11 @@ static void test_a_projects_people_share_its_domain(void **state)
                     "'accounts':['bob']}]}");
     assert_int_equal(roster_parse(text, strlen(text), &parsed, NULL), 0);
     roster_replace(roster, parsed);
+    as(&w, "bob", "PUT", "/v2/apps/team/a",
+       "{'user':'project:team','instances':0,'container':{'runtime':'oci','docker':{'image':'x'},'"
+       "portMappings':[{'containerPort':80}]},'ingress':[{'host':'shop.test'}]}",
+       201, "");
+    claim(&w, "bob", "bob.shop.test", 409, "project:team"); // no admin has given it
     as(&w, "zoe", "PUT", "/v2/ingress/team.test/owner/project:team", "", 204, "");
     claim(&w, "ann", "ann.team.test", 409, "project:team");
     claim(&w, "bob", "bob.team.test", 201, "");

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/state/asker.h"
+#include "model/project.h"
 
 // A top-level domain covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
 // 0.5.0.
@@ -46,12 +47,16 @@ static const struct host *find_record(const struct marathon *m, const char *name
     return host != NULL && !host_has_lapsed(m, host) ? host : NULL;
 }
 
-// Whoever acts for a domain's owner may use it for her other owners too.
+// Whoever acts for a domain's owner may use it for her other owners too. A person may leave a
+// project, so that needs an admin who has given the project its domain.
 static bool consents(const struct rest_call *c, const struct host *host, const struct claim *claim)
 {
     if (!c->marathon->options.has_owned_domains)
         return host_admits(host, claim);
-    return !asker_is_member(c) || asker_owns(c, host->owner);
+    if (!asker_is_member(c))
+        return true;
+    bool is_shared = host->is_given || !owner_is_project(host->owner);
+    return asker_owns(c, host->owner) && (is_shared || text_is_equal(host->owner, claim->owner));
 }
 
 static bool refuse(struct rest_call *c, const char *id, const struct claim *claim,

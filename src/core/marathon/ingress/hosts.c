@@ -149,7 +149,7 @@ void host_give(struct marathon *m, const char *name, const char *owner)
         host_remove(m, TAKE_PTR(host));
     if (host == NULL)
         host = add_host(m, name, owner);
-    host->is_exclusive = true;
+    host->is_exclusive = host->is_given = true;
     host->unused_since = 0;
     host_keep(m, host);
     ingress_follow_apps(m);
@@ -249,6 +249,8 @@ static char *write_host(const struct marathon *m, const char *name)
     doc_begin(&w, &text);
     JSON_KEY_STRING(&w, "owner", host->owner);
     JSON_KEY_BOOL(&w, "exclusive", host->is_exclusive);
+    if (host->is_given)
+        JSON_KEY_BOOL(&w, "given", true);
     JSON_KEY_I64(&w, "unusedSince", host->unused_since);
     DOC_KEY_OPTIONAL(&w, "pem", host->pem);
     DOC_KEY_OPTIONAL(&w, "issuer", host->issuer);
@@ -268,6 +270,7 @@ static int read_host(struct marathon *m, const struct stored_record *record, str
         return error_set(err, -EBADMSG, "it has no owner, or is there twice");
     struct host *host = add_host(m, record->id, json_tree_text(json, "owner"));
     host->is_exclusive = json_tree_is_true(json, "exclusive");
+    host->is_given = json_tree_is_true(json, "given");
     host->unused_since = json_tree_integer(json, "unusedSince");
     host->pem = mem_strdup(doc_filled(json_tree_text(json, "pem")));
     host->issuer = mem_strdup(doc_filled(json_tree_text(json, "issuer")));

@@ -17,6 +17,7 @@ struct host {
     // Without it, only labels have named the host. Admins write those, and may share it among
     // users.
     bool is_exclusive;
+    bool is_given; // by an admin
     int64_t unused_since;
     // The certificate that was ordered.
     char *pem;         // with its key; NULL: none
