@@ -242,7 +242,8 @@ static int print_token(struct cli *cli, struct json_tree *account, struct error 
         cli_print(CLI_TOKEN_VARIABLE "=%s\n", json_tree_text(account, "token"));
     cli_flush();
     if (cli->output != CLI_JSON && !cli->ids_only)
-        fputs("Keep this variable secret. It is not shown again, and replaces any earlier token.\n",
+        fputs("Keep this variable secret. It is not shown again, and replaces any earlier token of "
+              "this name, also in another project.\n",
               stderr);
     return 0;
 }
@@ -453,7 +454,7 @@ const struct cli_command cli_logins_commands[] = {
                 "$MESOS_TOKEN.",
                 NULL, 0}},
      .examples = {{"logins add spark --user=spark", "for a framework"},
-                  {"logins add ci --project=shop", "for a CI pipeline"},
+                  {"logins add shop-ci --project=shop", "for a CI pipeline"},
                   {"logins add prometheus --role=viewer", "for reading metrics"}},
      .has_output = true,
      .has_ids = true,

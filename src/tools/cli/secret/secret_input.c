@@ -137,8 +137,11 @@ static void warn_of_invisible(const struct buf *value)
     if (is_one_line(value))
         for (const char *at = text; *at != '\0'; at++)
             has_invisible |= utf8_measure_invisible(at) > 0;
-    if (text_starts_with(text, "\ufeff") || text_starts_with(text, "\xff\xfe") ||
-        text_starts_with(text, "\xfe\xff"))
+    if (text_starts_with(text, "\xff\xfe") || text_starts_with(text, "\xfe\xff"))
+        fputs("Warning: the value begins with the byte order mark of UTF-16, so no variable can "
+              "hold it. If it is a password, save it as UTF-8\n",
+              stderr);
+    else if (text_starts_with(text, "\ufeff"))
         fputs("Warning: the value begins with a byte order mark, which is kept. If it is a "
               "password, save it as UTF-8 without that mark\n",
               stderr);
