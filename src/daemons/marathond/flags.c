@@ -104,7 +104,7 @@ static const struct flag rows[] = {
         "group. `mesos cluster init` sets it."),
     ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
-        "owner: 'standard', and any changes, as in standard,routes=2000. "
+        "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "
         "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "

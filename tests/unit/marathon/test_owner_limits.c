@@ -14,7 +14,8 @@
 
 static void set_limits(struct world *w, const char *limits)
 {
-    w->options.owner_limits = limits;
+    bool has_base = limits == NULL || text_starts_with(limits, "standard");
+    w->options.owner_limits = has_base ? limits : FORMAT(w, "none,%s", limits);
     world_store(w);
     world_crash(w);
 }
@@ -281,8 +282,8 @@ static void test_the_setting_is_parsed(void **state)
     assert_int_equal(owner_limits_parse(NULL, &limits, NULL), 0);
     assert_int_equal(limits.most[LIMIT_INSTANCES], LIMIT_NONE);
     assert_int_equal(limits.most[LIMIT_VOLUMES], 1000);
-    for (const char *const *bad =
-             (const char *[]){"route=1", "routes", "routes=-1", "history=1", "apps=1,apps=2", NULL};
+    for (const char *const *bad = (const char *[]){"route=1", "routes", "routes=-1", "history=1",
+                                                   "apps=1,apps=2", "apps=9", NULL};
          *bad != NULL; bad++)
         assert_int_equal(owner_limits_parse(*bad, &limits, NULL), -EINVAL);
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #define STANDARD "standard"
+#define NONE "none"
 #define MB (INT64_C(1) << 20)
 
 static const struct row {
@@ -88,11 +89,18 @@ int owner_limits_parse(const char *text, struct owner_limits *ret_limits, struct
     struct owner_limits limits = {0};
     for (size_t kind = 0; kind < LIMIT_COUNT; kind++)
         limits.most[kind] = -1;
-    for (char *rest = copy, *item; (item = strsep(&rest, ", ")) != NULL;)
-        if (strcmp(item, STANDARD) == 0)
-            limits.is_standard = true;
+    bool has_base = text == NULL;
+    for (char *rest = copy, *item; (item = strsep(&rest, ", ")) != NULL;) {
+        limits.is_standard |= strcmp(item, STANDARD) == 0;
+        if (strcmp(item, STANDARD) == 0 || strcmp(item, NONE) == 0)
+            has_base = true;
         else if (item[0] != '\0' && parse_item(item, limits.most, err) < 0)
             return -EINVAL;
+    }
+    if (!has_base)
+        return error_set(err, -EINVAL,
+                         "Begin it with '" STANDARD ",' to keep the other limits, or with '" NONE
+                         ",' to lift them");
     for (size_t kind = 0; kind < LIMIT_COUNT; kind++)
         if (limits.most[kind] < 0)
             limits.most[kind] =
@@ -104,7 +112,8 @@ int owner_limits_parse(const char *text, struct owner_limits *ret_limits, struct
 // Appends the present setting, with a place for a new amount of that row.
 static void put_setting(const struct marathon *m, const struct row *row, struct buf *out)
 {
-    AUTO_FREE char *copy = mem_strdup(m->options.owner_limits);
+    AUTO_FREE char *copy =
+        mem_strdup(m->options.owner_limits != NULL ? m->options.owner_limits : NONE);
     for (char *rest = copy, *item; (item = strsep(&rest, ", ")) != NULL;)
         if (item[0] != '\0' &&
             !(text_starts_with(item, row->name) && item[strlen(row->name)] == '='))
