@@ -93,7 +93,7 @@ def build_with_gcc(job: Job) -> None:
 
 
 def compile_changed(job: Job) -> None:
-    """Compiles the changed C files again, and looks for warnings. ccache repeats them at once, where the step `gcc` needs a second build."""
+    """Compiles the changed C files again, and looks for warnings. ccache repeats those at once; the step `gcc` needs a second build."""
     changed = {ROOT / path for path in changes.list_changed(changes.read_base())}
     for entry in json.loads((ROOT / "build/compile_commands.json").read_text(encoding="utf-8")):
         if (ROOT / "build" / entry["file"]).resolve() in changed:
