@@ -225,7 +225,7 @@ void daemon_flags_take_masters(char **master)
 {
     const struct roster *roster =
         membership_roster() != NULL ? membership_roster() : locking_roster();
-    if (roster == NULL || !text_is_equal(*master, DAEMON_MASTERS_OF_ROSTER))
+    if (roster == NULL || *master == NULL || strcmp(*master, DAEMON_MASTERS_OF_ROSTER) != 0)
         return;
     mem_free(*master);
     *master = membership_list_masters(roster);
