@@ -16,9 +16,9 @@ needs_version_1 = pytest.mark.skipif(
 HOG = "tail /dev/zero"
 
 
-def start_task(cluster, agent, scheduler, command):
+def start_task(cluster, agent, scheduler, command, **fields):
     """The task's id, its container's id and its sandbox."""
-    task = make_task(command)
+    task = {**make_task(command), **fields}
     scheduler.launch(scheduler.take_offer(), [task], refuse_seconds=0)
     name = task["task_id"]["value"]
     container = scheduler.wait_update(name, "TASK_RUNNING")["container_status"]["container_id"]["value"]
@@ -63,6 +63,8 @@ def test_all_three_limits(cluster, master):
     assert read_limit(cluster, container, "memory.limit_in_bytes") == str(64 << 20)
     assert int(read_limit(cluster, container, "pids.max")) >= 1024
     assert "cannot limit the" not in agent.read_log() and "limits nothing" not in agent.read_log()
+    _, container, _ = start_task(cluster, agent, scheduler, "sleep 1000", limits={"cpus": {"value": 1.5}})
+    assert int(read_limit(cluster, container, "cpu.cfs_quota_us")) >= 150000  # its own limit counts
 
 
 @needs_version_1

@@ -88,6 +88,7 @@ static const struct {
     {MESOS("'linux_info':{'effective_capabilities':{'capabilities':['SETUID']}}"), "capab"},
     {MESOS("'linux_info':{'capability_info':{'capabilities':['SETUID']}}"), "capab"},
     {MESOS("'linux_info':{'seccomp':{'unconfined':true}}"), "seccomp"},
+    {MESOS("'linux_info':{'seccomp':{'profile_name':'lax'}}"), "seccomp"},
     {MESOS("'oci':{'user':'0:0','first_id':0}"), NULL},
     {RLIMIT("'type':'RLMT_NOFILE','soft':4096,'hard':4096"), NULL},
     {RLIMIT("'type':'RLMT_NOFILE'"), "rlimit"},

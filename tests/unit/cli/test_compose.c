@@ -273,10 +273,11 @@ static void test_lifecycle(void **state)
         WEB
         "  depends_on: {db_init: {condition: service_completed_successfully}}\n"
         "  healthcheck: {test: [CMD, check, a b], interval: 1500ms, start_period: 1h, retries: 5}\n"
-        "  deploy: {placement: {constraints: [node.hostname != n.1]}}\n"
+        "  deploy: {placement: {constraints: [node.hostname != n.1], max_replicas_per_node: 1}}\n"
         " db_init: {image: db, restart: 'on-failure:2', stop_grace_period: 1m30s}\n");
     expect(app("web"), "dependencies", "['db-init']");
-    expect(app("web"), "constraints", "[['hostname','UNLIKE','n\\\\.1']]");
+    expect(app("web"), "constraints",
+           "[['hostname','UNLIKE','n\\\\.1'],['hostname','MAX_PER','1']]");
     expect(app("web"), "healthChecks",
            "[{'protocol':'COMMAND','command':{'value':'check','arguments':['a b'],'shell':false},"
            "'delaySeconds':2,'intervalSeconds':2,'timeoutSeconds':30,'gracePeriodSeconds':3600,'"
