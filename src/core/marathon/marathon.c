@@ -32,6 +32,7 @@
 #include "marathon/runs/run_upload.h"
 #include "marathon/runs/runs.h"
 #include "marathon/runs_api/runs_api.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/offers.h"
 #include "marathon/scheduler/quotas.h"
 #include "marathon/scheduler/silent.h"
@@ -70,9 +71,15 @@ void marathon_options_init(struct marathon_options *options)
 
 static const struct owner *const owners[] = {&apps_owner, &jobs_owner, &runs_owner, NULL};
 
+static void on_app_freed(struct app *app)
+{
+    holds_drop_app(app);
+    reservation_wipe_all(app);
+}
+
 static const struct instance_listener instance_listener = {
     .on_instance_removed = reservation_leave,
-    .on_app_freed = reservation_wipe_all,
+    .on_app_freed = on_app_freed,
     .on_check_unanswered = moved_look_for_nodes,
     .on_holding = shares_count_apps,
     .find_allowance = shares_find_allowance,
@@ -118,6 +125,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     listing_begin(m);
     epochs_begin(m);
     offers_begin(m);
+    holds_begin(m);
     reconciler_begin(m);
     yielding_begin(m);
     apps_begin(m);
@@ -137,6 +145,7 @@ struct marathon *marathon_free(struct marathon *m)
     CHECK(m->magic == MARATHON_MAGIC);
     m->is_recovered = false; // so that freeing is not recorded as history
     reclaim_free(m);
+    holds_free(m);
     quotas_free(m);
     offers_drop(m);
     ingress_free(m);
@@ -444,9 +453,9 @@ void marathon_step(struct marathon *m, struct instant now)
         deployments_advance(m);
     }
     runs_settle(m);
-    if (offers_place_queue(m, withhold_for_restarts)) {
+    if (offers_place_queue(m, reclaim_hold_restarts)) {
+        reclaim_hold_apps(m);
         reclaim_launch(m);
-        withhold_for_apps(m);
         runs_place(m);
         reclaim_lend(m);
         offers_end_round(m);

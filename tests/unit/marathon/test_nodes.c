@@ -17,7 +17,7 @@ static void expect_nodes(struct world *w, const char *nodes)
 
 static int64_t others(struct world *w, const char *agent, const char *role)
 {
-    return node_others(w->core, nodes_find(w->core, agent), role).of[ROOM_CPUS];
+    return node_others(nodes_find(w->core, agent), role).of[ROOM_CPUS];
 }
 
 // ---- what it shows ----
@@ -39,8 +39,8 @@ static void test_it_tells_who_holds_what(void **state)
         exit_task(&w, &w.tasks[w.task_count - 1], 0); // apps are placed first
         world_store(&w);                              // the master is not asked again
         const struct node *node = nodes_find(w.core, "a0");
-        assert_int_equal(node_by_runs(w.core, node).of[ROOM_CPUS], 0);
-        assert_int_equal(node_allocated(w.core, node).of[ROOM_CPUS], 1500);
+        assert_int_equal(node_by_runs(node).of[ROOM_CPUS], 0);
+        assert_int_equal(node_allocated(node).of[ROOM_CPUS], 1500);
         world_close(&w);
     }
 }
@@ -172,7 +172,7 @@ static void test_constraints_are_tried_without_an_offer(void **state)
             FORMAT(&w, "{'id':'/x','cmd':'x','constraints':[[%s]]}", rows[i].constraint);
         assert_int_equal(post(&w, "/v2/apps", app), 201);
         const struct spec *spec = &((struct app *)map_get(apps_all(w.core), "/x"))->current.spec;
-        assert_int_equal(node_suits(w.core, nodes_find(w.core, "a0"), spec), rows[i].suits);
+        assert_int_equal(node_suits(w.core, nodes_find(w.core, "a0"), spec, NULL), rows[i].suits);
         turn(&w, 5);
         assert_int_equal(world_count(&w, NULL), rows[i].suits);
         world_close(&w);

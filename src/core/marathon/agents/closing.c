@@ -255,11 +255,11 @@ int64_t closing_since(const struct marathon *m, const char *agent_id)
     return c != NULL ? c->since : 0;
 }
 
-bool closing_forbids(const struct marathon *m, const Mesos__V1__Offer *offer)
+bool closing_forbids(const struct marathon *m, const struct node *node)
 {
-    if (offer->unavailability != NULL && is_near(m, read_window(offer->unavailability)))
+    if (node->window_end != 0 && is_near(m, (struct window){node->window_start, node->window_end}))
         return true;
-    return closings_exist(m) && closing_since(m, offer->agent_id->value) != 0;
+    return closings_exist(m) && closing_since(m, node->id) != 0;
 }
 
 // ---- life cycle ----

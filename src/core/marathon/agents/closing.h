@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include "marathon/agents/node_list.h"
 #include "marathon/state/stored.h"
 
 #define CLOSING_DRAIN_NS (60 * NS_PER_S) // a drain lasts this long, unless it is asked for again
@@ -28,5 +29,5 @@ void closings_restore(struct marathon *m); // forgets those of an older copy of 
 bool closings_exist(const struct marathon *m); // false: no agent is closed
 // Returns since when the agent is closed, in ms since 1970, or 0 if it is open.
 int64_t closing_since(const struct marathon *m, const char *agent_id);
-// Also looks at the offer's own window, because an agent without our tasks has no inverse offer.
-bool closing_forbids(const struct marathon *m, const Mesos__V1__Offer *offer);
+// Also looks at the node's own window, because an agent without our tasks has no inverse offer.
+bool closing_forbids(const struct marathon *m, const struct node *node);

@@ -10,8 +10,12 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "model/attributes.h"
+#include "model/bridge.h"
 #include "model/broken_parts.h"
+#include "model/gpu_share.h"
+#include "model/id_range.h"
 #include "model/node_name.h"
+#include "model/overlay.h"
 #include "model/value.h"
 #include "wire/json_tree.h"
 
@@ -410,6 +414,34 @@ struct node *node_copy(struct arena *arena, const struct node *node)
     return copy;
 }
 
+const char *node_value_of(const struct node *node, const char *field)
+{
+    if (field[0] == '@' && strcmp(field, "@hostname") == 0)
+        return node->host;
+    if (field[0] == '@' && strcmp(field, "@region") == 0)
+        return node->region;
+    if (field[0] == '@' && strcmp(field, "@zone") == 0)
+        return node->zone;
+    for (size_t i = 0; i < node->attribute_count; i++)
+        if (strcmp(node->attributes[i].name, field) == 0)
+            return node->attributes[i].value;
+    return strcmp(field, NODE_NAME_ATTRIBUTE) == 0 ? node->name : NULL;
+}
+
+// An offer names the broken parts in one attribute, and has an attribute for each newer part.
+static unsigned find_offered_parts(const struct node *node)
+{
+    unsigned broken = broken_parts_read(node_value_of(node, BROKEN_PARTS_ATTRIBUTE));
+    if (node_value_of(node, OCI_ATTRIBUTE) == NULL)
+        broken |= AGENT_PART_OCI;
+    if (node_value_of(node, GPU_SHARES_ATTRIBUTE) == NULL)
+        broken |= AGENT_PART_GPU_SHARES;
+    if (node_value_of(node, OVERLAY_ATTRIBUTE) != NULL)
+        return broken; // it implies the bridge
+    broken |= AGENT_PART_OVERLAY;
+    return node_value_of(node, BRIDGE_ATTRIBUTE) != NULL ? broken : broken | AGENT_PART_BRIDGE;
+}
+
 struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer)
 {
     struct node *node = arena_zalloc(arena, sizeof(*node));
@@ -435,6 +467,7 @@ struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer)
             .value = copy_value(arena, text.size > 0 ? text.data : ""),
         };
     }
+    node->broken_parts = find_offered_parts(node);
     node->pools = arena_zalloc(arena, sizeof(*node->pools));
     node->pools[node->pool_count++].role = "*";
     const Mesos__V1__Unavailability *window = offer->unavailability;

@@ -40,6 +40,7 @@ struct node_volume {
 };
 
 struct node {
+    struct node_entry *entry; // in the node table; NULL while the list is not adopted
     const char *id, *host;
     const char *name;          // see model/node_name.h
     const char *address;       // its IP address; NULL: not known
@@ -100,6 +101,8 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
 bool node_list_has_gpus(const struct node_list *list);
 // An older master tells `gpu_rule` only at `GET /flags`. An unexpected response changes nothing.
 void node_list_read_flags(struct node_list *list, const char *text, size_t size);
+// Returns the node's value for a constraint's field, or NULL.
+const char *node_value_of(const struct node *node, const char *field);
 struct node *node_copy(struct arena *arena, const struct node *node);
-// Makes a node of what an offer tells. Its amounts are zero.
+// Makes a node of what an offer tells. Its amounts are zero, and it has no entry.
 struct node *node_of_offer(struct arena *arena, const Mesos__V1__Offer *offer);

@@ -143,42 +143,31 @@ struct amounts node_most(const struct node *node, const char *role)
     return most;
 }
 
-struct amounts node_others(const struct marathon *m, const struct node *node, const char *role)
+struct amounts node_others(const struct node *node, const char *role)
 {
-    struct amounts others = tenancy_held(m, node->id, TENANT_APP);
+    struct amounts others = node_by_apps(node);
     for (size_t i = 0; i < node->pool_count; i++)
         if (is_open_to(&node->pools[i], role))
             others = amounts_sum(others, node->pools[i].foreign);
     return amounts_least(others, node_most(node, role));
 }
 
-struct amounts node_by_apps(const struct marathon *m, const struct node *node)
+struct amounts node_by_apps(const struct node *node)
 {
-    return tenancy_held(m, node->id, TENANT_APP);
+    return node->entry->of[TENANT_APP];
 }
 
-struct amounts node_by_runs(const struct marathon *m, const struct node *node)
+struct amounts node_by_runs(const struct node *node)
 {
-    return tenancy_held(m, node->id, TENANT_RUN);
+    return node->entry->of[TENANT_RUN];
 }
 
-struct amounts node_allocated(const struct marathon *m, const struct node *node)
+struct amounts node_allocated(const struct node *node)
 {
-    return amounts_least(amounts_sum(node->foreign, held_in_all(m, node->id)), node->total);
-}
-
-const char *node_value_of(const struct node *node, const char *field)
-{
-    if (strcmp(field, "@hostname") == 0)
-        return node->host;
-    if (strcmp(field, "@region") == 0)
-        return node->region;
-    if (strcmp(field, "@zone") == 0)
-        return node->zone;
-    for (size_t i = 0; i < node->attribute_count; i++)
-        if (strcmp(node->attributes[i].name, field) == 0)
-            return node->attributes[i].value;
-    return NULL;
+    struct amounts sum = node->foreign;
+    for (size_t kind = 0; kind < TENANT_KINDS; kind++)
+        sum = amounts_sum(sum, node->entry->of[kind]);
+    return amounts_least(sum, node->total);
 }
 
 struct node_names node_names_of(const struct node *node)
@@ -196,11 +185,12 @@ struct node_search nodes_search(const struct marathon *m, const char *word)
     return search;
 }
 
-bool nodes_allow(const struct marathon *m, const struct constraint *c, struct tally *tally,
-                 const struct node_names *names, const char *value, size_t instances)
+bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
+                     const struct node *node, size_t instances)
 {
+    const struct node_names own_names = node_names_of(node), *names = &own_names;
     if (c->field[0] != '@' || strcmp(c->field, "@hostname") != 0)
-        return constraint_allows(c, tally, value, instances);
+        return constraint_allows(c, tally, node_value_of(node, c->field), instances);
     if (!constraint_allows_node(c, tally, names, instances))
         return false;
     if (!constraint_names_node(c) || node_fit_of(c->value, names) >= NODE_FIT_HOSTNAME)
@@ -221,13 +211,6 @@ bool nodes_allow(const struct marathon *m, const struct constraint *c, struct ta
     return search.count == 1 && node_search_has(&search, names);
 }
 
-bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
-                     const struct node *node, size_t instances)
-{
-    const struct node_names names = node_names_of(node);
-    return nodes_allow(m, c, tally, &names, node_value_of(node, c->field), instances);
-}
-
 static bool names_domain(const struct spec *spec)
 {
     for (size_t i = 0; i < spec->constraint_count; i++)
@@ -237,7 +220,8 @@ static bool names_domain(const struct spec *spec)
     return false;
 }
 
-bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const char *region)
+// An agent outside the master's region gets only what names a region or a zone.
+static bool allows_region(const struct marathon *m, const struct spec *spec, const char *region)
 {
     return region == NULL || m->region == NULL || strcmp(region, m->region) == 0 ||
            names_domain(spec);
@@ -264,9 +248,10 @@ const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spe
     return "no agent meets its constraints";
 }
 
-bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec)
+bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
+                struct tally *tallies)
 {
-    if ((node->broken_parts & spec->parts) != 0 || !nodes_allow_region(m, spec, node->region))
+    if ((node->broken_parts & spec->parts) != 0 || !allows_region(m, spec, node->region))
         return false;
     if (partitions_matter(m, spec)) {
         const struct partition_node facts = partition_node_of(node);
@@ -274,9 +259,8 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
             return false;
     }
     for (size_t i = 0; i < spec->constraint_count; i++) {
-        const struct constraint *c = &spec->constraints[i];
-        struct tally none = {0};
-        if (!node_is_allowed(m, c, &none, node, spec->instances))
+        struct tally none = {0}, *tally = tallies != NULL ? &tallies[i] : &none;
+        if (!node_is_allowed(m, &spec->constraints[i], tally, node, spec->instances))
             return false;
     }
     return true;
@@ -445,6 +429,13 @@ static void add_unlisted(struct node *node, struct amounts more)
     node->total = amounts_sum(node->total, more);
 }
 
+static void enter(struct marathon *m, struct map *by_id, struct node *node)
+{
+    map_put(by_id, node->id, node);
+    node->entry = node_table_get(m, node->id);
+    node->entry->node = node;
+}
+
 // An offer is newer than the list, and only an active agent has one. Returns NULL if there are too
 // many nodes.
 static struct node *find_offered(struct nodes *all, const Mesos__V1__Offer *offer)
@@ -457,7 +448,7 @@ static struct node *find_offered(struct nodes *all, const Mesos__V1__Offer *offe
     if (node == NULL || amounts_are_zero(node->total)) {
         node = node_of_offer(all->list->arena, offer);
         node->is_unchecked = true;
-        map_put(&all->by_id, node->id, node);
+        enter(all->marathon, &all->by_id, node);
         map_free(&all->by_word);
     }
     node->state = NODE_ACTIVE;
@@ -557,6 +548,8 @@ static void adopt(struct marathon *m, struct node_list *list)
 {
     struct nodes *all = m->nodes;
     struct map by_id = MAP_INIT, hosts = MAP_INIT;
+    MAP_FOREACH (&all->by_id, at)
+        ((struct node *)at->value)->entry->node = NULL;
     for (size_t i = 0; i < list->count; i++) {
         struct node *node = complete(m, list, &list->nodes[i]);
         bool is_away = node->state == NODE_UNREACHABLE && amounts_are_zero(list->nodes[i].total);
@@ -566,7 +559,7 @@ static void adopt(struct marathon *m, struct node_list *list)
             continue; // those come last, so another agent has taken its place
         if (!list->is_without_own)
             leave_out_own(m, node);
-        map_put(&by_id, node->id, node);
+        enter(m, &by_id, node);
     }
     map_free(&hosts);
     map_free(&all->by_id);
@@ -574,6 +567,7 @@ static void adopt(struct marathon *m, struct node_list *list)
     node_list_free(all->list);
     all->by_id = by_id;
     all->list = list;
+    node_table_sweep(m);
 }
 
 // ACLs that hide a role leave the agents that are reserved for it without any resources.

@@ -16,7 +16,7 @@
 #pragma once
 
 #include "marathon/agents/node_list.h"
-#include "marathon/instances/instance.h"
+#include "marathon/instances/node_table.h"
 #include "marathon/state/rest.h"
 #include "model/node_name.h"
 
@@ -69,27 +69,21 @@ enum node_state node_state_of(const struct marathon *m, const struct node *node)
 // What it could give to tasks of that role if it were empty.
 struct amounts node_most(const struct node *node, const char *role);
 // How much of that is held by others than runs: by other frameworks, apps and scheduled jobs.
-struct amounts node_others(const struct marathon *m, const struct node *node, const char *role);
-struct amounts node_by_apps(const struct marathon *m, const struct node *node); // not reserved
-struct amounts node_by_runs(const struct marathon *m, const struct node *node);
-struct amounts node_allocated(const struct marathon *m, const struct node *node); // by anybody
-// Returns the node's value for a constraint's field, or NULL.
-const char *node_value_of(const struct node *node, const char *field);
+struct amounts node_others(const struct node *node, const char *role);
+struct amounts node_by_apps(const struct node *node); // not reserved
+struct amounts node_by_runs(const struct node *node);
+struct amounts node_allocated(const struct node *node); // by anybody
 struct node_names node_names_of(const struct node *node);
 // Finds the nodes that a person's word means, by the list as it is.
 struct node_search nodes_search(const struct marathon *m, const char *word);
-// As constraint_allows(), for the agent with these names, whose value of the field is `value`. A
-// word that is not exactly a node's name, host name or id counts only if it fits no other node as
-// well.
-bool nodes_allow(const struct marathon *m, const struct constraint *c, struct tally *tally,
-                 const struct node_names *names, const char *value, size_t instances);
+// As constraint_allows(). A word that is not exactly a node's name, host name or id counts only if
+// it fits no other node as well.
 bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
                      const struct node *node, size_t instances);
-// An agent outside the master's region gets only what names a region or a zone.
-bool nodes_allow_region(const struct marathon *m, const struct spec *spec, const char *region);
-// Returns whether the spec's constraints and the rule for regions allow its first instance there.
-// For further ones, call node_is_allowed with a tally.
-bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec);
+// Returns whether the node's parts, region and partitions, and the spec's constraints, allow an
+// instance there. `tallies` count the others for each constraint, and may be NULL.
+bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
+                struct tally *tallies);
 // Why no node suits the spec.
 const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec);
 

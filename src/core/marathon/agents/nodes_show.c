@@ -40,7 +40,7 @@ static void show_state(const struct marathon *m, const struct node *node, struct
     if (node->is_lost)
         JSON_KEY_BOOL(w, "lost", true);
     if (state != NODE_ACTIVE && state != NODE_UNREACHABLE)
-        JSON_KEY_BOOL(w, "busy", node->is_busy || !amounts_are_zero(node_allocated(m, node)));
+        JSON_KEY_BOOL(w, "busy", node->is_busy || !amounts_are_zero(node_allocated(node)));
 }
 
 static void show_machine(const struct marathon *m, const struct node *node, struct json_writer *w)
@@ -68,7 +68,7 @@ static void show_window(const struct node *node, struct json_writer *w)
 static bool stays(const struct instance *i)
 {
     const struct app *app = i->app;
-    if (i->tenancy == NULL || i->is_stopping || !app->owner->has_replicas)
+    if (i->entry == NULL || i->is_stopping || !app->owner->has_replicas)
         return false;
     const Marathon__App *definition = app->current.definition;
     if (definition->run_once != NULL)
@@ -104,8 +104,8 @@ static void show_node(const struct marathon *m, const struct node *node, const c
     show_state(m, node, w);
     DOC_KEY_OPTIONAL(w, "rest", rest);
     show_amounts(w, "total", node->total);
-    show_amounts(w, "allocated", node_allocated(m, node));
-    show_amounts(w, "byRuns", node_by_runs(m, node));
+    show_amounts(w, "allocated", node_allocated(node));
+    show_amounts(w, "byRuns", node_by_runs(node));
     if (services != NULL)
         show_amounts(w, "byServices", *services);
     DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));

@@ -316,8 +316,10 @@ size_t move_prepare_placing(struct placing *p)
     if (move == NULL)
         return SIZE_MAX;
     p->asks_readiness = true;
-    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
+        placing_meet(p, o);
         o->here += AVOIDANCE * (size_t)(uintptr_t)map_get(&move->failed, o->offer->agent_id->value);
+    }
     return above(most_launched(app),
                  app->instance_count - app->inactive_count - app->scheduled_count);
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/arena.h"
@@ -27,3 +28,24 @@ struct amounts amounts_least(struct amounts a, struct amounts b);
 bool amounts_are_zero(struct amounts a);
 // Says of which resource a task needs more than the `most` of any agent. NULL: of none.
 const char *amounts_tell_excess(struct amounts size, struct amounts most, struct arena *arena);
+
+// Returns whether `whole` has each resource that `part` needs. The others may be negative.
+static inline bool amounts_hold(const struct amounts *whole, const struct amounts *part)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (part->of[i] > 0 && whole->of[i] < part->of[i])
+            return false;
+    return true;
+}
+
+static inline void amounts_change(struct amounts *to, const struct amounts *by, int64_t times)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        to->of[i] += times * by->of[i];
+}
+
+static inline void amounts_raise(struct amounts *to, const struct amounts *least)
+{
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        to->of[i] = to->of[i] > least->of[i] ? to->of[i] : least->of[i];
+}

@@ -39,6 +39,7 @@ struct app *app_new(struct marathon *m, const char *id, const struct owner *owne
     list_init(&app->reservations);
     list_init(&app->waiting);
     list_init(&app->touched);
+    list_init(&app->holds);
     return app;
 }
 

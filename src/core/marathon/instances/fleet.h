@@ -133,7 +133,6 @@ bool tenancies_exist(const struct marathon *m); // some task holds something
 void tenancy_follow(struct instance *i);        // call when its state has changed
 void tenancy_release(struct instance *i);       // its task holds nothing any more
 struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind);
-struct amounts tenancy_lent(const struct marathon *m, const char *agent_id); // to scavengers
 bool instance_is_scavenger(const struct instance *i);
 
 // ---- events.c ----

@@ -187,7 +187,7 @@ static size_t count_tasks(const struct app *app)
 {
     size_t count = 0;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        count += i->tenancy != NULL && !i->is_silent;
+        count += i->entry != NULL && !i->is_silent;
     return count;
 }
 
@@ -195,7 +195,7 @@ static bool is_drained(const struct app *app)
 {
     const struct marathon *m = app->marathon;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (i->tenancy != NULL && m->fleet->listener->closing_since(m, i->agent_id) != 0)
+        if (i->entry != NULL && m->fleet->listener->closing_since(m, i->agent_id) != 0)
             return true;
     return false;
 }

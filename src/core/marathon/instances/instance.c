@@ -31,6 +31,7 @@ struct instance *instance_new(struct marathon *m, struct app *app, const char *i
     i->timer.run = on_timer;
     list_init(&i->in_app);
     list_init(&i->ranks);
+    list_init(&i->on_node);
     list_prepend(&app->instances, &i->in_app);
     app->instance_count++;
     app->scheduled_count++; // it starts as SCHEDULED

@@ -102,9 +102,10 @@ struct instance {
     struct reservation *reservation; // with its persistent volumes; NULL: none yet
     size_t task_count;               // a pod's containers; 0 for an app, or if SCHEDULED
     struct pod_task *tasks;
-    uint32_t position, rank; // for instances that start together: which set, and its place there
-    struct list ranks;       // a ring of that set's instances, in the order of their ranks
-    struct tenancy *tenancy; // where tenancy.c has counted the next two; NULL: nowhere
+    uint32_t position, rank;  // for instances that start together: which set, and its place there
+    struct list ranks;        // a ring of that set's instances, in the order of their ranks
+    struct list on_node;      // node_table.h
+    struct node_entry *entry; // where tenancy.c has counted the next two; NULL: nowhere
     enum tenant tenant;
     struct amounts held;
     int64_t shared_gpu;   // the id of the GPU that its task has a share of; 0: none

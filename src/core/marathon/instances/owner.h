@@ -62,7 +62,9 @@ struct owner {
     // Returns whether it has work outside the queue that needs the declined offers back whenever a
     // task ends.
     bool (*needs_all_offers)(const struct marathon *m);
-    const struct yielder *yielder;                  // how it makes room for other roles (yield.h)
+    const struct yielder *yielder; // how it makes room for other roles (yield.h)
+    // Returns when the task ends at the latest, in ms, or INT64_MAX. NULL: its tasks never end.
+    int64_t (*find_end)(const struct instance *i);
     bool (*is_scavenger)(const struct instance *i); // other work may preempt its task
 
     // ---- after a loss of the state (inherit.h) ----

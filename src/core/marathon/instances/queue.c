@@ -47,7 +47,7 @@ void queue_enter(struct app *app)
         memset(app->last_offers, 0, sizeof(app->last_offers));
         unused_clear(app);
         app->last_unused_at = app->last_used_at = 0;
-        app->spread_until = 0;
+        app->spread_until = app->free_since = app->scanned_at = 0;
     }
     queue_want_offers(m);
 }

@@ -1,22 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sums up what the service's own tasks hold on each agent.
+// Keeps the entries of the node table, and counts the service's own tasks in them.
 
 #include <string.h>
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
+#include "marathon/instances/node_table.h"
 #include "marathon/instances/shared_gpus.h"
 #include "model/gpu_share.h"
-
-// What the service's own tasks hold on one agent. It exists while there are any.
-struct tenancy {
-    size_t count;
-    struct amounts of[TENANT_KINDS];
-    struct amounts lent; // the part of TENANT_RUN that scavengers hold
-    struct shared_gpu *shared_gpus;
-    char agent_id[];
-};
 
 // What an instance holds by its definition.
 struct footprint {
@@ -27,14 +19,15 @@ struct footprint {
 // What one user holds of a shared GPU.
 struct gpu_part {
     struct gpu_part *next; // of that user
-    const struct tenancy *tenancy;
+    const struct node_entry *entry;
     const struct shared_gpu *gpu;
     int64_t taken;
 };
 
 struct tenancies {
     struct map gpu_parts; // user -> her first struct gpu_part
-    struct map by_agent;  // id -> struct tenancy
+    struct map by_agent;  // id -> struct node_entry
+    size_t task_count;
     // The earlier version of an app that was parsed last. An app's instances are read in a row.
     char *parsed_app; // NULL: none
     int64_t parsed_time;
@@ -57,7 +50,7 @@ void tenancies_free(struct marathon *m)
 {
     struct tenancies *all = m->fleet->tenancies;
     MAP_FOREACH (&all->by_agent, entry) {
-        struct tenancy *t = entry->value;
+        struct node_entry *t = entry->value;
         while (t->shared_gpus != NULL)
             remove_gpu(&t->shared_gpus);
         mem_free(t);
@@ -73,21 +66,45 @@ void tenancies_free(struct marathon *m)
     mem_free(all->parsed_app);
 }
 
+struct node_entry *node_table_find(const struct marathon *m, const char *agent_id)
+{
+    return map_get(&m->fleet->tenancies->by_agent, agent_id);
+}
+
+struct node_entry *node_table_get(struct marathon *m, const char *agent_id)
+{
+    struct node_entry *entry = node_table_find(m, agent_id);
+    if (entry != NULL)
+        return entry;
+    entry = mem_zalloc(sizeof(*entry) + strlen(agent_id) + 1);
+    memcpy(entry->id, agent_id, strlen(agent_id) + 1);
+    list_init(&entry->tasks);
+    list_init(&entry->absent);
+    list_init(&entry->offers);
+    list_init(&entry->holds);
+    map_add_borrowed(&m->fleet->tenancies->by_agent, entry->id, entry);
+    return entry;
+}
+
+void node_table_sweep(struct marathon *m)
+{
+    MAP_FOREACH (&m->fleet->tenancies->by_agent, at) {
+        const struct node_entry *entry = at->value;
+        if (entry->node == NULL && list_is_empty(&entry->tasks) && list_is_empty(&entry->absent) &&
+            list_is_empty(&entry->offers) && list_is_empty(&entry->holds))
+            mem_free(map_remove(&m->fleet->tenancies->by_agent, entry->id));
+    }
+}
+
 bool tenancies_exist(const struct marathon *m)
 {
-    return m->fleet->tenancies->by_agent.count > 0;
+    return m->fleet->tenancies->task_count > 0;
 }
 
 struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind)
 {
-    const struct tenancy *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
+    const struct node_entry *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
     return t != NULL ? t->of[kind] : (struct amounts){0};
-}
-
-struct amounts tenancy_lent(const struct marathon *m, const char *agent_id)
-{
-    const struct tenancy *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
-    return t != NULL ? t->lent : (struct amounts){0};
 }
 
 bool instance_is_scavenger(const struct instance *i)
@@ -97,7 +114,7 @@ bool instance_is_scavenger(const struct instance *i)
 
 const struct shared_gpu *tenancy_shared_gpus(const struct marathon *m, const char *agent_id)
 {
-    const struct tenancy *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
+    const struct node_entry *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
     return t != NULL ? t->shared_gpus : NULL;
 }
 
@@ -127,12 +144,12 @@ bool tenancy_user_can_join(const struct marathon *m, const char *user, const cha
 {
     for (const struct gpu_part *part = parts_of(m, user); part != NULL; part = part->next)
         if (part->gpu->taken + size <= GPU_WHOLE &&
-            (agent_id == NULL || strcmp(agent_id, part->tenancy->agent_id) == 0))
+            (agent_id == NULL || strcmp(agent_id, part->entry->id) == 0))
             return true;
     return false;
 }
 
-static void count_gpu_part(const struct tenancy *t, const struct shared_gpu *gpu,
+static void count_gpu_part(const struct node_entry *t, const struct shared_gpu *gpu,
                            const struct instance *i, int sign)
 {
     const char *user = i->app->current.spec.user;
@@ -144,7 +161,7 @@ static void count_gpu_part(const struct tenancy *t, const struct shared_gpu *gpu
         at = &(*at)->next;
     if (*at == NULL) {
         *at = mem_alloc(sizeof(**at));
-        **at = (struct gpu_part){.tenancy = t, .gpu = gpu};
+        **at = (struct gpu_part){.entry = t, .gpu = gpu};
     }
     struct gpu_part *part = *at;
     part->taken += sign * i->held.of[ROOM_GPUS];
@@ -156,7 +173,7 @@ static void count_gpu_part(const struct tenancy *t, const struct shared_gpu *gpu
         map_put(all, user, first);
 }
 
-static void count_gpu_share(struct tenancy *t, const struct instance *i, int sign)
+static void count_gpu_share(struct node_entry *t, const struct instance *i, int sign)
 {
     struct shared_gpu **at = &t->shared_gpus;
     if (i->shared_gpu == 0 || i->held.of[ROOM_GPUS] == 0)
@@ -177,16 +194,17 @@ static void count_gpu_share(struct tenancy *t, const struct instance *i, int sig
 
 void tenancy_release(struct instance *i)
 {
-    struct tenancy *t = TAKE_PTR(i->tenancy);
+    struct node_entry *t = TAKE_PTR(i->entry);
+    list_remove(&i->on_node);
     if (t == NULL)
         return;
+    t->app_count -= i->app->owner->has_replicas;
     t->of[i->tenant] = amounts_rest(t->of[i->tenant], i->held);
     if (instance_is_scavenger(i))
         t->lent = amounts_rest(t->lent, i->held);
     count_gpu_share(t, i, -1);
     holding_count_task(i->app, i->held, -1);
-    if (--t->count == 0)
-        mem_free(map_remove(&i->marathon->fleet->tenancies->by_agent, t->agent_id));
+    i->marathon->fleet->tenancies->task_count--;
 }
 
 static struct footprint footprint_of(const struct spec *spec)
@@ -221,22 +239,20 @@ static struct footprint find_footprint(const struct instance *i)
 
 void tenancy_follow(struct instance *i)
 {
-    struct map *all = &i->marathon->fleet->tenancies->by_agent;
     if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE || i->agent_id == NULL) {
         tenancy_release(i);
+        if (i->state == INSTANCE_UNREACHABLE && i->agent_id != NULL &&
+            i->app->owner->has_replicas && i->app->current.spec.volume_count == 0)
+            list_append(&node_table_get(i->marathon, i->agent_id)->absent, &i->on_node);
         return;
     }
-    if (i->tenancy != NULL)
+    if (i->entry != NULL)
         return;
-    struct tenancy *t = map_get(all, i->agent_id);
-    if (t == NULL) {
-        size_t size = strlen(i->agent_id) + 1;
-        t = mem_zalloc(sizeof(*t) + size);
-        memcpy(t->agent_id, i->agent_id, size);
-        map_put(all, i->agent_id, t);
-    }
+    struct node_entry *t = node_table_get(i->marathon, i->agent_id);
+    list_remove(&i->on_node);
+    list_append(&t->tasks, &i->on_node);
     const struct footprint footprint = find_footprint(i);
-    i->tenancy = t;
+    i->entry = t;
     i->tenant = i->app->owner->is_planned ? TENANT_RUN : TENANT_APP;
     if (footprint.has_volumes)
         i->tenant = TENANT_RESERVED;
@@ -245,6 +261,7 @@ void tenancy_follow(struct instance *i)
     if (instance_is_scavenger(i))
         t->lent = amounts_sum(t->lent, i->held);
     count_gpu_share(t, i, 1);
-    t->count++;
+    t->app_count += i->app->owner->has_replicas;
+    i->marathon->fleet->tenancies->task_count++;
     holding_count_task(i->app, i->held, 1);
 }

@@ -7,6 +7,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/jobs/job.h"
+#include "marathon/scheduler/eligible.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
 
@@ -17,10 +18,11 @@ static const char *tell_misfit(struct marathon *m, const struct spec *spec, stru
 {
     const struct amounts size = amounts_of_spec(spec);
     struct amounts most = {0};
+    const struct applicant applicant = {.marathon = m, .spec = spec, .ignores_closing = true};
     size_t suiting = 0;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
-        if (!node_suits(m, node, spec) || !volumes_allow_agent(m, spec, node->id))
+        if (node_eligible(&applicant, node) != WHY_NOT)
             continue;
         if (amounts_are_zero(node->total) && node->is_lost)
             continue;

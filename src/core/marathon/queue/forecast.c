@@ -541,7 +541,7 @@ static enum closure find_closure(struct forecast *f, struct line *line)
         struct amounts room = site_room(&s, site, run->role, false);
         if (!amounts_hold(&room, &line->want.size) || !picker_suits(&picker, site->node))
             continue;
-        room = amounts_rest(room, node_by_runs(run->marathon, site->node));
+        room = amounts_rest(room, node_by_runs(site->node));
         bool is_free = amounts_hold(&room, &line->want.size);
         site_open_at(&s, site, line, s.now, &closure);
         open += closure == CLOSURE_NONE;

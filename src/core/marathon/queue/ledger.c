@@ -6,10 +6,12 @@
 
 #include "marathon/queue/ledger.h"
 
+#include <math.h>
 #include <stdlib.h>
 
+#include "marathon/scheduler/eligible.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/quotas.h"
-#include "marathon/scheduler/silent.h"
 #include "model/gpu_share.h"
 #include "model/value.h"
 
@@ -33,33 +35,6 @@ struct gpu_room {
         int64_t size;
     } rests[BIN_SHARED_MAX];
 };
-
-void ledger_begin(struct ledger *l, struct marathon *m)
-{
-    *l = (struct ledger){.marathon = m, .arena = arena_new(0, 0), .looks = LOOKS_MAX};
-}
-
-void ledger_end(struct ledger *l)
-{
-    map_free(&l->lots);
-    map_free(&l->occupants);
-    arena_free(l->arena);
-}
-
-struct lot *ledger_lot(struct ledger *l, const char *agent_id)
-{
-    struct lot *lot = map_get(&l->lots, agent_id);
-    if (lot != NULL)
-        return lot;
-    const struct node *node = nodes_find(l->marathon, agent_id);
-    if (node == NULL || node_state_of(l->marathon, node) != NODE_ACTIVE ||
-        silent_has_agent(l->marathon, agent_id))
-        return NULL;
-    lot = arena_zalloc(l->arena, sizeof(*lot));
-    lot->node = node;
-    map_add_borrowed(&l->lots, node->id, lot);
-    return lot;
-}
 
 static const char *role_of(const struct occupant *o)
 {
@@ -123,10 +98,12 @@ static struct cap find_headroom(const struct ledger *l, const struct quotas *q)
     }
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
         cap.kinds |= cap.spare.of[kind] < 0 ? 1U << kind : 0;
-    MAP_FOREACH (&l->lots, entry) {
-        const struct node *node = ((const struct lot *)entry->value)->node;
-        const struct amounts unused = amounts_least(
-            amounts_rest(node->total, node_allocated(l->marathon, node)), node_most(node, "*"));
+    MAP_FOREACH (nodes_all(l->marathon), entry) {
+        const struct node *node = entry->value;
+        if (!node_takes_tasks(l->marathon, node))
+            continue;
+        const struct amounts unused =
+            amounts_least(amounts_rest(node->total, node_allocated(node)), node_most(node, "*"));
         amounts_change(&cap.spare, &unused, 1);
     }
     return cap;
@@ -167,7 +144,8 @@ static void set_gone(struct ledger *l, struct occupant *o, bool is_gone)
 static void set_element_gone(struct ledger *l, const struct occupant *o, bool is_gone)
 {
     RANKS_FOREACH (o->instance, i)
-        set_gone(l, map_get(&l->occupants, i->id), is_gone);
+        if (i->entry != NULL && ledger_lot(l, i->agent_id) != NULL)
+            set_gone(l, map_get(&l->occupants, i->id), is_gone);
 }
 
 static uint64_t number_of(const struct occupant *o)
@@ -184,18 +162,18 @@ static int compare_losses(const void *left, const void *right)
     return (number_of(a) < number_of(b)) - (number_of(a) > number_of(b));
 }
 
-static void add_occupant(struct ledger *l, struct instance *i, struct lot *lot)
+static struct occupant *add_occupant(struct ledger *l, struct instance *i, struct lot *lot)
 {
     int64_t now = marathon_now_ms(l->marathon);
-    struct occupant *o = l->by_loss[l->count++] = arena_zalloc(l->arena, sizeof(*o));
+    struct occupant *o = arena_zalloc(l->arena, sizeof(*o));
     o->instance = i;
     o->lot = lot;
     lot->shares_gpus |= i->shared_gpu != 0;
     if (i->app->owner != &runs_owner || !run_of(i->app)->is_scavenger)
-        return;
+        return o;
     if (i->is_killing) {
         set_gone(l, o, now - LATE_MS < instance_kill_end(i));
-        return;
+        return o;
     }
     int64_t age_ms = now > i->staged_at ? now - i->staged_at : 0;
     o->may_go = true;
@@ -203,29 +181,61 @@ static void add_occupant(struct ledger *l, struct instance *i, struct lot *lot)
               (double)(age_ms + RESTART_MS);
     amounts_change(&lot->lent, &i->held, 1);
     map_add_borrowed(&l->occupants, i->id, o);
+    return o;
+}
+
+// ---- life cycle ----
+
+struct lot *ledger_lot(struct ledger *l, const char *agent_id)
+{
+    struct lot *lot = map_get(&l->lots, agent_id);
+    if (lot != NULL)
+        return lot;
+    const struct node *node = nodes_find(l->marathon, agent_id);
+    if (node == NULL || !node_takes_tasks(l->marathon, node))
+        return NULL;
+    lot = arena_zalloc(l->arena, sizeof(*lot));
+    lot->node = node;
+    lot->promised = node_held_by_absent(node->entry);
+    map_add_borrowed(&l->lots, node->id, lot);
+    LIST_FOREACH (&node->entry->tasks, struct instance, on_node, i) {
+        struct occupant *o = add_occupant(l, i, lot), **at = &lot->occupants;
+        while (*at != NULL && compare_losses(at, &o) > 0)
+            at = &(*at)->next;
+        o->next = *at;
+        *at = o;
+    }
+    return lot;
 }
 
 void ledger_complete(struct ledger *l)
 {
-    struct marathon *m = l->marathon;
-    shares_review(m); // for the size of the cluster
-    MAP_FOREACH (nodes_all(m), entry)
+    MAP_FOREACH (nodes_all(l->marathon), entry)
         ledger_lot(l, entry->key);
+}
+
+void ledger_begin(struct ledger *l, struct marathon *m)
+{
+    *l = (struct ledger){.marathon = m, .arena = arena_new(0, 0), .looks = LOOKS_MAX};
+    if (m->runs->scavenger_count == 0)
+        return;
+    shares_review(m); // for the size of the cluster
+    l->chosen = arena_alloc(l->arena, (instances_all(m)->count + 1) * sizeof(*l->chosen));
     add_caps(l);
-    l->by_loss = arena_calloc(l->arena, instances_all(m)->count + 1, sizeof(*l->by_loss));
-    l->chosen = arena_calloc(l->arena, instances_all(m)->count + 1, sizeof(*l->chosen));
-    MAP_FOREACH (instances_all(m), entry) {
-        struct instance *i = entry->value;
-        struct lot *lot = i->tenancy != NULL ? map_get(&l->lots, i->agent_id) : NULL;
-        if (lot != NULL)
-            add_occupant(l, i, lot);
-    }
+    if (l->cap_count == 0)
+        return;
+    ledger_complete(l);
+    l->by_loss = arena_calloc(l->arena, l->occupants.count + 1, sizeof(*l->by_loss));
+    MAP_FOREACH (&l->occupants, entry)
+        l->by_loss[l->count++] = entry->value;
     qsort(l->by_loss, l->count, sizeof(*l->by_loss), compare_losses);
-    for (size_t at = 0; at < l->count; at++) {
-        struct occupant *o = l->by_loss[at];
-        o->next = o->lot->occupants;
-        o->lot->occupants = o;
-    }
+}
+
+void ledger_end(struct ledger *l)
+{
+    map_free(&l->lots);
+    map_free(&l->occupants);
+    arena_free(l->arena);
 }
 
 // ---- whether a task fits ----
@@ -240,12 +250,11 @@ static bool is_apart(const struct occupant *o, const char *role)
 }
 
 // Returns the role's room there without `gone`. It may be negative.
-static struct amounts find_unused(const struct ledger *l, const struct lot *lot, const char *role)
+static struct amounts find_unused(const struct lot *lot, const char *role)
 {
     const struct node *node = lot->node;
-    struct amounts unused =
-        amounts_rest(node_most(node, role), node_others(l->marathon, node, role));
-    const struct amounts taken = amounts_sum(node_by_runs(l->marathon, node), lot->promised);
+    struct amounts unused = amounts_rest(node_most(node, role), node_others(node, role));
+    const struct amounts taken = amounts_sum(node_by_runs(node), lot->promised);
     amounts_change(&unused, &taken, -1);
     for (const struct occupant *o = lot->occupants; node->pool_count > 1 && o != NULL; o = o->next)
         if (!o->is_gone && is_apart(o, role))
@@ -253,9 +262,9 @@ static struct amounts find_unused(const struct ledger *l, const struct lot *lot,
     return unused;
 }
 
-struct amounts ledger_room(const struct ledger *l, const struct lot *lot, const char *role)
+struct amounts ledger_room(const struct lot *lot, const char *role)
 {
-    struct amounts free = find_unused(l, lot, role);
+    struct amounts free = find_unused(lot, role);
     amounts_change(&free, &lot->gone, 1);
     return free;
 }
@@ -408,6 +417,52 @@ static bool fits(struct ledger *l, const struct lot *lot, const struct need *nee
     return spare_ports >= 0;
 }
 
+// ---- waiting for jobs ----
+
+struct ending {
+    int64_t end;
+    const struct instance *instance;
+};
+
+static int compare_endings(const void *left, const void *right)
+{
+    const struct ending *a = left, *b = right;
+    return (a->end > b->end) - (a->end < b->end);
+}
+
+bool ledger_find_wait(struct ledger *l, const struct lot *lot, const struct need *need,
+                      struct amounts free, struct wait *ret_wait)
+{
+    AUTO_BUF struct buf list = BUF_INIT;
+    struct wait wait = {0};
+    if (count_spare_ports(lot->node, need->spec) < 0)
+        return false;
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        if (need->size.of[kind] > 0)
+            wait.lack = fmax(wait.lack, 1 - (double)free.of[kind] / (double)need->size.of[kind]);
+    for (const struct occupant *o = lot->occupants; o != NULL; o = o->next) {
+        const struct instance *i = o->instance;
+        l->looks--;
+        if (i->app->owner->find_end == NULL && !i->is_killing && holds_port(i, need->spec))
+            return false;
+        if (i->app->owner->find_end != NULL && !o->is_gone && !is_apart(o, need->spec->role))
+            buf_append(&list, &(struct ending){i->app->owner->find_end(i), i},
+                       sizeof(struct ending));
+    }
+    struct ending *endings = (struct ending *)(void *)list.data;
+    size_t count = list.size / sizeof(*endings);
+    if (count > 1)
+        qsort(endings, count, sizeof(*endings), compare_endings);
+    for (size_t at = 0; !amounts_hold(&free, &need->size); at++) {
+        if (at == count)
+            return false;
+        amounts_change(&free, &endings[at].instance->held, 1);
+        wait.ready_at = endings[at].end;
+    }
+    *ret_wait = wait;
+    return true;
+}
+
 // ---- victims ----
 
 // Appends the lot's victims to `chosen`, and marks their tasks on this lot as gone. The caller
@@ -415,7 +470,7 @@ static bool fits(struct ledger *l, const struct lot *lot, const struct need *nee
 static bool choose_on_lot(struct ledger *l, struct lot *lot, const struct need *need)
 {
     enum { LOOKS_PER_LOT = 10 };
-    const struct amounts unused = find_unused(l, lot, need->spec->role);
+    const struct amounts unused = find_unused(lot, need->spec->role);
     int64_t spare_ports = count_spare_ports(lot->node, need->spec);
     size_t first = l->chosen_count, end = first;
     l->looks -= LOOKS_PER_LOT;
@@ -445,7 +500,7 @@ static bool choose_on_lot(struct ledger *l, struct lot *lot, const struct need *
 bool ledger_price(struct ledger *l, struct lot *lot, const struct need *need,
                   struct price *ret_price)
 {
-    const struct amounts unused = find_unused(l, lot, need->spec->role);
+    const struct amounts unused = find_unused(lot, need->spec->role);
     struct price price = {.must_wait = !amounts_hold(&unused, &need->size)};
     struct amounts most = amounts_sum(lot->gone, lot->lent);
     amounts_change(&most, &unused, 1);

@@ -28,7 +28,6 @@ struct lot {
     const struct node *node;
     struct amounts promised;                // to waiting work
     struct promised_share *promised_shares; // the shares of GPUs in `promised`, the oldest first
-    // The rest is set by ledger_complete.
     struct amounts gone, lent; // the sums of its occupants with `is_gone`, and with `may_go`
     struct occupant *occupants;
     bool shares_gpus;
@@ -47,7 +46,7 @@ struct ledger {
     struct map lots;      // agent id -> struct lot
     struct map occupants; // instance id -> struct occupant
     size_t count;
-    struct occupant **by_loss; // the least first
+    struct occupant **by_loss; // the scavengers, the least first; only if there are caps
     size_t cap_count;
     struct cap *caps;
     size_t chosen_count;
@@ -63,10 +62,10 @@ struct price {
 };
 
 void ledger_begin(struct ledger *l, struct marathon *m);
-void ledger_complete(struct ledger *l); // adds all lots, their occupants, and the caps
+void ledger_complete(struct ledger *l); // adds all lots; otherwise each is added at its first use
 void ledger_end(struct ledger *l);
 struct lot *ledger_lot(struct ledger *l, const char *agent_id); // NULL: no such active node
-struct amounts ledger_room(const struct ledger *l, const struct lot *lot, const char *role);
+struct amounts ledger_room(const struct lot *lot, const char *role);
 // Counts a task that will start there. With `times` -1, takes that back.
 void ledger_promise(struct ledger *l, struct lot *lot, const char *role, const struct amounts *size,
                     int times);
@@ -77,6 +76,14 @@ void ledger_charge_caps(struct ledger *l, const char *role, const struct amounts
 // Returns false if the task would not fit there even without any scavenger.
 bool ledger_price(struct ledger *l, struct lot *lot, const struct need *need,
                   struct price *ret_price);
+// When a task fits, without any preemption.
+struct wait {
+    int64_t ready_at; // ms, by the time limits of jobs; 0: now; INT64_MAX: no limit bounds it
+    double lack;      // the largest fraction of the task that is not free
+};
+// Returns false if the task would not fit even without any job. `free` may be negative.
+bool ledger_find_wait(struct ledger *l, const struct lot *lot, const struct need *need,
+                      struct amounts free, struct wait *ret_wait);
 int price_compare(const struct price *a, const struct price *b);
 // Promises a task on each lot, and sets `chosen` to the victims. Each lot must have a price.
 // Returns false, and changes nothing, if a cap forbids the tasks even without any scavenger.

@@ -16,17 +16,18 @@ void order_free(struct marathon *m);             // after runs_free
 extern const struct stored_kind stored_share, stored_account, stored_booking;
 
 // ---- a step ----
-bool runs_wait(const struct marathon *m);       // whether an element waits for offers
-void withhold_for_apps(struct marathon *m);     // before runs_place: the room that apps need
-void withhold_for_restarts(struct marathon *m); // only that of apps below their grant
-void runs_place(struct marathon *m);            // on what the apps have left of the round's offers
-void runs_follow_queue(struct marathon *m);     // in each step, after any round
-bool runs_find_troubles(struct findings *f);    // a findings_fn
-void order_note_new_ends(struct marathon *m);   // running elements have got another limit
+bool runs_wait(const struct marathon *m);     // whether an element waits for offers
+void runs_place(struct marathon *m);          // on what the apps have left of the round's offers
+void runs_follow_queue(struct marathon *m);   // in each step, after any round
+bool runs_find_troubles(struct findings *f);  // a findings_fn
+void order_note_new_ends(struct marathon *m); // running elements have got another limit
 
 // ---- scavengers and their preemption (reclaim.h) ----
 void reclaim_begin(struct marathon *m);
 void reclaim_free(struct marathon *m);
+void reclaim_hold_restarts(struct marathon *m); // in a round: renews the holds of CLASS_RESTART
+void reclaim_hold_apps(
+    struct marathon *m); // when all apps have seen the round: renews all their holds
 void reclaim_launch(struct marathon *m);      // before runs_place: the runs that room was freed for
 void reclaim_lend(struct marathon *m);        // after runs_place: starts scavengers
 void reclaim_follow(struct marathon *m);      // in each step, after any round: preempts

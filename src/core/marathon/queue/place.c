@@ -122,7 +122,10 @@ static bool place_on_one(struct round *r, struct placing *p, struct run *run)
     for (unsigned passes = 0; position != UINT32_MAX && passes < PASSES_MAX; passes++) {
         note_failure(p, run_element(run, position), arena);
         p->has_refused = false;
+        const struct offer *filled = p->filling;
         struct offer *o = placing_choose(p);
+        if (o != NULL && o != filled)
+            r->launch_looks += r->spot_count;
         is_placed = o != NULL && launch(p, run, position, &o);
         if (is_placed)
             round_note_launch(r, run, &o);
@@ -250,6 +253,8 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
         if (run->nodes == 1 ? !place_on_one(r, &p, run) : !place_on_several(r, run, &p.has_refused))
             break;
         offers_count_launches(run->marathon, run->nodes);
+        offers_count_looks(run->marathon, r->launch_looks);
+        r->launch_looks = 0;
         if (r->plan_count > 0)
             round_open_offers(r, run->line); // the launch may have used up what a plan can spare
     } while (++count < most && may_launch(run) && !app_awaits_digest(run->app, &run->app->current));

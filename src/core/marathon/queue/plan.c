@@ -364,7 +364,7 @@ static bool strands_lent_gpus(const struct round *r, const struct line *line,
     if (site->node->total.of[ROOM_GPUS] == 0 || r->pass != NULL || r->serves_claims ||
         line->share->is_shadow || !amounts_hold(&site->offered, &line->want.size))
         return false;
-    const struct amounts all = pack_add_lent(r->marathon, site->node, site->offered);
+    const struct amounts all = amounts_sum(site->offered, site->node->entry->lent);
     return !site_holds(site, line->scope->role, &all, &line->want.size);
 }
 

@@ -228,27 +228,6 @@ static inline struct line *line_at(const struct tree_node *node) // of a share; 
     return node != NULL ? CONTAINER_OF(node, struct line, in_share) : NULL;
 }
 
-// Returns whether `whole` has each resource that `part` needs. The others may be negative.
-static inline bool amounts_hold(const struct amounts *whole, const struct amounts *part)
-{
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        if (part->of[i] > 0 && whole->of[i] < part->of[i])
-            return false;
-    return true;
-}
-
-static inline void amounts_change(struct amounts *to, const struct amounts *by, int64_t times)
-{
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        to->of[i] += times * by->of[i];
-}
-
-static inline void amounts_raise(struct amounts *to, const struct amounts *least)
-{
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        to->of[i] = to->of[i] > least->of[i] ? to->of[i] : least->of[i];
-}
-
 // ---- lines.c ----
 struct want run_want(const struct run *run);
 int want_compare(const struct want *a, const struct want *b); // the order among one user's runs

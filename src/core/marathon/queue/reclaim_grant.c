@@ -78,7 +78,7 @@ static void claim_lots(struct pass *pass, const struct claimant *c, struct lot *
 {
     struct marathon *m = pass->marathon;
     struct ledger *l = &pass->ledger;
-    const char **ids = arena_calloc(l->arena, count, sizeof(*ids));
+    struct node_entry **entries = arena_calloc(l->arena, count, sizeof(*entries));
     int64_t wait_ms = 0;
     for (size_t at = 0; at < l->chosen_count; at++) {
         struct instance *victim = l->chosen[at]->instance;
@@ -87,25 +87,30 @@ static void claim_lots(struct pass *pass, const struct claimant *c, struct lot *
         wait_ms = await_end(victim, wait_ms);
     }
     for (size_t at = 0; at < count; at++) {
-        ids[at] = lots[at]->node->id;
+        entries[at] = lots[at]->node->entry;
         for (const struct occupant *o = lots[at]->occupants; o != NULL; o = o->next)
             if (o->is_gone)
                 wait_ms = await_end(o->instance, wait_ms);
     }
-    claim_add(m, &(struct claim){.app_id = c->app_id,
-                                 .role = c->need.spec->role,
-                                 .pause_key = c->pause_key,
+    hold_add(m,
+             &(struct room_hold){.class = c->class,
+                                 .app = c->app,
                                  .run = c->run,
+                                 .app_id = TEXT(c->app_id),
+                                 .role = TEXT(c->need.spec->role),
                                  .size = c->need.size,
+                                 .ready_at = marathon_now_ms(m) + wait_ms,
+                                 .is_firm = true,
+                                 .pause_key = TEXT(c->pause_key),
                                  .expires_at = m->now.mono + wait_ms * NS_PER_MS + OFFER_WAIT_NS,
-                                 .agent_count = count,
-                                 .agent_ids = ids});
+                                 .part_count = count},
+             entries);
 }
 
 static bool may_claim(struct pass *pass, const struct claimant *c)
 {
     struct marathon *m = pass->marathon;
-    if (!c->may_claim || claims_count(m) >= CLAIMS_MAX)
+    if (!c->may_claim || holds_count_firm(m) >= CLAIMS_MAX)
         return false;
     if (m->now.mono < pause_end(&m->reclaim->work_pauses, c->pause_key))
         return false;
@@ -139,18 +144,18 @@ enum grant pass_grant(struct pass *pass, const struct claimant *c, const struct 
 
 // ---- following ----
 
-void claim_end(struct marathon *m, struct claim *claim, bool has_failed)
+void hold_end(struct marathon *m, struct room_hold *hold, bool has_failed)
 {
-    struct run *run = claim->run != 0 ? run_find(m, claim->run) : NULL;
+    struct run *run = hold->run != 0 ? run_find(m, hold->run) : NULL;
     if (has_failed) {
-        struct pause *pause = get_pause(&m->reclaim->work_pauses, claim->pause_key, m->now.mono);
+        struct pause *pause = get_pause(&m->reclaim->work_pauses, hold->pause_key, m->now.mono);
         repeat_pause(pause, m->now.mono, WORK_PAUSE_NS, WORK_PAUSE_MAX_NS);
         log_warning(
             "%s has not started in the room that was freed for it, and preempts nothing for "
             "%lld seconds",
-            claim->app_id, (long long)(pause->length_ns / NS_PER_S));
+            hold->app_id, (long long)(pause->length_ns / NS_PER_S));
     }
-    claim_remove(m, claim);
+    hold_remove(m, hold);
     if (run == NULL)
         return;
     run->claimed--;
@@ -158,35 +163,43 @@ void claim_end(struct marathon *m, struct claim *claim, bool has_failed)
         run_review(run);
 }
 
-static bool is_of_use(struct pass *pass, const struct claim *claim)
+static bool is_of_use(struct pass *pass, const struct room_hold *hold)
 {
-    for (size_t at = 0; at < claim->agent_count; at++)
-        if (ledger_lot(&pass->ledger, claim->agent_ids[at]) == NULL)
+    for (size_t at = 0; at < hold->part_count; at++)
+        if (ledger_lot(&pass->ledger, hold->parts[at].entry->id) == NULL)
             return false;
-    if (claim->run == 0)
-        return true; // pass_serve decides
-    const struct run *run = run_find(pass->marathon, claim->run);
+    if (hold->run == 0)
+        return true; // pass_serve_apps decides
+    const struct run *run = run_find(pass->marathon, hold->run);
     return run != NULL && run->in_active.is_in && run->claimed <= run->ready_count;
 }
 
-void pass_review_claims(struct pass *pass)
+void pass_review_holds(struct pass *pass, bool counts_all)
 {
     struct marathon *m = pass->marathon;
     struct ledger *l = &pass->ledger;
-    LIST_FOREACH (claims_all(m), struct claim, link, claim) {
-        bool is_needed = is_of_use(pass, claim);
-        if (!is_needed || m->now.mono >= claim->expires_at) {
-            claim_end(m, claim, is_needed);
+    LIST_FOREACH (holds_firm(m), struct room_hold, in_firm, hold) {
+        bool is_needed = is_of_use(pass, hold);
+        if (!is_needed || m->now.mono >= hold->expires_at) {
+            hold_end(m, hold, is_needed);
             continue;
         }
         bool has_victims = l->cap_count > 0; // then they may be on any node
-        for (size_t at = 0; at < claim->agent_count; at++) {
-            struct lot *lot = ledger_lot(l, claim->agent_ids[at]);
-            ledger_promise(l, lot, claim->role, &claim->size, 1);
+        for (size_t at = 0; at < hold->part_count; at++) {
+            struct lot *lot = ledger_lot(l, hold->parts[at].entry->id);
+            ledger_promise(l, lot, hold->role, &hold->size, 1);
             has_victims |= !amounts_are_zero(lot->gone);
         }
-        if (!has_victims && claim->expires_at > m->now.mono + OFFER_WAIT_NS)
-            claim->expires_at = m->now.mono + OFFER_WAIT_NS;
+        if (!has_victims && hold->expires_at > m->now.mono + OFFER_WAIT_NS)
+            hold->expires_at = m->now.mono + OFFER_WAIT_NS;
         pass->has_promises = true;
+    }
+    LIST_FOREACH (holds_all(m), struct room_hold, in_all, hold) {
+        if (!counts_all)
+            break;
+        struct lot *lot = hold->is_firm ? NULL : ledger_lot(l, hold->parts[0].entry->id);
+        if (lot != NULL)
+            ledger_promise(l, lot, hold->role, &hold->size, 1);
+        pass->has_promises |= lot != NULL;
     }
 }

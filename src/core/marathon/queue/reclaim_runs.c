@@ -28,11 +28,11 @@ static void count_own(struct picker *picker, struct run *run)
     if (!run->counts_tasks)
         return;
     LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
-        if (i->tenancy != NULL && nodes_find(m, i->agent_id) != NULL)
+        if (i->entry != NULL && nodes_find(m, i->agent_id) != NULL)
             picker_take(picker, nodes_find(m, i->agent_id));
-    LIST_FOREACH (claims_all(m), struct claim, link, claim)
-        for (size_t at = 0; claim->run == run->number && at < claim->agent_count; at++)
-            picker_take(picker, nodes_find(m, claim->agent_ids[at]));
+    LIST_FOREACH (holds_firm(m), struct room_hold, in_firm, hold)
+        for (size_t at = 0; hold->run == run->number && at < hold->part_count; at++)
+            picker_take(picker, nodes_find(m, hold->parts[at].entry->id));
 }
 
 // Moves the cheapest places for one element to the front of `bids`. Returns false if there are too
@@ -58,7 +58,7 @@ static bool find_bids(struct round *r, struct run *run, const struct need *need,
         if (!ledger_price(l, bids[count].lot, need, &bids[count].price))
             continue;
         // Offers would be refused for the sake of free GPUs, whose CPUs only scavengers hold.
-        const struct amounts free = ledger_room(l, bids[count].lot, run->role);
+        const struct amounts free = ledger_room(bids[count].lot, run->role);
         bids[count++].price.must_wait |= !site_holds(at->site, run->role, &free, &need->size);
     }
     qsort(bids, count, sizeof(*bids), compare_bids);
@@ -107,6 +107,7 @@ static size_t claim_room(struct round *r, struct run *run, size_t most, bool *re
         return 0;
     }
     struct claimant c = {.need = {&app->current.spec, run->line->want.size},
+                         .class = CLASS_HELD_JOB,
                          .app_id = app->id,
                          .pause_key = arena_printf(arena, "%s %s", run->user, run->kind),
                          .cause = arena_printf(arena, "job %llu", (unsigned long long)run->number),
@@ -138,8 +139,8 @@ void pass_serve_runs(struct pass *pass)
     struct round r;
     if (!ordinary_runs_wait(m) || pass->lacks_facts)
         return;
-    withheld_promise(&pass->ledger);
-    round_begin(&r, m, false);
+    ledger_complete(&pass->ledger);
+    round_begin_without_offers(&r, m);
     r.pass = pass;
     r.place = claim_room;
     r.survey.omits_scavengers = true;
@@ -147,7 +148,7 @@ void pass_serve_runs(struct pass *pass)
     r.spots = arena_calloc(r.survey.arena, pass->ledger.lots.count + 1, sizeof(*r.spots));
     MAP_FOREACH (&pass->ledger.lots, entry) {
         const struct lot *lot = entry->value;
-        struct amounts left = amounts_rest(lot->node->total, node_allocated(m, lot->node));
+        struct amounts left = amounts_rest(lot->node->total, node_allocated(lot->node));
         left = amounts_rest(amounts_sum(left, amounts_sum(lot->gone, lot->lent)), lot->promised);
         if (left.of[ROOM_CPUS] == 0)
             continue;
@@ -165,16 +166,14 @@ void pass_serve_runs(struct pass *pass)
 // ---- launching ----
 
 // Closes the offers that are not the claim's, and lists one for each agent that has its room.
-static size_t open_offers(struct round *r, const struct claim *claim, struct offer **offers)
+static size_t open_offers(struct round *r, const struct room_hold *hold, struct offer **offers)
 {
     struct map agents = MAP_INIT;
     size_t count = 0;
-    for (size_t at = 0; at < claim->agent_count; at++)
-        map_put(&agents, claim->agent_ids[at], r);
+    for (size_t at = 0; at < hold->part_count; at++)
+        map_put(&agents, hold->parts[at].entry->id, r);
     for (struct spot *at = r->spots; at < r->spots + r->spot_count; at++) {
-        const char *role = WIRE_GET(at->offer->offer->allocation_info, role);
-        bool fits = amounts_hold(&at->left, &claim->size) &&
-                    (role == NULL || strcmp(role, claim->role) == 0);
+        bool fits = amounts_hold(&at->left, &hold->size) && offer_is_for(at->offer, hold->role);
         at->is_claimed = !fits || map_remove(&agents, at->site->node->id) == NULL;
         if (!at->is_claimed)
             offers[count++] = at->offer;
@@ -183,32 +182,32 @@ static size_t open_offers(struct round *r, const struct claim *claim, struct off
     return count;
 }
 
-static bool has_victims(const struct marathon *m, const struct claim *claim)
+static bool has_victims(const struct marathon *m, const struct room_hold *hold)
 {
-    for (size_t at = 0; at < claim->agent_count; at++) {
-        const struct node *node = nodes_find(m, claim->agent_ids[at]);
+    for (size_t at = 0; at < hold->part_count; at++) {
+        const struct node *node = nodes_find(m, hold->parts[at].entry->id);
         if (node == NULL)
             return true;
-        const struct amounts unused = amounts_rest(node->total, node_allocated(m, node));
-        if (!amounts_hold(&unused, &claim->size))
+        const struct amounts unused = amounts_rest(node->total, node_allocated(node));
+        if (!amounts_hold(&unused, &hold->size))
             return true;
     }
     return false;
 }
 
-static void launch(struct round *r, struct claim *claim, struct run *run)
+static void launch(struct round *r, struct room_hold *hold, struct run *run)
 {
     struct marathon *m = r->marathon;
-    AUTO_FREE struct offer **offers = mem_calloc(claim->agent_count, sizeof(*offers));
-    size_t count = open_offers(r, claim, offers);
+    AUTO_FREE struct offer **offers = mem_calloc(hold->part_count, sizeof(*offers));
+    size_t count = open_offers(r, hold, offers);
     bool has_refused;
-    if (count < claim->agent_count) {
-        if (count > 0 && !has_victims(m, claim))
+    if (count < hold->part_count) {
+        if (count > 0 && !has_victims(m, hold))
             runs_keep_offers(m, offers, count);
         return;
     }
-    if (m->now.mono < claim->retry_at) {
-        order_wake(r->order, claim->retry_at);
+    if (m->now.mono < hold->retry_at) {
+        order_wake(r->order, hold->retry_at);
         return;
     }
     run->claimed--; // so that it is queued, if it may still start
@@ -216,9 +215,9 @@ static void launch(struct round *r, struct claim *claim, struct run *run)
     bool is_done =
         run->line == NULL || round_bars(r, run->line) || run_place(r, run, 1, &has_refused) > 0;
     run->claimed++;
-    claim->retry_at = m->now.mono + NS_PER_S; // a victim may still have its port or its GPU
+    hold->retry_at = m->now.mono + NS_PER_S; // a victim may still have its port or its GPU
     if (is_done)
-        claim_end(m, claim, false);
+        hold_end(m, hold, false);
     else
         run_review(run);
 }
@@ -226,14 +225,13 @@ static void launch(struct round *r, struct claim *claim, struct run *run)
 void reclaim_launch(struct marathon *m)
 {
     struct round r;
-    if (claims_count(m) == 0)
+    if (holds_count_firm(m) == 0)
         return;
-    round_begin(&r, m, true);
-    r.serves_claims = true;
-    LIST_FOREACH (claims_all(m), struct claim, link, claim) {
-        struct run *run = claim->run != 0 ? run_find(m, claim->run) : NULL;
+    round_begin(&r, m, CLASS_HELD_JOB);
+    LIST_FOREACH (holds_firm(m), struct room_hold, in_firm, hold) {
+        struct run *run = hold->run != 0 ? run_find(m, hold->run) : NULL;
         if (run != NULL && run->in_active.is_in && offers_allow_launch(m))
-            launch(&r, claim, run);
+            launch(&r, hold, run);
     }
     survey_end(&r.survey);
 }

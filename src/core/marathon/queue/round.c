@@ -40,10 +40,8 @@ struct walk {
 
 // ---- the offers ----
 
-void round_begin(struct round *r, struct marathon *m, bool has_offers)
+void round_begin_without_offers(struct round *r, struct marathon *m)
 {
-    struct list *offers = offers_of_round(m);
-    size_t count = 0;
     *r = (struct round){
         .marathon = m, .order = order_of(m), .looks = LOOKS_MAX, .sieve_steps = SIEVE_STEPS_MAX};
     survey_begin(&r->survey, m);
@@ -55,20 +53,40 @@ void round_begin(struct round *r, struct marathon *m, bool has_offers)
     }
     r->order->round++;
     r->order->verdict_looks = VERDICT_LOOKS_MAX;
-    for (const struct list *at = offers->next; has_offers && at != offers; at = at->next)
+}
+
+// The holds of apps come out of the node's first offers. Those of jobs count as stays.
+static void leave_held_room(struct round *r, struct spot *spot)
+{
+    const struct node_entry *entry = spot->offer->node->entry;
+    struct amounts held = amounts_sum(node_held_for_apps(entry), entry->untold);
+    held = amounts_least(amounts_rest(held, spot->site->held), spot->left);
+    if (amounts_are_zero(held))
+        return;
+    amounts_change(&spot->left, &held, -1);
+    amounts_change(&spot->site->held, &held, 1);
+    r->order->is_holding = true;
+    order_wake(r->order, r->marathon->now.mono + HOLD_ASK_AGAIN_NS);
+}
+
+void round_begin(struct round *r, struct marathon *m, enum hold_class class)
+{
+    struct list *offers = offers_of_round(m);
+    size_t count = 0;
+    round_begin_without_offers(r, m);
+    r->serves_claims = class == CLASS_HELD_JOB;
+    for (const struct list *at = offers->next; at != offers; at = at->next)
         count++;
     r->spots = arena_calloc(r->survey.arena, count + 1, sizeof(*r->spots));
-    if (!has_offers)
-        return;
     r->order->sweep += !r->order->is_sweeping;
     LIST_FOREACH (offers, struct offer, link, o) {
         struct spot *spot = &r->spots[r->spot_count++];
-        spot->offer = o;
-        for (size_t i = 0; i < ROOM_KINDS; i++)
-            spot->left.of[i] = resources_scalar_of(o->left, room_names[i], false);
+        *spot = (struct spot){o, survey_add_offer(&r->survey, o), .left = offer_left(o)};
         if (o->has_gpus)
             spot->left.of[ROOM_GPUS] = pack_count_gpus(m, o);
-        spot->site = survey_add_offer(&r->survey, o, &spot->left);
+        if (!r->serves_claims)
+            leave_held_room(r, spot);
+        amounts_change(&spot->site->offered, &spot->left, 1);
     }
 }
 
@@ -149,7 +167,7 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
         amounts_change(&spot->left, &taken, -1);
         amounts_change(&spot->site->offered, &taken, -1);
         spot->offer->is_claimed |= strands_gpus(line, spot->site); // for the run's next element
-        if (r->survey.is_whole)
+        if (spot->site->has_stays)
             site_add_stay(&r->survey, spot->site, &stay);
         plans_note_launch(r, line, spot->site);
         sieves_note_launch(r, spot->site);
@@ -529,7 +547,7 @@ void runs_place(struct marathon *m)
         m->runs->has_claim = false;
         return;
     }
-    round_begin(&r, m, true);
+    round_begin(&r, m, CLASS_JOB);
     round_walk(&r);
     r.order->is_sweeping = r.looks <= 0;
     if (r.order->is_sweeping)

@@ -10,6 +10,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/queue/queue_parts.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/offers.h"
 
 enum { PLANS_MAX = 4, PLAN_TRIES_MAX = 16 }; // in a round
@@ -54,10 +55,12 @@ struct site {
     size_t booking_count;
     struct booking *const *bookings;
     struct amounts offered;   // what is left of this round's offers
+    struct amounts held;      // what the holds of apps have taken from them
     const char *offered_role; // of the last of them; NULL: not known
     struct amounts room;      // the last result of site_room
     const char *room_role;    // for that role; NULL: none
-    struct stay *stays;       // once the survey is whole
+    bool has_stays;           // they are entered, as they are in all sites of a whole survey
+    struct stay *stays;
     size_t stay_count, stay_capacity;
     bool is_sorted;      // the stays, by their ends
     int64_t promised_at; // to an earlier plan, from then on; or NO_END
@@ -124,6 +127,7 @@ struct round {
     struct amounts most_lasting; // the same for runs that outlast all plans
     bool is_summed;              // these two are up to date
     int64_t looks;               // how many more sites it may look at
+    size_t launch_looks;         // at offers, for the launch that is being made
     struct sieve *sieves;        // those that lines have needed so far
     int64_t sieve_steps;         // how much more they may cost; then all lines pass them
     // The plans, in their order. Those of `waiting` are made when a later run could start.
@@ -146,7 +150,7 @@ static inline bool round_may_launch(const struct round *r)
 // ---- site.c ----
 void survey_begin(struct survey *s, struct marathon *m);
 void survey_end(struct survey *s);
-struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left);
+struct site *survey_add_offer(struct survey *s, const struct offer *o);
 void survey_add_nodes(struct survey *s);  // all that are active
 void survey_complete(struct survey *s);   // also their stays
 void survey_order_ids(struct survey *s);  // completes it, and sets each site's `id_place`
@@ -211,7 +215,9 @@ bool sieves_pass(struct round *r, const struct line *line); // false: it cannot 
 void sieves_note_launch(struct round *r, struct site *site);
 
 // ---- round.c ----
-void round_begin(struct round *r, struct marathon *m, bool has_offers); // survey_end ends it
+// Its jobs are of that class, and see only what the holds leave them. survey_end ends it.
+void round_begin(struct round *r, struct marathon *m, enum hold_class class);
+void round_begin_without_offers(struct round *r, struct marathon *m);
 void round_walk(struct round *r); // through the lines of ordinary runs
 bool round_has_room(struct round *r, const struct amounts *size); // in some offer, perhaps
 // Returns whether the line waits for something that no offer gives: its user's limit, its

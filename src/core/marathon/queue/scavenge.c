@@ -22,9 +22,8 @@ bool scavengers_may_fit(const struct marathon *m)
     if (order_of(m)->shadows.count == 0 || !offers_allow_launch(m))
         return false;
     LIST_FOREACH (offers_of_round(m), struct offer, link, o) {
-        struct amounts left = {.of[ROOM_GPUS] = o->has_gpus ? pack_count_gpus(m, o) : 0};
-        for (size_t kind = 0; kind < ROOM_GPUS; kind++)
-            left.of[kind] = resources_scalar_of(o->left, room_names[kind], false);
+        struct amounts left = offer_left(o);
+        left.of[ROOM_GPUS] = o->has_gpus ? pack_count_gpus(m, o) : 0;
         amounts_raise(&most, &left);
     }
     MAP_FOREACH (&order_of(m)->shadows, entry) {
@@ -45,15 +44,8 @@ static struct amounts find_idle(struct pass *pass, const struct spot *spot)
         return (struct amounts){0};
     if (spot->offer->is_kept && !amounts_are_zero(lot->promised))
         return (struct amounts){0};
-    struct amounts idle = spot->left;
-    // The room of an app's task may be offered before its end is told. Its successor needs it.
-    if (nodes_are_known(m)) {
-        struct amounts apps = amounts_rest(node_others(m, node, "*"), node->foreign);
-        if (!amounts_are_zero(apps))
-            idle = amounts_least(
-                idle, amounts_rest(node->total, amounts_sum(apps, node_by_runs(m, node))));
-    }
-    return amounts_rest(idle, lot->promised);
+    // The spot has left the holds of apps already.
+    return amounts_rest(spot->left, amounts_rest(lot->promised, node_held_for_apps(node->entry)));
 }
 
 // Returns whether enough nodes are idle. Otherwise it is not worth keeping offers for the others.
@@ -67,7 +59,7 @@ static bool has_idle_nodes(struct round *r, struct pass *pass, const struct line
         const struct lot *lot = ledger_lot(&pass->ledger, entry->key);
         if (lot == NULL || !picker_suits(&picker, lot->node))
             continue;
-        const struct amounts free = ledger_room(&pass->ledger, lot, run->role);
+        const struct amounts free = ledger_room(lot, run->role);
         count += amounts_hold(&free, &line->want.size);
     }
     picker_end(&picker);
@@ -152,7 +144,7 @@ void scavengers_place(struct pass *pass)
         order_wake(order_of(m), m->now.mono + ASK_AGAIN_NS / 4);
         return;
     }
-    round_begin(&r, m, true);
+    round_begin(&r, m, CLASS_SCAVENGER);
     for (struct spot *at = r.spots; at < r.spots + r.spot_count; at++) {
         const struct amounts idle = find_idle(pass, at);
         is_kept |= !amounts_hold(&idle, &at->left);

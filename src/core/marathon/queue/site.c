@@ -8,9 +8,8 @@
 #include "marathon/agents/closing.h"
 #include "marathon/queue/round.h"
 #include "marathon/runs/run_partition.h"
-#include "marathon/scheduler/claims.h"
+#include "marathon/scheduler/eligible.h"
 #include "marathon/scheduler/pack.h"
-#include "marathon/volumes/volume.h"
 #include "model/gpu_share.h"
 
 #define VERDICT_NS                                                                                 \
@@ -64,19 +63,12 @@ static struct site *add_site(struct survey *s, const struct node *node)
 }
 
 // An offer is newer than the list of nodes.
-struct site *survey_add_offer(struct survey *s, const struct offer *o, const struct amounts *left)
+struct site *survey_add_offer(struct survey *s, const struct offer *o)
 {
-    const Mesos__V1__Unavailability *window = o->offer->unavailability;
-    struct site *site = map_get(&s->sites, o->offer->agent_id->value);
-    if (site == NULL) {
-        const struct node *node = nodes_find(s->marathon, o->offer->agent_id->value);
-        site = add_site(s, node != NULL ? node : node_of_offer(s->arena, o->offer));
-    }
-    int64_t start = window != NULL ? window->start->nanoseconds / NS_PER_MS : 0, end = 0;
-    if (window != NULL)
-        end = window->duration != NULL ? start + window->duration->nanoseconds / NS_PER_MS : NO_END;
-    set_window(s, site, start, end);
-    amounts_change(&site->offered, left, 1);
+    struct site *site = map_get(&s->sites, o->node->id);
+    if (site == NULL)
+        site = add_site(s, o->node->entry->node != NULL ? o->node->entry->node : o->node);
+    set_window(s, site, o->node->window_start, o->node->window_end);
     const char *role = WIRE_GET(o->offer->allocation_info, role);
     if (!text_is_equal(s->last_role, role))
         s->last_role = role;
@@ -150,13 +142,8 @@ static void hold_shared_gpu(struct site *site, struct stay *stay, int64_t id)
     }
 }
 
-static void add_instance(struct survey *s, const struct instance *i)
+static void add_instance(struct survey *s, struct site *site, const struct instance *i)
 {
-    if (i->app->owner != &runs_owner || i->agent_id == NULL || i->state >= INSTANCE_UNREACHABLE)
-        return;
-    struct site *site = map_get(&s->sites, i->agent_id);
-    if (site == NULL)
-        return;
     struct stay stay = stay_of_run(s, run_of(i->app), i->started_at);
     if (stay.run->is_scavenger && s->omits_scavengers)
         return;
@@ -175,16 +162,24 @@ static void add_instance(struct survey *s, const struct instance *i)
     site_add_stay(s, site, &stay);
 }
 
-// An element counts as running while room is freed for it.
-static void add_claim(struct survey *s, const struct claim *claim)
+// An element counts as running while it has a hold.
+static void add_stays(struct survey *s, struct site *site)
 {
-    const struct run *run = claim->run != 0 ? run_find(s->marathon, claim->run) : NULL;
-    if (run == NULL || run->share == NULL)
+    struct node_entry *entry = site->node->entry;
+    if (site->has_stays)
         return;
-    const struct stay stay = stay_of_run(s, run, 0);
-    for (size_t i = 0; i < claim->agent_count; i++)
-        if (map_has(&s->sites, claim->agent_ids[i]))
-            site_add_stay(s, map_get(&s->sites, claim->agent_ids[i]), &stay);
+    site->has_stays = true;
+    LIST_FOREACH (&entry->tasks, struct instance, on_node, i)
+        if (i->app->owner == &runs_owner)
+            add_instance(s, site, i);
+    LIST_FOREACH (&entry->holds, struct hold_part, on_node, part) {
+        const struct run *run =
+            part->hold->run != 0 ? run_find(s->marathon, part->hold->run) : NULL;
+        if (run == NULL || run->share == NULL)
+            continue;
+        const struct stay stay = stay_of_run(s, run, 0);
+        site_add_stay(s, site, &stay);
+    }
 }
 
 void survey_add_nodes(struct survey *s)
@@ -201,10 +196,8 @@ void survey_complete(struct survey *s)
         return;
     s->is_whole = true;
     survey_add_nodes(s);
-    MAP_FOREACH (instances_all(s->marathon), entry)
-        add_instance(s, entry->value);
-    LIST_FOREACH (claims_all(s->marathon), struct claim, link, claim)
-        add_claim(s, claim);
+    MAP_FOREACH (&s->sites, entry)
+        add_stays(s, entry->value);
 }
 
 static int compare_ids(const void *left, const void *right)
@@ -245,6 +238,12 @@ struct amounts site_left_at(const struct site *site, const char *role, struct am
     return room;
 }
 
+static struct amounts find_room_for_runs(const struct node *node, const char *role)
+{
+    struct amounts others = amounts_sum(node_others(node, role), node_held_for_apps(node->entry));
+    return amounts_rest(node_most(node, role), others);
+}
+
 struct amounts site_room(const struct survey *s, struct site *site, const char *role,
                          bool by_offers)
 {
@@ -259,8 +258,7 @@ struct amounts site_room(const struct survey *s, struct site *site, const char *
         return room;
     }
     site->room_role = role;
-    site->room =
-        amounts_rest(node_most(site->node, role), node_others(s->marathon, site->node, role));
+    site->room = find_room_for_runs(site->node, role);
     return site->room;
 }
 
@@ -302,10 +300,10 @@ static const struct stay *find_newest(const struct site *site, const struct stay
     return found;
 }
 
-static bool has_ended_stays(const struct survey *s, const struct site *site, int64_t ended_cpus)
+static bool has_ended_stays(const struct site *site, int64_t ended_cpus)
 {
-    int64_t held = node_by_runs(s->marathon, site->node).of[ROOM_CPUS] +
-                   node_others(s->marathon, site->node, "*").of[ROOM_CPUS];
+    int64_t held =
+        node_by_runs(site->node).of[ROOM_CPUS] + node_others(site->node, "*").of[ROOM_CPUS];
     return held + site->offered.of[ROOM_CPUS] - ended_cpus > site->node->total.of[ROOM_CPUS];
 }
 
@@ -314,16 +312,12 @@ static bool has_ended_stays(const struct survey *s, const struct site *site, int
 // tasks. The tasks that have started last are the ones that have ended.
 void survey_find_ended(struct survey *s)
 {
-    bool has_some = false;
-    MAP_FOREACH (&s->sites, entry)
-        has_some = has_some || has_ended_stays(s, entry->value, 0);
-    if (!has_some)
-        return;
-    survey_complete(s);
     MAP_FOREACH (&s->sites, entry) {
-        const struct site *site = entry->value;
+        struct site *site = entry->value;
+        if (has_ended_stays(site, 0))
+            add_stays(s, site);
         const struct stay *stay = NULL;
-        for (int64_t cpus = 0; has_ended_stays(s, site, cpus); cpus += stay->size.of[ROOM_CPUS]) {
+        for (int64_t cpus = 0; has_ended_stays(site, cpus); cpus += stay->size.of[ROOM_CPUS]) {
             stay = find_newest(site, stay);
             if (stay == NULL || s->now - stay->started_at > UNTOLD_MS)
                 break;
@@ -467,7 +461,8 @@ bool picker_suits(const struct picker *p, const struct node *node)
         return false;
     if (!p->run->has_constraints && !run_partition_has(p->run, node)) // its spec is not read
         return false;
-    return node_suits(m, node, p->spec) && volumes_allow_agent(m, p->spec, node->id);
+    const struct applicant applicant = {m, p->spec, .is_job = true, .ignores_closing = true};
+    return node_eligible(&applicant, node) == WHY_NOT;
 }
 
 // GROUP_BY is left out: whether it refuses a node depends on the order in which they come.
@@ -505,7 +500,7 @@ static bool could_take(const struct run *run, const struct amounts *size, const 
     if (fit == FIT_NOT_NOW && state != NODE_ACTIVE && state != NODE_UNREACHABLE)
         return false;
     if (fit == FIT_IN_TIME)
-        room = amounts_rest(room, node_others(run->marathon, node, run->role));
+        room = find_room_for_runs(node, run->role);
     if (fit != FIT_IN_TIME && amounts_are_zero(node->total))
         return !node->is_lost; // its size is not known, as after a failover
     return amounts_hold(&room, size);

@@ -6,7 +6,7 @@
 #include "marathon/runs/run.h"
 #include "marathon/runs/run_preempt.h"
 #include "marathon/runs/run_upload.h"
-#include "marathon/scheduler/claims.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/yield.h"
 
@@ -95,6 +95,17 @@ static int64_t find_deadline(const struct instance *i)
     return start + length_ms;
 }
 
+static int64_t find_end(const struct instance *i)
+{
+    const struct run *run = run_of(i->app);
+    int64_t now = marathon_now_ms(i->marathon), length_ms = run_length_ms(run);
+    if (i->is_killing)
+        return instance_kill_end(i);
+    if (run->is_scavenger)
+        return now + run->given->yield_seconds * 1000;
+    return length_ms > 0 ? (i->started_at != 0 ? i->started_at : now) + length_ms : INT64_MAX;
+}
+
 static void take_state(struct instance *i)
 {
     if (i->state == INSTANCE_RUNNING)
@@ -119,7 +130,7 @@ static void repeat_launch(struct instance *i)
 // waiting run needs to see the other agents, too.
 static bool needs_all_offers(const struct marathon *m)
 {
-    return m->runs->picky_count > 0 || m->runs->has_claim || claims_count(m) > 0;
+    return m->runs->picky_count > 0 || m->runs->has_claim || holds_count_firm(m) > 0;
 }
 
 // It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
@@ -140,6 +151,7 @@ const struct owner runs_owner = {
     .lose_task = instance_set_inactive, // run_examine takes it from there
     .needs_all_offers = needs_all_offers,
     .yielder = &yielder,
+    .find_end = find_end,
     .is_scavenger = is_scavenger,
     .task_prefix = RUN_TASK_PREFIX,
     .name = "Submitted runs",

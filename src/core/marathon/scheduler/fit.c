@@ -5,107 +5,21 @@
 
 #include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
-#include "marathon/agents/partitions.h"
 #include "marathon/instances/lingering.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/blame_place.h"
-#include "marathon/scheduler/claims.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/pack.h"
 #include "marathon/scheduler/placing.h"
 #include "marathon/scheduler/published.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
-#include "model/attributes.h"
-#include "model/bridge.h"
-#include "model/broken_parts.h"
 #include "model/gpu_share.h"
-#include "model/id_range.h"
-#include "model/overlay.h"
 #include "model/value.h"
 
-// ---- constraints ----
-
-static const char *find_zone(const Mesos__V1__Offer *offer, bool wants_region)
-{
-    const Mesos__V1__DomainInfo *domain = offer->domain;
-    if (domain == NULL || domain->fault_domain == NULL)
-        return NULL;
-    return wants_region ? domain->fault_domain->region->name : domain->fault_domain->zone->name;
-}
-
-const char *offer_value_of(const struct offer *o, const char *field)
-{
-    if (strcmp(field, "@hostname") == 0)
-        return o->offer->hostname;
-    if (strcmp(field, "@region") == 0 || strcmp(field, "@zone") == 0)
-        return find_zone(o->offer, field[1] == 'r');
-    for (size_t i = 0; i < o->offer->n_attributes; i++) {
-        const Mesos__V1__Attribute *attribute = o->offer->attributes[i];
-        if (strcmp(attribute->name, field) != 0)
-            continue;
-        AUTO_BUF struct buf text = BUF_INIT;
-        attribute_put_text(attribute, &text);
-        char *value = arena_strdup(o->arena, text.size > 0 ? text.data : ""), *to = value;
-        // Marathon writes lists without spaces.
-        if (attribute->type == MESOS__V1__VALUE__TYPE__TEXT)
-            return value;
-        for (const char *from = value; *from != '\0'; from++)
-            if (*from != ' ')
-                *to++ = *from;
-        *to = '\0';
-        return value;
-    }
-    return NULL;
-}
+enum { CHOICES_MAX = 64 }; // offers among which an app chooses, if one of them fits
 
 // ---- does it fit ----
-
-bool offer_lacks_oci(const struct offer *o, const struct spec *spec)
-{
-    return (spec->parts & AGENT_PART_OCI) != 0 && offer_value_of(o, OCI_ATTRIBUTE) == NULL;
-}
-
-bool offer_lacks_bridge(const struct offer *o, const struct spec *spec)
-{
-    if ((spec->parts & AGENT_PART_OVERLAY) != 0) // it implies the bridge
-        return offer_value_of(o, OVERLAY_ATTRIBUTE) == NULL;
-    return (spec->parts & AGENT_PART_BRIDGE) != 0 && offer_value_of(o, BRIDGE_ATTRIBUTE) == NULL;
-}
-
-bool offer_lacks_part(const struct offer *o, const struct spec *spec)
-{
-    if (offer_lacks_oci(o, spec) || offer_lacks_bridge(o, spec))
-        return true;
-    if ((spec->parts & AGENT_PART_GPU_SHARES) != 0 &&
-        offer_value_of(o, GPU_SHARES_ATTRIBUTE) == NULL)
-        return true;
-    return spec->parts != 0 &&
-           (broken_parts_read(offer_value_of(o, BROKEN_PARTS_ATTRIBUTE)) & spec->parts) != 0;
-}
-
-static bool is_allowed(const struct placing *p, const struct offer *o)
-{
-    const struct spec *spec = &p->version->spec;
-    if (offer_lacks_part(o, spec))
-        return false;
-    if (!nodes_allow_region(p->marathon, spec, find_zone(o->offer, true)))
-        return false;
-    if (partitions_matter(p->marathon, spec)) {
-        const struct partition_node node = {node_name_of_offer(o->offer), o->offer->hostname,
-                                            offer_value_of(o, PARTITION_LABEL)};
-        if (!partitions_allow(p->marathon, spec, &node))
-            return false;
-    }
-    if (spec->constraint_count == 0)
-        return true;
-    const struct node_names names = node_names_of_offer(o->offer);
-    for (size_t i = 0; i < spec->constraint_count; i++)
-        if (!nodes_allow(p->marathon, &spec->constraints[i], &p->tallies[i], &names,
-                         offer_value_of(o, spec->constraints[i].field), spec->instances))
-            return false;
-    return true;
-}
 
 struct resources *offer_usable(const struct spec *spec, const struct offer *o)
 {
@@ -156,22 +70,16 @@ static bool has_gpus(const struct placing *p, const struct offer *o, int64_t off
 static enum why find_reason(const struct placing *p, const struct offer *o)
 {
     const struct spec *spec = &p->version->spec;
-    const Mesos__V1__Resource__AllocationInfo *allocation = o->offer->allocation_info;
-    if (allocation != NULL && allocation->role != NULL && strcmp(allocation->role, spec->role) != 0)
+    if (!offer_is_for(o, spec->role))
         return WHY_ROLE;
-    if (!p->app->owner->is_planned && nodes_keep_from_apps(p->marathon, o->offer->agent_id->value))
+    if (!p->app->owner->is_planned && nodes_keep_from_apps(p->marathon, o->node->id))
         return WHY_SCARCE;
-    if ((spec->is_daemon && o->here > 0) || !is_allowed(p, o))
+    if (spec->is_daemon && o->here > 0)
         return WHY_CONSTRAINT;
-    if (!volumes_allow_agent(p->marathon, spec, o->offer->agent_id->value))
-        return WHY_RESERVATION;
-    // As with an app's own volumes, a maintenance window does not keep a task from its data.
+    enum why why = node_eligible(&p->applicant, o->node);
+    if (why != WHY_NOT)
+        return why;
     double lacking_disk = volumes_lacking_disk(p->marathon, spec);
-    if (lacking_disk > 0 && !volumes_may_create(p->marathon, p->version, o->offer->agent_id->value))
-        return WHY_DISK;
-    bool is_at_home = spec->mount_count > 0 && lacking_disk == 0 && !p->app->owner->is_planned;
-    if (!spec->is_daemon && !is_at_home && closing_forbids(p->marathon, o->offer))
-        return WHY_MAINTENANCE;
     AUTO_RESOURCES struct resources *pool =
         spec->takes_unreserved && spec->takes_reserved ? NULL : offer_usable(spec, o);
     const struct resources *all = pool != NULL ? pool : o->left;
@@ -191,16 +99,29 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     return has_ports(p, o) ? WHY_NOT : WHY_PORTS;
 }
 
+void placing_meet(const struct placing *p, struct offer *o)
+{
+    if (o->placing == p->serial)
+        return;
+    o->placing = p->serial;
+    o->here = p->counts.count > 0 ? (size_t)(uintptr_t)map_get(&p->counts, o->node->id) : 0;
+    o->is_seen = false;
+}
+
 // Returns why the offer does not fit. A refusal is cached: while one app is placed, an offer gains
 // no resources, and only GROUP_BY can change its verdict.
 enum why placing_look(struct placing *p, struct offer *o)
 {
+    placing_meet(p, o);
     bool is_known =
         o->is_seen && o->why != WHY_NOT && (o->why != WHY_CONSTRAINT || !p->may_allow_again);
     if (!is_known) {
         o->why = find_reason(p, o);
-        if (o->why == WHY_NOT && claims_forbid(p, o))
+        if (o->why == WHY_NOT && !node_available(p->app, p->class, o->node->entry, &p->size)) {
             o->why = WHY_CPUS;
+            if (!p->app->owner->is_planned) // the queue asks again for its jobs
+                app_wake(p->app, p->marathon->now.mono + HOLD_ASK_AGAIN_NS);
+        }
         o->is_seen = true;
         p->looks++;
     }
@@ -216,7 +137,31 @@ int placing_compare(const struct placing *p, struct offer *a, struct offer *b)
 {
     if (p->app->owner->is_planned)
         return packer_compare(offers_packer(p->marathon), &a->bin, &b->bin);
-    return (a->here > b->here) - (a->here < b->here);
+    placing_meet(p, a);
+    placing_meet(p, b);
+    if (a->here != b->here)
+        return a->here < b->here ? -1 : 1;
+    return a->has_gpus - b->has_gpus;
+}
+
+// Stops after CHOICES_MAX offers if one fits. The next choice then begins with the following offer.
+static struct offer *choose_for_app(struct placing *p)
+{
+    struct list *offers = offers_of_round(p->marathon);
+    struct offer *best = NULL;
+    size_t count = 0;
+    LIST_FOREACH (offers, struct offer, link, o) {
+        if (count++ >= CHOICES_MAX && best != NULL &&
+            (!best->has_gpus || !offers_have_plain(p->marathon))) {
+            list_remove(offers);
+            list_append(&o->link, offers);
+            break;
+        }
+        if (placing_may_take(p, o) && (best == NULL || placing_compare(p, o, best) < 0) &&
+            placing_look(p, o) == WHY_NOT)
+            best = o;
+    }
+    return best;
 }
 
 struct offer *placing_choose(struct placing *p)
@@ -224,6 +169,8 @@ struct offer *placing_choose(struct placing *p)
     struct offer *best = NULL;
     if (blame_has_doubts(p))
         return blame_choose(p);
+    if (!p->app->owner->is_planned)
+        return choose_for_app(p);
     if (p->filling != NULL && placing_may_take(p, p->filling) &&
         placing_look(p, p->filling) == WHY_NOT)
         return p->filling;
@@ -232,33 +179,31 @@ struct offer *placing_choose(struct placing *p)
             placing_look(p, o) == WHY_NOT)
             best = o;
     // Without GPUs only best fit counts, and a launch makes the fullest node fuller.
-    if (p->app->owner->is_planned && best != NULL && !best->has_gpus)
+    if (best != NULL && !best->has_gpus)
         p->filling = best;
     return best;
 }
 
 // ---- counting ----
 
-// Returns the agent's offer, or NULL. `offers` gets those of this round, by agent, at its first
-// use.
-static struct offer *find_offer(const struct placing *p, struct map *offers, const char *agent_id)
+// Returns an offer of the agent in this round, or NULL.
+static struct offer *find_offer(const struct placing *p, const char *agent_id)
 {
-    if (offers->count == 0)
-        LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, each)
-            map_put(offers, each->offer->agent_id->value, each);
-    return map_get(offers, agent_id);
+    struct node_entry *entry = node_table_find(p->marathon, agent_id);
+    bool has_one = entry != NULL && !list_is_empty(&entry->offers);
+    return has_one ? LIST_ENTRY(entry->offers.previous, struct offer, on_node) : NULL;
 }
 
 // A node's labels may have changed since the instance started there, with the value `stored`.
-static const char *find_present_value(const struct placing *p, struct map *offers,
-                                      const char *agent_id, const char *field, const char *stored)
+static const char *find_present_value(const struct placing *p, const char *agent_id,
+                                      const char *field, const char *stored)
 {
     if (field[0] == '@')
         return stored;
-    const struct offer *o = find_offer(p, offers, agent_id);
+    const struct offer *o = find_offer(p, agent_id);
     const struct node *node = nodes_find(p->marathon, agent_id);
     if (o != NULL)
-        return offer_value_of(o, field);
+        return node_value_of(o->node, field);
     bool is_current = node != NULL && node->state == NODE_ACTIVE && nodes_are_current(p->marathon);
     return is_current ? node_value_of(node, field) : stored;
 }
@@ -271,15 +216,15 @@ static void count_on_agent(struct placing *p, const char *agent_id)
 
 // Counts a task that was replaced or given up while its agent was away, if that agent is on offer
 // again. The offer may come before the task's status, and long before its end.
-static void count_returned(struct placing *p, struct map *offers, const char *agent_id)
+static void count_returned(struct placing *p, const char *agent_id)
 {
-    const struct offer *o = find_offer(p, offers, agent_id);
+    const struct offer *o = find_offer(p, agent_id);
     if (o == NULL)
         return;
     count_on_agent(p, agent_id);
     for (size_t at = 0; at < p->version->spec.constraint_count; at++) {
         const struct constraint *c = &p->version->spec.constraints[at];
-        const char *value = offer_value_of(o, c->field);
+        const char *value = node_value_of(o->node, c->field);
         if (value != NULL && (c->op == CONSTRAINT_UNIQUE || c->op == CONSTRAINT_MAX_PER))
             tally_add(&p->tallies[at], value);
     }
@@ -288,11 +233,6 @@ static void count_returned(struct placing *p, struct map *offers, const char *ag
 // Counts the app's other instances, by agent and by the values of its constraints.
 static void count_others(struct placing *p)
 {
-    struct map offers = MAP_INIT;
-    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
-        o->here = 0;
-        o->is_seen = false;
-    }
     if (p->app->owner->is_planned && p->version->spec.constraint_count == 0)
         return; // runs are not spread
     bool is_daemon = p->version->spec.is_daemon;
@@ -303,7 +243,7 @@ static void count_others(struct placing *p)
         const struct reservation *kept = i->state == INSTANCE_SCHEDULED ? i->reservation : NULL;
         bool is_old = instance_differs(i, p->version) || i->is_stopping;
         if (i->state >= INSTANCE_UNREACHABLE) {
-            count_returned(p, &offers, i->agent_id);
+            count_returned(p, i->agent_id);
             continue;
         }
         if ((i->state == INSTANCE_SCHEDULED && kept == NULL) || (is_old && !is_daemon))
@@ -320,8 +260,8 @@ static void count_others(struct placing *p)
         for (size_t at = 0; at < value_count && at < p->version->spec.constraint_count; at++) {
             if (is_leaving && p->version->spec.constraints[at].op == CONSTRAINT_GROUP_BY)
                 continue;
-            const char *value = find_present_value(
-                p, &offers, agent, p->version->spec.constraints[at].field, values[at]);
+            const char *value =
+                find_present_value(p, agent, p->version->spec.constraints[at].field, values[at]);
             if (value != NULL)
                 tally_add(&p->tallies[at], value);
         }
@@ -329,10 +269,7 @@ static void count_others(struct placing *p)
     const struct map *lingering = map_get(lingering_all(p->marathon), p->app->id);
     if (lingering != NULL)
         MAP_FOREACH (lingering, task)
-            count_returned(p, &offers, task->value);
-    map_free(&offers);
-    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, offer)
-        offer->here = (size_t)(uintptr_t)map_get(&p->counts, offer->offer->agent_id->value);
+            count_returned(p, task->value);
 }
 
 void placing_begin(struct placing *p, struct app *app, const struct version *version)
@@ -344,6 +281,13 @@ void placing_begin(struct placing *p, struct app *app, const struct version *ver
     p->tallies = mem_calloc(p->version->spec.constraint_count + 1, sizeof(*p->tallies));
     for (size_t i = 0; i < p->version->spec.constraint_count; i++)
         p->may_allow_again |= p->version->spec.constraints[i].op == CONSTRAINT_GROUP_BY;
+    p->serial = offers_count_placing(p->marathon);
+    p->class = hold_class_of(app);
+    p->applicant = (struct applicant){.marathon = p->marathon,
+                                      .spec = &version->spec,
+                                      .version = version,
+                                      .tallies = p->tallies,
+                                      .is_job = app->owner->is_planned};
     count_others(p);
 }
 
@@ -357,10 +301,11 @@ void placing_end(struct placing *p)
 
 void placing_count(struct placing *p, struct offer *o)
 {
+    placing_meet(p, o);
     o->here++;
     o->is_measured = false;
     for (size_t at = 0; at < p->version->spec.constraint_count; at++) {
-        const char *value = offer_value_of(o, p->version->spec.constraints[at].field);
+        const char *value = node_value_of(o->node, p->version->spec.constraints[at].field);
         if (value != NULL)
             tally_add(&p->tallies[at], value);
     }

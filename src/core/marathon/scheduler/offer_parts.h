@@ -12,13 +12,10 @@ void offer_add_operation(struct offer *o, Mesos__V1__Offer__Operation *operation
 // Adds operations whose result is to be offered at once.
 void offer_convert(struct offer *o, Mesos__V1__Offer__Operation *const *operations, size_t count);
 
+uint64_t offers_count_placing(struct marathon *m); // returns a new serial
+bool offers_have_plain(const struct marathon *m);  // the round has an agent without GPUs
+
 // ---- fit.c ----
-// Returns the agent's value for a constraint's field, in the offer's arena, or NULL.
-const char *offer_value_of(const struct offer *o, const char *field);
-// Whether the agent has a broken part that the spec needs.
-bool offer_lacks_part(const struct offer *o, const struct spec *spec);
-bool offer_lacks_oci(const struct offer *o, const struct spec *spec);    // one of those parts
-bool offer_lacks_bridge(const struct offer *o, const struct spec *spec); // another
 // Returns what is left of the offer in the roles that the spec accepts. The caller frees it.
 struct resources *offer_usable(const struct spec *spec, const struct offer *o);
 bool port_range_is_usable(const struct spec *spec, const struct port_range *range);

@@ -11,23 +11,31 @@
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/recovery/inherit.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/published.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
 
 enum {
-    LAUNCHES_MAX = 2000, // per round, because the end of a round blocks the loop
-    LOOKS_MAX = 10000,   // offers examined per step; a single app may exceed it
+    LAUNCHES_MAX = 2000,      // per round, because the end of a round blocks the loop
+    BATCH_SIZE = 1000,        // offers of a round that follows a busy round
+    ROUND_LOOKS_MAX = 500000, // at offers, by the jobs that a round launches
+    LOOKS_MAX = 10000,        // offers examined per step; a single app may exceed it
 };
 
 struct offers {
-    struct list current; // struct offer: to be used, or declined, by the end of the round
-    struct list next;    // those that arrived during the round
-    struct list kept;    // those with `is_kept`
-    uint64_t round;      // counts the rounds
-    bool is_in_round;    // the current one needs another step
-    size_t launch_room;  // how many more launches it may make
+    struct list current;      // struct offer: to be used, or declined, by the end of the round
+    struct list next;         // those that wait for a round
+    struct list kept;         // those with `is_kept`
+    uint64_t round;           // counts the rounds
+    bool is_in_round;         // the current one needs another step
+    size_t launch_room;       // how many more launches it may make
+    size_t look_room;         // likewise, for their looks
+    bool was_busy;            // the last round has used half of its offers, or has ended early
+    bool has_placed_restarts; // in this round
+    bool has_plain;           // the round has an offer of an agent without GPUs
+    uint64_t placings;        // counts them
     struct packer packer;
 };
 
@@ -45,13 +53,45 @@ struct packer *offers_packer(const struct marathon *m)
     return &m->offers->packer;
 }
 
+struct amounts offer_left(const struct offer *o)
+{
+    struct amounts left;
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        left.of[kind] = amount_bound(resources_scalar_of(o->left, room_names[kind], false));
+    return left;
+}
+
+bool offer_is_for(const struct offer *o, const char *role)
+{
+    const char *own = WIRE_GET(o->offer->allocation_info, role);
+    return own == NULL || strcmp(own, role) == 0;
+}
+
+uint64_t offers_count_placing(struct marathon *m)
+{
+    return ++m->offers->placings;
+}
+
+bool offers_have_plain(const struct marathon *m)
+{
+    return m->offers->has_plain;
+}
+
 // ---- holding offers ----
+
+static void leave_round(struct offer *o)
+{
+    if (o->node->entry != NULL)
+        o->node->entry->untold = (struct amounts){0};
+    o->node->entry = NULL;
+    list_remove(&o->on_node);
+    list_remove(&o->link);
+}
 
 static void free_offer(struct offer *o)
 {
-    list_remove(&o->link);
+    leave_round(o);
     resources_free(o->left);
-    resources_free(o->withheld);
     resources_free(o->published);
     offer_text_drop(o->text);
     mem_free(o->ranges);
@@ -128,13 +168,14 @@ void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *
         struct offer *o = mem_zalloc(sizeof(*o));
         o->arena = arena_new(0, 0);
         o->offer = WIRE_COPY(o->arena, Mesos__V1__Offer, offers->offers[i]);
-        list_init(&o->link);
+        o->node = node_of_offer(o->arena, o->offer);
+        list_init(&o->on_node);
         o->left = find_plain(o);
         resources_unallocate(o->left);
         find_ports(o);
         blame_note_offer(m, o->offer, o->left);
         o->has_gpus = nodes_note_offer(m, o->offer, o->left);
-        list_append(m->offers->is_in_round ? &m->offers->next : &m->offers->current, &o->link);
+        list_append(&m->offers->next, &o->link);
     }
 }
 
@@ -195,36 +236,29 @@ void offers_rescind(struct marathon *m, const char *offer_id)
     }
 }
 
-static void return_withheld(struct offer *o)
-{
-    if (o->withheld == NULL)
-        return;
-    resources_add(o->left, o->withheld);
-    resources_free(TAKE_PTR(o->withheld));
-    o->is_measured = false;
-}
-
-static void answer(struct marathon *m)
+// A round that has ended early declines nothing, and wants the rest of the used offers back at
+// once.
+static void answer(struct marathon *m, bool is_early)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__Filters filters = MESOS__V1__FILTERS__INIT;
     Mesos__V1__Scheduler__Call__Decline body = MESOS__V1__SCHEDULER__CALL__DECLINE__INIT;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    size_t count = 0;
+    size_t count = 0, used = 0;
     for (const struct list *at = m->offers->current.next; at != &m->offers->current; at = at->next)
         count++;
     filters.has_refuse_seconds = true;
-    filters.refuse_seconds = (double)m->options.decline_ns / (double)NS_PER_S;
+    filters.refuse_seconds = is_early ? 0 : (double)m->options.decline_ns / (double)NS_PER_S;
     body.offer_ids = arena_calloc(arena, count, sizeof(*body.offer_ids));
     body.filters = &filters;
     LIST_FOREACH (&m->offers->current, struct offer, link, o) {
         if (o->task_count > 0 || o->operation_count > 0) {
             accept(m, o, &filters);
-        } else if (o->is_kept) {
+            used++;
+        } else if (o->is_kept || is_early) {
+            leave_round(o);
+            list_append(o->is_kept ? &m->offers->kept : &m->offers->next, &o->link);
             o->is_kept = o->is_claimed = false;
-            return_withheld(o);
-            list_remove(&o->link);
-            list_append(&m->offers->kept, &o->link);
         } else {
             body.offer_ids[body.n_offer_ids++] = o->offer->id;
         }
@@ -233,6 +267,7 @@ static void answer(struct marathon *m)
     if (body.n_offer_ids > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
     drop(&m->offers->current);
+    m->offers->was_busy = is_early || 2 * used >= count;
 }
 
 // ---- a round ----
@@ -247,12 +282,16 @@ static void move_offers(struct list *from, struct list *to)
 
 void offers_release_kept(struct marathon *m)
 {
-    move_offers(&m->offers->kept, &m->offers->current);
+    LIST_FOREACH (&m->offers->kept, struct offer, link, o) {
+        list_remove(&o->link);
+        list_append(m->offers->is_in_round ? &m->offers->next : &m->offers->current, &o->link);
+    }
 }
 
 bool offers_need_step(const struct marathon *m)
 {
-    return m->offers->is_in_round || !list_is_empty(&m->offers->current);
+    const struct offers *all = m->offers;
+    return all->is_in_round || !list_is_empty(&all->current) || !list_is_empty(&all->next);
 }
 
 struct list *offers_of_round(const struct marathon *m)
@@ -272,6 +311,25 @@ void offers_count_launches(struct marathon *m, size_t count)
     all->launch_room = is_full ? 0 : all->launch_room - count;
 }
 
+void offers_count_looks(struct marathon *m, size_t count)
+{
+    struct offers *all = m->offers;
+    all->look_room -= count < all->look_room ? count : all->look_room;
+    if (all->look_room == 0)
+        all->launch_room = 0;
+}
+
+static void take_batch(struct offers *all)
+{
+    size_t count = 0;
+    LIST_FOREACH (&all->next, struct offer, link, o) {
+        if (all->was_busy && count++ == BATCH_SIZE)
+            break;
+        list_remove(&o->link);
+        list_append(&all->current, &o->link);
+    }
+}
+
 static void put_gpus_last(struct list *offers)
 {
     struct list later;
@@ -287,8 +345,11 @@ static void put_gpus_last(struct list *offers)
 
 static void begin_round(struct marathon *m)
 {
+    take_batch(m->offers);
     offers_release_kept(m);
     put_gpus_last(&m->offers->current);
+    m->offers->has_plain = !LIST_ENTRY(m->offers->current.next, struct offer, link)->has_gpus;
+    m->offers->look_room = ROUND_LOOKS_MAX;
     refusals_begin_round(m);
     packer_begin_round(&m->offers->packer);
     m->offers->round++;
@@ -296,6 +357,8 @@ static void begin_round(struct marathon *m)
     LIST_FOREACH (&m->offers->current, struct offer, link, o) {
         Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
         o->is_measured = false;
+        o->node->entry = node_table_get(m, o->node->id);
+        list_append(&o->node->entry->offers, &o->on_node);
         presence_note_offer(m, o->offer->agent_id->value);
         size_t count = reservation_sweep(m, o->offer, o->arena, operations);
         offer_convert(o, operations, count);
@@ -303,6 +366,7 @@ static void begin_round(struct marathon *m)
         count = volumes_operate(m, o->offer, o->left, o->arena, &more);
         offer_convert(o, more, count);
         published_sweep(m, o);
+        node_note_offers(m, o->node->entry);
     }
 }
 
@@ -325,41 +389,44 @@ static bool take_turn(struct offers *all, struct app *app, size_t *looks)
     return true;
 }
 
-bool offers_place_queue(struct marathon *m, void (*withhold)(struct marathon *m))
+// Returns false if the round needs another step.
+static bool take_turns(struct marathon *m, bool only_restarts, size_t *looks)
+{
+    struct offers *all = m->offers;
+    LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
+        if (all->launch_room == 0)
+            break;
+        if (awaits_turn(all, app) && (!only_restarts || app_is_below_grant(app)) &&
+            !take_turn(all, app, looks))
+            return false;
+    }
+    return true;
+}
+
+bool offers_place_queue(struct marathon *m, void (*hold_restarts)(struct marathon *m))
 {
     struct offers *all = m->offers;
     size_t looks = 0;
     if (!offers_need_step(m))
         return false;
-    if (!all->is_in_round)
+    if (!all->is_in_round) {
         begin_round(m);
-    all->is_in_round = false;
-    LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
-        if (awaits_turn(all, app) && app_is_below_grant(app) && !take_turn(all, app, &looks)) {
-            all->is_in_round = true;
+        all->has_placed_restarts = false;
+    }
+    all->is_in_round = true;
+    if (!all->has_placed_restarts) {
+        if (!take_turns(m, true, &looks))
             return false;
-        }
+        hold_restarts(m);
+        all->has_placed_restarts = true;
     }
-    if (list_is_empty(queue_apps(m)))
-        return true;
-    withhold(m);
-    LIST_FOREACH (queue_apps(m), struct app, waiting, app) {
-        if (awaits_turn(all, app) && !take_turn(all, app, &looks)) {
-            all->is_in_round = true;
-            break;
-        }
-    }
-    LIST_FOREACH (&all->current, struct offer, link, o)
-        return_withheld(o);
+    all->is_in_round = !take_turns(m, false, &looks);
     return !all->is_in_round;
 }
 
 void offers_end_round(struct marathon *m)
 {
-    answer(m);
-    if (!offers_allow_launch(m))
-        queue_want_offers(m); // the remaining instances need new offers
-    move_offers(&m->offers->next, &m->offers->current);
+    answer(m, !offers_allow_launch(m));
 }
 
 void offers_ask(struct marathon *m, bool others_wait)

@@ -4,9 +4,14 @@
 // steps. Owners with a queue of their own then get what is left. At last, each offer is accepted,
 // or declined for a long time; REVIVE brings it back when there is something new to place
 // (queue.h).
+//
+// A round makes a bounded number of launches. If more work waits, the unused offers are not
+// declined, and the following rounds each take only a batch of them. So a launch costs the same on
+// a cluster of any size.
 
 #pragma once
 
+#include "marathon/agents/node_list.h"
 #include "marathon/instances/app.h"
 #include "marathon/scheduler/packer.h"
 #include "marathon/state/state.h"
@@ -21,8 +26,9 @@ struct offer {
     struct list link;
     struct arena *arena;
     Mesos__V1__Offer *offer;
-    struct resources *left;     // what no instance has taken yet
-    struct resources *withheld; // from `left`, until the round ends; or NULL
+    struct node *node;      // as the offer describes it; it has its entry only during a round
+    struct list on_node;    // in that entry
+    struct resources *left; // what no instance has taken yet
     size_t range_count, range_capacity;
     struct port_range *ranges;   // the ports that are left
     struct resources *published; // those that are reserved for apps (published.h); or NULL
@@ -39,13 +45,16 @@ struct offer {
     bool is_measured; // `bin` is valid
     struct bin bin;
     // For the app that is being placed:
-    size_t here;  // its instances on this agent
-    bool is_seen; // `why` is valid
+    uint64_t placing; // the serial of the placing that the rest is for
+    size_t here;      // its instances on this agent
+    bool is_seen;     // `why` is valid
     enum why why;
 };
 
 void offers_begin(struct marathon *m);
 struct packer *offers_packer(const struct marathon *m);
+struct amounts offer_left(const struct offer *o); // with whole GPUs only
+bool offer_is_for(const struct offer *o, const char *role);
 
 // ---- the master's events ----
 void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *offers);
@@ -56,11 +65,12 @@ void offers_drop(struct marathon *m); // all of them, without an answer
 bool offers_need_step(const struct marathon *m);
 // Begins or continues a round, for the apps in the queue. Returns true once they have all seen the
 // offers. The caller may then place more, and must call offers_end_round.
-// Apps below their grant go first. What `withhold` then takes is hidden from the other apps.
-bool offers_place_queue(struct marathon *m, void (*withhold)(struct marathon *m));
-struct list *offers_of_round(const struct marathon *m);    // struct offer
-bool offers_allow_launch(const struct marathon *m);        // false: this round has launched enough
-void offer_withhold(struct offer *o, struct amounts size); // from the rest of the round
+// Apps below their grant go first. `hold_restarts` then holds the room that they still need.
+bool offers_place_queue(struct marathon *m, void (*hold_restarts)(struct marathon *m));
+struct list *offers_of_round(const struct marathon *m); // struct offer
+bool offers_allow_launch(const struct marathon *m);     // false: this round has launched enough
+// A round ends early once its launches have looked at too many offers.
+void offers_count_looks(struct marathon *m, size_t count);
 void offers_count_launches(struct marathon *m, size_t count);
 void offers_end_round(struct marathon *m);    // answers the offers
 void offers_release_kept(struct marathon *m); // they join the next round

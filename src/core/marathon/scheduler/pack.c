@@ -32,7 +32,8 @@ static struct bin make_bin(const struct marathon *m, const struct offer *o, cons
     const struct node *node = o->has_gpus ? nodes_find(m, agent_id) : NULL;
     bin.is_idle = node != NULL && bin.free.of[ROOM_GPUS] >= node->total.of[ROOM_GPUS];
     const struct shared_gpu *gpu = o->has_gpus ? tenancy_shared_gpus(m, agent_id) : NULL;
-    if (gpu == NULL || text_is_equal(offer_value_of(o, GPU_SHARES_ATTRIBUTE), GPU_SHARES_CLOSED))
+    if (gpu == NULL ||
+        text_is_equal(node_value_of(o->node, GPU_SHARES_ATTRIBUTE), GPU_SHARES_CLOSED))
         return bin;
     for (; gpu != NULL && bin.shared_count < BIN_SHARED_MAX; gpu = gpu->next) {
         if (gpu->taken >= GPU_WHOLE || (role != NULL && strcmp(role, gpu->role) != 0))
@@ -136,9 +137,4 @@ struct amounts pack_find_need(const struct node *node, const struct amounts *mos
         if (size->of[i] + kept.of[i] > most->of[i])
             return *size;
     return amounts_sum(*size, kept);
-}
-
-struct amounts pack_add_lent(const struct marathon *m, const struct node *node, struct amounts free)
-{
-    return amounts_sum(free, tenancy_lent(m, node->id));
 }

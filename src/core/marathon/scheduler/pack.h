@@ -24,6 +24,3 @@ void pack_label_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct
 // CPUs and memory for the free GPUs. `most` is what the empty node has for the task's role.
 struct amounts pack_find_need(const struct node *node, const struct amounts *most,
                               int64_t free_gpus, const struct amounts *size);
-// Adds what scavengers hold on the node, since a GPU job can preempt them.
-struct amounts pack_add_lent(const struct marathon *m, const struct node *node,
-                             struct amounts free);

@@ -11,7 +11,6 @@
 #include "marathon/recovery/inherit.h"
 #include "marathon/recovery/stamp.h"
 #include "marathon/scheduler/blame_place.h"
-#include "marathon/scheduler/claims.h"
 #include "marathon/scheduler/offer_parts.h"
 #include "marathon/scheduler/pack.h"
 #include "marathon/scheduler/published.h"
@@ -20,8 +19,8 @@
 #include "marathon/scheduler/task.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
+#include "model/broken_parts.h"
 #include "model/gpu_share.h"
-#include "model/node_name.h"
 #include "model/value.h"
 
 #define EXTEND_PAUSE_NS (2 * NS_PER_S) // before a RESERVE without effect is repeated
@@ -122,22 +121,6 @@ static struct resources *take_resources(const struct spec *spec, struct offer *o
     return found;
 }
 
-void offer_withhold(struct offer *o, struct amounts size)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    AUTO_RESOURCES struct resources *wanted = NULL, *found = NULL;
-    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
-        put_amount(&text, room_names[kind], scalar_to_double(size.of[kind]));
-    if (text.size == 0 || resources_parse(text.data, "*", &wanted, NULL) != 0 ||
-        resources_find(o->left, wanted, &found) != 0)
-        return;
-    if (o->withheld == NULL)
-        o->withheld = resources_new();
-    resources_add(o->withheld, found);
-    resources_subtract(o->left, found);
-    o->is_measured = false;
-}
-
 static void fill(struct placing *p, struct instance *i, const struct offer *o, int32_t *ports)
 {
     const struct spec *spec = &p->version->spec;
@@ -152,18 +135,17 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
         i->readiness = READINESS_PENDING;
     i->agent_id = mem_strdup(o->offer->agent_id->value);
     i->host = mem_strdup(o->offer->hostname);
-    const char *name = node_name_of_offer(o->offer);
-    i->node_name = strcmp(name, i->host) != 0 ? mem_strdup(name) : NULL;
+    i->node_name = strcmp(o->node->name, i->host) != 0 ? mem_strdup(o->node->name) : NULL;
     const char *ip = o->offer->url != NULL ? o->offer->url->address->ip : NULL;
     i->agent_ip = !text_is_equal(ip, i->host) ? mem_strdup(ip) : NULL;
-    i->region = mem_strdup(offer_value_of(o, "@region"));
-    i->zone = mem_strdup(offer_value_of(o, "@zone"));
+    i->region = mem_strdup(node_value_of(o->node, "@region"));
+    i->zone = mem_strdup(node_value_of(o->node, "@zone"));
     i->ports = ports;
     i->port_count = spec->port_count;
     i->value_count = spec->constraint_count;
     i->values = i->value_count > 0 ? mem_calloc(i->value_count, sizeof(*i->values)) : NULL;
     for (size_t at = 0; at < i->value_count; at++)
-        i->values[at] = mem_strdup(offer_value_of(o, spec->constraints[at].field));
+        i->values[at] = mem_strdup(node_value_of(o->node, spec->constraints[at].field));
     if (spec->is_pod)
         pod_start_tasks(i, p->version->definition);
 }
@@ -204,9 +186,9 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
     p->failed_on = NULL;
     mem_free(TAKE_PTR(i->failed_on));
     sticky_note_launch(i);
-    claims_note_launch(i);
     m->fleet->launched++;
     instance_set_state(m, i, INSTANCE_PROVISIONED);
+    holds_note_launch(i);
 }
 
 // A task that joins a shared GPU takes no GPU from the offer. The first task takes a whole GPU.
@@ -355,7 +337,7 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         struct spec lack;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
-        if (count == 0 || offer_lacks_part(o, spec))
+        if (count == 0 || (o->node->broken_parts & spec->parts) != 0)
             continue;
         if (!take_published_ports(p, o, kept, count)) {
             i->reservation->lacks_room = true;
@@ -401,7 +383,7 @@ static bool reserve(struct placing *p, struct instance *i)
     for (size_t at = 0; at < RESERVATION_OPERATIONS; at++)
         offer_add_operation(o, operations[at]);
     for (size_t at = 0; at < spec->constraint_count; at++)
-        reservation_add_value(i->reservation, offer_value_of(o, spec->constraints[at].field));
+        reservation_add_value(i->reservation, node_value_of(o->node, spec->constraints[at].field));
     o->is_converted = true;
     placing_count(p, o);
     return true;
@@ -446,10 +428,11 @@ static void note_reasons(struct placing *p, bool waits_for_home)
             why = WHY_RESERVATION; // its volumes are not ready
         if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
             why = WHY_CONSTRAINT; // the instances wait for other agents
-        app->lacks_part |= offer_lacks_part(o, &p->version->spec);
-        may_run |= !offer_lacks_oci(o, &p->version->spec);
+        unsigned lacking = o->node->broken_parts & p->version->spec.parts;
+        app->lacks_part |= lacking != 0;
+        may_run |= (lacking & AGENT_PART_OCI) == 0;
         app->lacks_oci = !may_run;
-        may_join |= !offer_lacks_bridge(o, &p->version->spec);
+        may_join |= (lacking & (AGENT_PART_BRIDGE | AGENT_PART_OVERLAY)) == 0;
         app->lacks_bridge = !may_join;
         app->offers[why]++;
         app->last_offers[why]++;

@@ -7,6 +7,8 @@
 #pragma once
 
 #include "marathon/instances/instance.h"
+#include "marathon/scheduler/eligible.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/offers.h"
 
 enum { PLACING_CROWD = 1000 }; // above this, an app's instances are not counted by agent
@@ -16,7 +18,10 @@ struct placing {
     struct marathon *marathon;
     struct app *app;
     const struct version *version;
-    struct amounts size;   // of one instance
+    struct amounts size; // of one instance
+    uint64_t serial;
+    enum hold_class class;
+    struct applicant applicant;
     struct tally *tallies; // one per constraint; the owner may add to them
     struct map counts;     // agent id -> the version's instances there, when the placing began
     size_t spread_level, spread_room; // spread.c caches the room below that count on other nodes
@@ -45,6 +50,7 @@ void placing_end(struct placing *p);
 enum why placing_look(struct placing *p, struct offer *o);       // why the offer does not fit
 struct offer *placing_choose(struct placing *p);                 // NULL: none fits
 bool placing_may_take(const struct placing *p, struct offer *o); // a quick test before the look
+void placing_meet(const struct placing *p, struct offer *o);     // makes its `here` valid
 // Negative: `a` is the better place. Both offers must have passed placing_may_take.
 int placing_compare(const struct placing *p, struct offer *a, struct offer *b);
 // Counts an instance on the offer's agent, for the constraints.

@@ -12,7 +12,7 @@ struct map quotas_sum_own(const struct marathon *m, struct arena *arena)
     struct map own = MAP_INIT;
     MAP_FOREACH (instances_all(m), entry) {
         const struct instance *i = entry->value;
-        if (i->tenancy == NULL || i->tenant == TENANT_RESERVED)
+        if (i->entry == NULL || i->tenant == TENANT_RESERVED)
             continue;
         struct amounts *sum = map_get(&own, i->app->current.spec.role);
         if (sum == NULL) {

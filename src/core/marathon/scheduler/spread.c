@@ -2,11 +2,9 @@
 
 #include "marathon/scheduler/spread.h"
 
-#include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/blame_place.h"
-#include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/vacancy.h"
 
 #define WAIT_NS (2 * NS_PER_S)
@@ -18,40 +16,35 @@ static size_t count_room(const struct placing *p, const struct node *node, size_
 {
     const struct marathon *m = p->marathon;
     const struct spec *spec = &p->version->spec;
-    if (node->state != NODE_ACTIVE || silent_has_agent(m, node->id) ||
-        closing_since(m, node->id) != 0)
+    if (!node_takes_tasks(m, node) || blame_rests(p, node->id) ||
+        node_eligible(&p->applicant, node) != WHY_NOT)
         return 0;
-    if (node_is_only_for_runs(m, node) || blame_rests(p, node->id) ||
-        !nodes_allow_region(m, spec, node->region))
-        return 0;
-    for (size_t i = 0; i < spec->constraint_count; i++)
-        if (!node_is_allowed(m, &spec->constraints[i], &p->tallies[i], node, spec->instances))
-            return 0;
     return vacancy_count(m, node, spec, most);
 }
 
 // ---- placing ----
 
+static bool is_on_offer(const struct node *node, const char *role)
+{
+    LIST_FOREACH (&node->entry->offers, struct offer, on_node, o)
+        if (offer_is_for(o, role))
+            return true;
+    return false;
+}
+
 // Returns how many instances the nodes that are not on offer could take, until each has `level`.
 static size_t count_room_elsewhere(struct placing *p, size_t level)
 {
-    struct map offered = MAP_INIT;
     size_t room = 0;
-    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
-        const char *role = WIRE_GET(o->offer->allocation_info, role);
-        if (role == NULL || text_is_equal(role, p->version->spec.role))
-            map_put(&offered, o->offer->agent_id->value, o);
-    }
     MAP_FOREACH (nodes_all(p->marathon), entry) {
         size_t count = (size_t)(uintptr_t)map_get(&p->counts, entry->key);
-        if (count >= level || map_has(&offered, entry->key))
+        if (count >= level || is_on_offer(entry->value, p->version->spec.role))
             continue;
         p->looks++;
         room += count_room(p, entry->value, level - count);
         if (room >= p->app->scheduled_count)
             break;
     }
-    map_free(&offered);
     return room;
 }
 

@@ -101,7 +101,7 @@ static const char *find_obstacle(const struct instance *i)
     const struct node *node = nodes_are_current(m) ? nodes_find(m, agent_id) : NULL;
     if (node == NULL)
         return NULL;
-    if (!node_suits(m, node, spec))
+    if (!node_suits(m, node, spec, NULL))
         return "that one does not meet its constraints";
     if (!amounts_are_zero(amounts_rest(amounts_of_spec(spec), node_most(node, spec->role))))
         return "that one is too small";

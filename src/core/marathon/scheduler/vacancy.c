@@ -7,7 +7,8 @@
 #include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/shared_gpus.h"
-#include "marathon/volumes/volume.h"
+#include "marathon/scheduler/eligible.h"
+#include "marathon/scheduler/holds.h"
 
 #define LOOK_AGAIN_NS (250 * NS_PER_MS) // the list of nodes touches no app when it comes
 
@@ -31,19 +32,12 @@ struct amounts vacancy_find_accepted(const struct node *node, const struct spec 
     return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
 }
 
-static struct amounts find_unused(const struct marathon *m, const struct node *node,
-                                  const struct spec *spec)
-{
-    struct amounts taken = amounts_sum(node_others(m, node, spec->role), node_by_runs(m, node));
-    return amounts_rest(node_most(node, spec->role), taken);
-}
-
 size_t vacancy_count(const struct marathon *m, const struct node *node, const struct spec *spec,
                      size_t most)
 {
     struct amounts size = amounts_of_spec(spec);
     struct amounts usable =
-        amounts_least(find_unused(m, node, spec), vacancy_find_accepted(node, spec));
+        amounts_least(node_unused(node, spec->role), vacancy_find_accepted(node, spec));
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
         if (size.of[kind] > 0 && (size_t)(usable.of[kind] / size.of[kind]) < most)
             most = (size_t)(usable.of[kind] / size.of[kind]);
@@ -54,12 +48,13 @@ bool vacancy_awaits_runs(const struct marathon *m, const struct spec *spec)
 {
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
-        const struct amounts lack = amounts_rest(amounts_of_spec(spec), find_unused(m, node, spec));
-        if (amounts_are_zero(amounts_rest(lack, tenancy_lent(m, node->id))) ||
-            !amounts_are_zero(amounts_rest(lack, node_by_runs(m, node))))
+        const struct amounts lack =
+            amounts_rest(amounts_of_spec(spec), node_unused(node, spec->role));
+        if (amounts_are_zero(amounts_rest(lack, node->entry->lent)) ||
+            !amounts_are_zero(amounts_rest(lack, node_by_runs(node))))
             continue;
-        if (node_state_of(m, node) == NODE_ACTIVE && !node_is_only_for_runs(m, node) &&
-            node_suits(m, node, spec) && volumes_allow_agent(m, spec, node->id))
+        if (node_takes_tasks(m, node) &&
+            node_eligible(&(struct applicant){.marathon = m, .spec = spec}, node) == WHY_NOT)
             return true;
     }
     return false;
@@ -71,10 +66,10 @@ static bool has_room(const struct node *node, const struct instance *i)
     const struct spec *spec = &i->app->current.spec;
     struct amounts size = amounts_of_spec(spec);
     // The successor preempts. A share may be on a GPU that other work keeps in use.
-    struct amounts lent = tenancy_lent(m, node->id);
+    struct amounts lent = node->entry->lent;
     if (tenancy_shared_gpus(m, node->id) != NULL)
         lent.of[ROOM_GPUS] = 0;
-    struct amounts unused = amounts_sum(find_unused(m, node, spec), lent);
+    struct amounts unused = amounts_sum(node_unused(node, spec->role), lent);
     return amounts_are_zero(amounts_rest(size, vacancy_find_accepted(node, spec))) &&
            amounts_are_zero(amounts_rest(amounts_rest(size, i->held), unused));
 }
@@ -89,7 +84,8 @@ bool vacancy_follows(const struct instance *i)
     const struct node *node = nodes_find(m, i->agent_id);
     if (node == NULL)
         return true;
-    if (!node_suits(m, node, &i->app->current.spec))
+    const struct applicant applicant = applicant_of(i->app);
+    if (node_eligible(&applicant, node) != WHY_NOT)
         return false;
     return !nodes_are_known(m) || has_room(node, i);
 }

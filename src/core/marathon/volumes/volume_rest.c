@@ -51,9 +51,8 @@ static bool check_nodes_known(struct rest_call *c)
 // In MB, without what is promised to volumes that are not made yet.
 static int64_t find_room(const struct marathon *m, const struct node *node)
 {
-    struct amounts room = amounts_rest(node_most(node, "*"), node_others(m, node, "*"));
-    int64_t size =
-        (int64_t)scalar_to_double(amounts_rest(room, node_by_runs(m, node)).of[ROOM_DISK]);
+    struct amounts room = amounts_rest(node_most(node, "*"), node_others(node, "*"));
+    int64_t size = (int64_t)scalar_to_double(amounts_rest(room, node_by_runs(node)).of[ROOM_DISK]);
     MAP_FOREACH (&m->volumes->copies, entry) {
         struct volume_copy *copy = entry->value;
         if (copy->state != COPY_REMOVING && strcmp(copy->agent_id, node->id) == 0 &&
