@@ -11,6 +11,7 @@ benches += {'bench-master': {'sources': files('master_bench.c'), 'dependencies':
 benches += {'bench-endpoints': {'sources': files('endpoints_bench.c'), 'dependencies': [master_dep]}}
 benches += {'bench-usage': {'sources': files('usage_bench.c'), 'dependencies': [store_dep, proto_dep, m_dep]}}
 benches += {'bench-round': {'sources': files('round_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}
+benches += {'bench-pool': {'sources': files('pool_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}
 benches += {'replay_bench': {'sources': files('replay_bench.c', 'queue_cluster.c'), 'dependencies': [master_dep, marathon_dep]}}
 benches += {'pack_bench': {'sources': files('pack_bench.c'), 'dependencies': [marathon_dep]}}
 bench_needs = []

@@ -439,6 +439,7 @@ static void begin_service(struct cluster *c)
                                                     .publish = publish};
     struct marathon_options options;
     marathon_options_init(&options);
+    options.headroom = c->options.headroom;
     options.keeps_arrival_order = c->options.keeps_arrival_order;
     c->service = marathon_new(&options, &effects, c);
     CHECK(marathon_recover(c->service, NULL, 0, c->now, NULL) == 0);

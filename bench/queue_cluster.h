@@ -15,7 +15,9 @@ struct cluster_options {
     size_t agents;
     int cpus; // of each, with 1 GB of memory for each
     bool keeps_arrival_order;
-    // A task of the run with that number starts. Returns its length, or INT64_MAX.
+    double headroom; // as the flag
+    // A task of the run with that number starts; an app's has the number 0. Returns its length, or
+    // INT64_MAX.
     int64_t (*start_task)(void *ctx, uint64_t number, int64_t now_ns);
     void *ctx;
 };

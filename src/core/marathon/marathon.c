@@ -32,6 +32,7 @@
 #include "marathon/runs/run_upload.h"
 #include "marathon/runs/runs.h"
 #include "marathon/runs_api/runs_api.h"
+#include "marathon/scheduler/headroom.h"
 #include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/offers.h"
 #include "marathon/scheduler/quotas.h"
@@ -126,6 +127,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     epochs_begin(m);
     offers_begin(m);
     holds_begin(m);
+    headroom_begin(m);
     reconciler_begin(m);
     yielding_begin(m);
     apps_begin(m);
@@ -146,6 +148,7 @@ struct marathon *marathon_free(struct marathon *m)
     m->is_recovered = false; // so that freeing is not recorded as history
     reclaim_free(m);
     holds_free(m);
+    headroom_free(m);
     quotas_free(m);
     offers_drop(m);
     ingress_free(m);
@@ -456,11 +459,14 @@ void marathon_step(struct marathon *m, struct instant now)
     if (offers_place_queue(m, reclaim_hold_restarts)) {
         reclaim_hold_apps(m);
         reclaim_launch(m);
+        commands_place(m);
+        headroom_follow(m, runs_wait(m));
         runs_place(m);
         reclaim_lend(m);
         offers_end_round(m);
     }
     refusals_report(m);
+    headroom_follow(m, false);
     reclaim_follow(m);
     runs_settle(m);
     nodes_follow(m, runs_wait(m));

@@ -110,6 +110,7 @@ struct marathon_options {
     bool keeps_arrival_order;    // --run_order=arrival
     bool keeps_members_to_queue; // --members_queue_only
     bool has_personal_groups;    // --personal_groups
+    double headroom;             // --headroom: the largest fraction of the cluster; 0: none
     bool has_owned_domains;      // --owned_domains
     const char *owner_limits;    // --owner_limits, which must be valid; NULL: not given
     uint64_t app_log_size;       // --app_log_size

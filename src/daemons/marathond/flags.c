@@ -106,6 +106,10 @@ static const struct flag rows[] = {
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "
         "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
+    ROW(headroom, FLAG_DOUBLE, "0", FLAG_CLUSTER,
+        "Not in Marathon. Batch jobs leave room for the stateless instances of one node, for a "
+        "rolling update and for `mesos app run`, up to this fraction of the cluster. "
+        "`mesos cluster init` sets 0.2."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
@@ -367,6 +371,8 @@ static int check(struct marathon_flags *f, struct error *err)
     if (launch_ports_check_flag(f->launch_ports, err) < 0 ||
         owner_limits_parse(f->owner_limits, &(struct owner_limits){0}, err) < 0)
         return -EINVAL;
+    if (!(f->headroom >= 0 && f->headroom <= 1))
+        return error_set(err, -EINVAL, "Flag 'headroom' must be a fraction from 0 to 1, like 0.2");
     if (strcmp(f->default_runtime, "oci") != 0 && strcmp(f->default_runtime, "mesos") != 0)
         return error_set(err, -EINVAL, "Flag 'default_runtime' must be 'oci' or 'mesos', not '%s'",
                          f->default_runtime);

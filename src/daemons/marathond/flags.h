@@ -84,6 +84,7 @@ struct marathon_flags {
     char *compatibility_level;
     bool owned_domains;
     char *owner_limits;
+    double headroom;
     char *default_runtime;
     char *run_order;
     int64_t run_history_age;

@@ -643,6 +643,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                     ? COMPATIBILITY_AS_0_4
                                     : COMPATIBILITY_AS_0_5;
     options.has_owned_domains = flags->owned_domains;
+    options.headroom = flags->headroom;
     options.owner_limits = flags->owner_limits;
     options.auto_mem_limit = flags->auto_mem_limit;
     options.app_log_size = flags->app_log_size;

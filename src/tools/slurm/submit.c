@@ -643,6 +643,8 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
         set_label(job, "first-name", name); // its files keep that after an update
     if (job->needs->never_requeues || strcmp(s->options.command, "sbatch") != 0)
         set_label(job, "no-requeue", "1");
+    if (job->needs->is_exclusive)
+        set_label(job, "exclusive", "1");
 }
 
 // A member that the options leave at its default is not sent, since an earlier service refuses it.

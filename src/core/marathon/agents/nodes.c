@@ -434,6 +434,7 @@ static void enter(struct marathon *m, struct map *by_id, struct node *node)
     map_put(by_id, node->id, node);
     node->entry = node_table_get(m, node->id);
     node->entry->node = node;
+    node->entry->new_volume_count = 0;
 }
 
 // An offer is newer than the list, and only an active agent has one. Returns NULL if there are too

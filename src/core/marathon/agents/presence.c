@@ -89,7 +89,7 @@ void marathon_take_agents(struct marathon *m, const struct room *room, struct in
     }
     p->is_asked = p->is_outdated = false;
     MAP_FOREACH (&p->askers, entry) {
-        struct app *app = fleet_find_app(m, entry->key);
+        struct app *app = app_find_any(m, entry->key);
         if (app != NULL)
             app_touch(app);
     }

@@ -77,7 +77,7 @@ void app_define(struct app *app, const Marathon__App *definition)
     app_touch(app);
 }
 
-struct app *fleet_find_app(const struct marathon *m, const char *id)
+struct app *app_find_any(const struct marathon *m, const char *id)
 {
     OWNERS_FOREACH (m, owner) {
         struct app *app = owner->find != NULL ? owner->find(m, id) : NULL;

@@ -60,8 +60,10 @@ struct app {
     const struct owner *owner;
     void *of; // the owner's own record
     struct version current;
-    bool is_removed;    // its owner frees it with its last instance
-    bool has_published; // one of its definitions has published ports
+    bool is_removed;     // its owner frees it with its last instance
+    bool is_exclusive;   // a job that shares its nodes with no other job
+    bool takes_headroom; // a job that may start in the headroom
+    bool has_published;  // one of its definitions has published ports
     size_t version_count;
     struct kept_version *versions;  // the oldest first
     struct health_plan *old_health; // caches the checks of one of them
@@ -107,7 +109,8 @@ struct app {
 
 // ---- app.c ----
 struct app *app_new(struct marathon *m, const char *id, const struct owner *owner, void *of);
-void app_free(struct app *app); // it must have no instance
+void app_free(struct app *app);                                     // it must have no instance
+struct app *app_find_any(const struct marathon *m, const char *id); // also a removed one; or NULL
 // Replaces the app's definition by a copy of a normalized one.
 void app_define(struct app *app, const Marathon__App *definition);
 const char *app_user(const struct app *app); // as definition_user

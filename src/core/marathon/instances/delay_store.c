@@ -9,7 +9,7 @@
 
 static char *write_delay(const struct marathon *m, const char *id)
 {
-    const struct app *app = fleet_find_app(m, id);
+    const struct app *app = app_find_any(m, id);
     if (app == NULL || app->delay_ns == 0)
         return NULL;
     int64_t until = marathon_now_ms(m) + (app->delayed_until / NS_PER_MS - m->now.mono / NS_PER_MS);
@@ -32,7 +32,7 @@ static int64_t find_longest_wait_ns(const struct app *app)
 static int read_delay(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    struct app *app = fleet_find_app(m, record->id);
+    struct app *app = app_find_any(m, record->id);
     double delay_ms = json_tree_number(record->json, "delay");
     double left_ms = json_tree_number(record->json, "until") - (double)marathon_now_ms(m);
     if (app == NULL || !(delay_ms > 0))

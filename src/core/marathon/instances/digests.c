@@ -217,7 +217,7 @@ const struct instance *app_find_pulling(const struct app *app)
 
 static char *write_digests(const struct marathon *m, const char *id)
 {
-    const struct app *app = fleet_find_app(m, id);
+    const struct app *app = app_find_any(m, id);
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     if (app == NULL || app->digest_count == 0)
@@ -239,7 +239,7 @@ static char *write_digests(const struct marathon *m, const char *id)
 static int read_digests(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    struct app *app = fleet_find_app(m, record->id);
+    struct app *app = app_find_any(m, record->id);
     if (app == NULL)
         return 0;
     JSON_TREE_FOREACH (record->json, one) {

@@ -68,14 +68,14 @@ void failures_free(struct app *app)
 
 static char *write_failure(const struct marathon *m, const char *id)
 {
-    const struct app *app = fleet_find_app(m, id);
+    const struct app *app = app_find_any(m, id);
     return app != NULL ? mem_strdup(app->failure) : NULL;
 }
 
 static int read_failure(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    struct app *app = fleet_find_app(m, record->id);
+    struct app *app = app_find_any(m, record->id);
     if (app != NULL && app->failure == NULL)
         app->failure = mem_strndup(record->bytes, record->size);
     return 0;
@@ -90,14 +90,14 @@ const struct stored_kind stored_failure = {
 
 static char *write_earlier(const struct marathon *m, const char *id)
 {
-    const struct app *app = fleet_find_app(m, id);
+    const struct app *app = app_find_any(m, id);
     return app != NULL ? mem_strdup(app->earlier_failures) : NULL;
 }
 
 static int read_earlier(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    struct app *app = fleet_find_app(m, record->id);
+    struct app *app = app_find_any(m, record->id);
     if (app != NULL && app->earlier_failures == NULL)
         app->earlier_failures = mem_strndup(record->bytes, record->size);
     return 0;

@@ -24,15 +24,13 @@ struct fleet {
     bool holds_launches;
     struct doubt doubt;       // here any response counts as passing
     size_t silent_apps;       // apps with an unanswered check since then
+    uint64_t app_changes;     // counts the starts and ends of apps' tasks
     uint64_t launched, ended; // tasks, since the start
 };
 
 #define OWNERS_FOREACH(m, one)                                                                     \
     for (const struct owner *const *one##_at_ = (m)->fleet->owners, *one;                          \
          (one = *one##_at_) != NULL; one##_at_++)
-
-// ---- app.c ----
-struct app *fleet_find_app(const struct marathon *m, const char *id); // also a removed one; or NULL
 
 // ---- versions.c, failures.c: each also deletes the stored keys ----
 void versions_free(struct app *app);

@@ -145,20 +145,20 @@ bool app_is_below_grant(const struct app *app)
 }
 
 // What an app's user's limits leave for one version.
-struct headroom {
+struct allowance {
     size_t count;    // of instances; SIZE_MAX: any number
     size_t kind;     // the resource that allows the fewest
     bool fits_whole; // the app's number of instances is within the limits
     bool lacks_gpus; // for another instance
 };
 
-static struct headroom find_headroom(const struct app *app, const struct version *version,
+static struct allowance judge_limits(const struct app *app, const struct version *version,
                                      struct amounts promised)
 {
     static const struct holding none = {0};
-    struct headroom room = {.count = SIZE_MAX,
-                            .fits_whole =
-                                !version->spec.is_daemon && version->definition->run_once == NULL};
+    struct allowance room = {.count = SIZE_MAX,
+                             .fits_whole =
+                                 !version->spec.is_daemon && version->definition->run_once == NULL};
     const char *user = find_user(app);
     if (user == NULL)
         return room;
@@ -202,7 +202,7 @@ static bool is_drained(const struct app *app)
 
 // An update or a drain starts an instance before it stops another, and that extra instance may
 // exceed the limits. A user can prolong her update, so only a drain gets extra GPUs.
-static size_t count_allowed(const struct app *app, struct headroom room)
+static size_t count_allowed(const struct app *app, struct allowance room)
 {
     if (room.count > 0 || !room.fits_whole)
         return room.count;
@@ -213,17 +213,17 @@ static size_t count_allowed(const struct app *app, struct headroom room)
 
 size_t app_count_allowed(const struct app *app, const struct version *version)
 {
-    return count_allowed(app, find_headroom(app, version, (struct amounts){0}));
+    return count_allowed(app, judge_limits(app, version, (struct amounts){0}));
 }
 
 size_t app_count_allowed_beside(const struct app *app, struct amounts promised)
 {
-    return count_allowed(app, find_headroom(app, &app->current, promised));
+    return count_allowed(app, judge_limits(app, &app->current, promised));
 }
 
 bool app_lacks_extra_gpus(const struct app *app)
 {
-    const struct headroom room = find_headroom(app, &app->current, (struct amounts){0});
+    const struct allowance room = judge_limits(app, &app->current, (struct amounts){0});
     return room.lacks_gpus && room.fits_whole && count_tasks(app) <= app->current.spec.instances;
 }
 
@@ -239,6 +239,6 @@ const char *app_tell_limit(const struct app *app)
     };
     if (app->scheduled_count == 0)
         return NULL;
-    const struct headroom room = find_headroom(app, &app->current, (struct amounts){0});
+    const struct allowance room = judge_limits(app, &app->current, (struct amounts){0});
     return count_allowed(app, room) == 0 ? texts[room.kind] : NULL;
 }

@@ -163,7 +163,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
 
 static int read_instance(struct marathon *m, const struct stored_record *record, struct error *err)
 {
-    struct app *app = fleet_find_app(m, json_tree_text(record->json, "app"));
+    struct app *app = app_find_any(m, json_tree_text(record->json, "app"));
     if (app == NULL)
         return STORED_ORPHAN;
     if (instance_read(app, record->id, record->json) == NULL)

@@ -14,14 +14,17 @@ struct node_entry {
     struct list tasks;  // struct instance, by `on_node`: those that hold resources
     struct list absent; // likewise: unreachable instances of apps, which may return with the node
     struct amounts of[TENANT_KINDS];
-    struct amounts lent; // the part of TENANT_RUN that scavengers hold
-    size_t app_count;    // tasks of apps and pods
+    struct amounts lent;     // the part of TENANT_RUN that scavengers hold
+    size_t app_count;        // tasks of apps and pods
+    size_t exclusive_count;  // tasks of exclusive jobs
+    size_t new_volume_count; // that were ordered since the last list of nodes
     struct shared_gpu *shared_gpus;
 
     // Offers and holds (scheduler/holds.h).
-    struct list offers;    // struct offer, by `on_node`: those of the current round
-    struct amounts untold; // of those offers: what apps may hold, whose tasks' ends are not told
-    struct list holds;     // struct hold_part, the oldest first
+    struct list offers;      // struct offer, by `on_node`: those of the current round
+    struct amounts untold;   // of those offers: what apps may hold, whose tasks' ends are not told
+    struct list holds;       // struct hold_part, the oldest first
+    struct amounts headroom; // scheduler/headroom.h
 
     char id[];
 };

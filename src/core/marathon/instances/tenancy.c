@@ -199,6 +199,8 @@ void tenancy_release(struct instance *i)
     if (t == NULL)
         return;
     t->app_count -= i->app->owner->has_replicas;
+    t->exclusive_count -= i->app->is_exclusive;
+    i->marathon->fleet->app_changes += i->app->owner->has_replicas;
     t->of[i->tenant] = amounts_rest(t->of[i->tenant], i->held);
     if (instance_is_scavenger(i))
         t->lent = amounts_rest(t->lent, i->held);
@@ -262,6 +264,8 @@ void tenancy_follow(struct instance *i)
         t->lent = amounts_sum(t->lent, i->held);
     count_gpu_share(t, i, 1);
     t->app_count += i->app->owner->has_replicas;
+    t->exclusive_count += i->app->is_exclusive;
+    i->marathon->fleet->app_changes += i->app->owner->has_replicas;
     i->marathon->fleet->tenancies->task_count++;
     holding_count_task(i->app, i->held, 1);
 }

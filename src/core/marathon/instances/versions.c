@@ -196,7 +196,7 @@ void app_mark_finished(struct app *app)
 static struct app *find_app(const struct marathon *m, const char *id)
 {
     AUTO_FREE char *app_id = mem_strndup(id, (size_t)(strrchr(id, '/') - id));
-    return fleet_find_app(m, app_id);
+    return app_find_any(m, app_id);
 }
 
 static char *write_version(const struct marathon *m, const char *id)

@@ -234,7 +234,7 @@ static void find_growth(struct search *s, const char *agent_id, struct amounts l
 {
     struct ledger *l = &s->pass->ledger;
     struct claimant c = s->claimant;
-    c.need = (struct need){&(const struct spec){.role = c.need.spec->role}, lack};
+    c.need = (struct need){&(const struct spec){.role = c.need.spec->role}, .size = lack};
     struct bid bid = {.lot = ledger_lot(l, agent_id)};
     if (bid.lot != NULL && ledger_price(l, bid.lot, &c.need, &bid.price))
         take_bid(s, &c, &bid);
@@ -370,7 +370,7 @@ static struct claimant describe(struct app *app, struct arena *arena)
     const struct spec *spec = &app->current.spec;
     const char *noun = !app->owner->has_replicas ? "scheduled job" : spec->is_pod ? "pod" : "app";
     struct claimant c = {
-        .need = {spec, amounts_of_spec(spec)},
+        .need = {spec, .size = amounts_of_spec(spec)},
         .class = hold_class_of(app),
         .app = app,
         .app_id = app->id,

@@ -205,12 +205,13 @@ static size_t find_choices(struct play *p, struct run *run, struct choice *choic
     picker_begin(&picker, line_head(line));
     MAP_FOREACH (&s->sites, entry) {
         struct site *site = entry->value;
+        const struct amounts need = site_need(site, line);
         struct amounts room = site_room(s, site, run->role, false);
-        if (!amounts_hold(&room, &line->want.size) || !picker_suits(&picker, site->node))
+        if (!amounts_hold(&room, &need) || !picker_suits(&picker, site->node))
             continue;
         p->forecast->looks += (int64_t)site->stay_count / 8;
         *is_next = *is_next && !p->is_wanted[site->index];
-        int64_t ready = site_ready_at(s, site, run->role, room, &line->want.size);
+        int64_t ready = site_ready_at(s, site, run->role, room, &need);
         ready = ready > p->taken_until[site->index] ? ready : p->taken_until[site->index];
         choices[count++] = (struct choice){site, site_open_at(s, site, line, ready, NULL)};
     }

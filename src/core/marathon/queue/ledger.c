@@ -405,6 +405,11 @@ static bool fits(struct ledger *l, const struct lot *lot, const struct need *nee
     l->looks--;
     if (!amounts_hold(&unused, &need->size) || !has_gpus(lot, need, unused.of[ROOM_GPUS]))
         return false;
+    for (const struct occupant *o = lot->occupants; o != NULL; o = o->next)
+        if (!o->is_gone && o->instance->tenant == TENANT_RUN &&
+            (need->is_exclusive ||
+             (o->instance->app->is_exclusive && need->spec->partition != NULL)))
+            return false;
     for (const struct occupant *o = lot->occupants; spare_ports != INT64_MAX && o != NULL;
          o = o->next) {
         if (o->is_gone)

@@ -11,6 +11,7 @@
 struct need {
     const struct spec *spec;
     struct amounts size;
+    bool is_exclusive; // no job may stay on its node
 };
 
 // A task of the service on a lot.

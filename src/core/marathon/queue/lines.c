@@ -42,6 +42,7 @@ struct want run_want(const struct run *run)
         .nodes = run->nodes,
         .is_array = run->indices.count > 1,
         .yields = run->yields,
+        .is_exclusive = run->is_exclusive,
         .names_reservation = run->reservation != NULL,
     };
 }
@@ -212,6 +213,10 @@ static void join(struct runs *all, struct run *run)
     tree_insert(&line->runs, &run->in_queue);
     tree_insert(&run->share->runs, &run->in_share);
     all->picky_count += run->is_picky;
+    if (run_may_be_command(run)) {
+        list_append(&order_of(all->marathon)->commands, &run->in_commands);
+        queue_want_offers(all->marathon);
+    }
     if (line_head(line) != run)
         return;
     change_head(all, line, former, run);
@@ -227,6 +232,7 @@ static void leave(struct runs *all, struct run *run)
     tree_remove(&line->runs, &run->in_queue);
     tree_remove(&line->share->runs, &run->in_share);
     all->picky_count -= run->is_picky;
+    list_remove(&run->in_commands);
     line->share->ready_count -= run->counted_ready;
     run->counted_ready = 0;
     if (!was_head)
@@ -321,6 +327,7 @@ void order_begin(struct marathon *m)
     order->marathon = m;
     m->runs->heads = TREE_INIT(compare_heads);
     order->line_slab = SLAB_INIT(struct line);
+    list_init(&order->commands);
     order->wake_timer.run = on_wake_timer;
     shares_begin(order);
 }

@@ -17,6 +17,7 @@ extern const struct stored_kind stored_share, stored_account, stored_booking;
 
 // ---- a step ----
 bool runs_wait(const struct marathon *m);     // whether an element waits for offers
+void commands_place(struct marathon *m);      // before runs_place: the commands of services
 void runs_place(struct marathon *m);          // on what the apps have left of the round's offers
 void runs_follow_queue(struct marathon *m);   // in each step, after any round
 bool runs_find_troubles(struct findings *f);  // a findings_fn

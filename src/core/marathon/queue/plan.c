@@ -68,16 +68,17 @@ static void find_candidates(struct draft *d, bool by_offers)
             continue;
         if (blame_shuns(line_head(d->line)->app, c.site->node->id))
             continue;
+        const struct amounts need = site_need(c.site, d->line);
         c.room = site_room(s, c.site, d->role, by_offers);
-        bool is_invaded = !amounts_hold(&c.room, &d->line->want.size);
+        bool is_invaded = !amounts_hold(&c.room, &need);
         if (is_invaded)
             c.room = node_most(c.site->node, d->role);
-        if (!amounts_hold(&c.room, &d->line->want.size) || !picker_suits(&p, c.site->node))
+        if (!amounts_hold(&c.room, &need) || !picker_suits(&p, c.site->node))
             continue;
         d->has_intruders = d->has_intruders || is_invaded;
         if (is_invaded && !d->is_interrupted)
             continue;
-        c.ready = site_ready_at(s, c.site, d->role, c.room, &d->line->want.size);
+        c.ready = site_ready_at(s, c.site, d->role, c.room, &need);
         if (find_opening(d, c.site, c.ready) == NO_END)
             continue;
         c.id_place = c.site->id_place;
@@ -282,6 +283,8 @@ static void adopt(const struct draft *d)
         }
         stake->spare = site_left_at(c->site, d->role, c->room, start);
         amounts_change(&stake->spare, &d->line->want.size, -1);
+        if (d->line->want.is_exclusive)
+            stake->spare.of[ROOM_CPUS] = 0;
         // A later share would keep the whole GPU in use beyond the plan's start.
         stake->spare.of[ROOM_GPUS] -= stake->spare.of[ROOM_GPUS] % GPU_WHOLE;
         if (c->is_chosen) {
@@ -391,7 +394,8 @@ bool plans_allow(const struct round *r, const struct line *line, const struct si
                 return false;
             continue;
         }
-        if (site_holds(site, line->scope->role, &stake->spare, &line->want.size))
+        const struct amounts need = site_need(site, line);
+        if (site_holds(site, line->scope->role, &stake->spare, &need))
             continue;
         if (stake->is == STAKE_THIS || ++after.of[i] > r->plans[i].slack)
             return false;
@@ -402,6 +406,7 @@ bool plans_allow(const struct round *r, const struct line *line, const struct si
 
 void plans_note_launch(struct round *r, const struct line *line, struct site *site)
 {
+    const struct amounts need = site_need(site, line);
     if (strands_lent_gpus(r, line, site)) // for the run's next element
         for (struct spot *at = r->spots; at < r->spots + r->spot_count; at++)
             at->offer->is_claimed |= at->site == site;
@@ -411,7 +416,7 @@ void plans_note_launch(struct round *r, const struct line *line, struct site *si
             continue;
         if (r->plans[i].is_of_role) {
             amounts_change(&r->plans[i].spare, &line->want.size, -1);
-        } else if (site_holds(site, line->scope->role, &stake->spare, &line->want.size)) {
+        } else if (site_holds(site, line->scope->role, &stake->spare, &need)) {
             amounts_change(&stake->spare, &line->want.size, -1);
         } else {
             stake->is = STAKE_NONE;

@@ -30,7 +30,7 @@ struct want {
     int32_t rank; // the part of its priority that counts between users
     int32_t priority;
     uint32_t nodes;
-    bool is_array, yields, names_reservation;
+    bool is_array, yields, names_reservation, is_exclusive;
 };
 
 enum fit {
@@ -55,6 +55,7 @@ struct kind {
     size_t line_count;
     // The last verdict, and what it rests on.
     enum fit fit;
+    bool takes_headroom; // it could never start beside the headroom
     uint64_t nodes_version, settings_version;
     int64_t judged_at;      // monotonic
     int64_t interrupted_at; // monotonic: FIT_NOT_NOW has followed FIT_IN_TIME; 0: it has not
@@ -179,6 +180,7 @@ struct order {
     struct map scopes; // key -> struct scope
     struct map lines;  // see line_key -> struct line
     struct slab line_slab;
+    struct list commands; // struct run: the queued runs with run_may_be_command
     uint64_t last_kind;
     uint64_t changes; // counts what makes a forecast outdated
     // share.c
@@ -300,6 +302,9 @@ const struct booking *booking_of_scope(struct scope *scope); // or NULL
 bool booking_lets_start(const struct run *run, int64_t at);
 bool booking_lets_line_start(struct line *line, int64_t at);        // its head
 int64_t bookings_find_edge(const struct order *order, int64_t now); // the next start or end
+
+// ---- commands.c ----
+bool run_may_be_command(const struct run *run);
 
 // ---- turn.c ----
 // Where a user's next run stands among those of the others.

@@ -101,6 +101,7 @@ static void claim_lots(struct pass *pass, const struct claimant *c, struct lot *
                                  .size = c->need.size,
                                  .ready_at = marathon_now_ms(m) + wait_ms,
                                  .is_firm = true,
+                                 .is_exclusive = c->need.is_exclusive,
                                  .pause_key = TEXT(c->pause_key),
                                  .expires_at = m->now.mono + wait_ms * NS_PER_MS + OFFER_WAIT_NS,
                                  .part_count = count},

@@ -57,9 +57,10 @@ static bool find_bids(struct round *r, struct run *run, const struct need *need,
         bids[count] = (struct bid){.lot = ledger_lot(l, node->id), .spot = at};
         if (!ledger_price(l, bids[count].lot, need, &bids[count].price))
             continue;
-        // Offers would be refused for the sake of free GPUs, whose CPUs only scavengers hold.
+        // Offers would be refused for the sake of free GPUs or of headroom that scavengers hold.
+        const struct amounts whole = site_need(at->site, run->line);
         const struct amounts free = ledger_room(bids[count].lot, run->role);
-        bids[count++].price.must_wait |= !site_holds(at->site, run->role, &free, &need->size);
+        bids[count++].price.must_wait |= !site_holds(at->site, run->role, &free, &whole);
     }
     qsort(bids, count, sizeof(*bids), compare_bids);
     for (size_t at = 0; at < count && taken < run->nodes; at++)
@@ -106,7 +107,7 @@ static size_t claim_room(struct round *r, struct run *run, size_t most, bool *re
         *ret_has_refused = true;
         return 0;
     }
-    struct claimant c = {.need = {&app->current.spec, run->line->want.size},
+    struct claimant c = {.need = {&app->current.spec, run->line->want.size, run->is_exclusive},
                          .class = CLASS_HELD_JOB,
                          .app_id = app->id,
                          .pause_key = arena_printf(arena, "%s %s", run->user, run->kind),

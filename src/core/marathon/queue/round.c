@@ -59,6 +59,8 @@ void round_begin_without_offers(struct round *r, struct marathon *m)
 static void leave_held_room(struct round *r, struct spot *spot)
 {
     const struct node_entry *entry = spot->offer->node->entry;
+    if (entry->exclusive_count > 0)
+        spot->left = (struct amounts){0};
     struct amounts held = amounts_sum(node_held_for_apps(entry), entry->untold);
     held = amounts_least(amounts_rest(held, spot->site->held), spot->left);
     if (amounts_are_zero(held))
@@ -131,6 +133,20 @@ static bool strands_gpus(const struct line *line, const struct site *site)
            !line_head(line)->is_scavenger;
 }
 
+// A pass counts the room of scavengers as offered. Otherwise a quota may keep free room back.
+static bool leaves_headroom(const struct round *r, const struct line *line, const struct site *site)
+{
+    if (!line->want.is_exclusive && amounts_are_zero(site->node->entry->headroom))
+        return true;
+    const struct amounts need = site_need(site, line);
+    const struct amounts unused = amounts_rest(node_unused(site->node, line->scope->role),
+                                               node_held_for_apps(site->node->entry));
+    struct amounts free = site->offered;
+    if (r->pass == NULL)
+        amounts_raise(&free, &unused);
+    return amounts_hold(&free, &need);
+}
+
 static bool is_open(const struct round *r, const struct line *line, const struct site *site,
                     struct toll *toll)
 {
@@ -138,7 +154,9 @@ static bool is_open(const struct round *r, const struct line *line, const struct
     if ((s->has_closures || line->want.names_reservation) &&
         site_open_at(s, site, line, s->now, NULL) != s->now)
         return false;
-    return (r->serves_claims || !strands_gpus(line, site)) && plans_allow(r, line, site, toll);
+    if (!r->serves_claims && (strands_gpus(line, site) || !leaves_headroom(r, line, site)))
+        return false;
+    return plans_allow(r, line, site, toll);
 }
 
 bool round_open_offers(struct round *r, const struct line *line)
@@ -164,9 +182,13 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
         if (gpu_is_share(taken.of[ROOM_GPUS]) && spot->offer->left != NULL)
             taken.of[ROOM_GPUS] =
                 spot->left.of[ROOM_GPUS] - pack_count_gpus(r->marathon, spot->offer);
+        if (run->is_exclusive)
+            taken = spot->left;
         amounts_change(&spot->left, &taken, -1);
         amounts_change(&spot->site->offered, &taken, -1);
-        spot->offer->is_claimed |= strands_gpus(line, spot->site); // for the run's next element
+        // for the run's next element
+        spot->offer->is_claimed |=
+            strands_gpus(line, spot->site) || !leaves_headroom(r, line, spot->site);
         if (spot->site->has_stays)
             site_add_stay(&r->survey, spot->site, &stay);
         plans_note_launch(r, line, spot->site);
@@ -258,7 +280,8 @@ static bool has_free_sites(struct round *r, struct line *line, bool needs_offers
             continue;
         struct amounts left =
             site_left_at(site, run->role, site_room(s, site, run->role, false), s->now);
-        if (!site_is_free(site, run->role, left, &line->want.size))
+        const struct amounts need = site_need(site, line);
+        if (!site_is_free(site, run->role, left, &need))
             continue;
         count += picker_suits(&p, site->node) && is_open(r, line, site, &toll);
     }

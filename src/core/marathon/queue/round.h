@@ -161,6 +161,9 @@ void site_add_stay(struct survey *s, struct site *site, const struct stay *stay)
 // Returns what runs of that role can have there in all. `by_offers` trusts only the offers.
 struct amounts site_room(const struct survey *s, struct site *site, const char *role,
                          bool by_offers);
+// Returns what must be free there for a task of the line: its size and the headroom. An exclusive
+// job needs all CPUs that jobs can have there.
+struct amounts site_need(const struct site *site, const struct line *line);
 // Returns whether a task of the first role takes from a reservation that the second cannot use.
 bool site_keeps_apart(const struct site *site, const char *other, const char *role);
 // Returns the room without the stays that outlast `time`. It may be negative.

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 
 #include "marathon/agents/closing.h"
+#include "marathon/instances/queue.h"
 #include "marathon/queue/round.h"
 #include "marathon/runs/run_partition.h"
 #include "marathon/scheduler/eligible.h"
+#include "marathon/scheduler/headroom.h"
 #include "marathon/scheduler/pack.h"
 #include "model/gpu_share.h"
 
@@ -107,7 +109,10 @@ void site_add_stay(struct survey *s, struct site *site, const struct stay *stay)
             memcpy(more, site->stays, site->stay_count * sizeof(*more));
         site->stays = more;
     }
-    site->stays[site->stay_count++] = *stay;
+    site->stays[site->stay_count] = *stay;
+    if (stay->run->is_exclusive && site->node->total.of[ROOM_CPUS] > stay->size.of[ROOM_CPUS])
+        site->stays[site->stay_count].size.of[ROOM_CPUS] = site->node->total.of[ROOM_CPUS];
+    site->stay_count++;
     site->is_sorted = false;
 }
 
@@ -242,6 +247,19 @@ static struct amounts find_room_for_runs(const struct node *node, const char *ro
 {
     struct amounts others = amounts_sum(node_others(node, role), node_held_for_apps(node->entry));
     return amounts_rest(node_most(node, role), others);
+}
+
+struct amounts site_need(const struct site *site, const struct line *line)
+{
+    struct amounts need = line->want.size;
+    if (!line->kind->takes_headroom && !line->share->is_shadow)
+        for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+            need.of[kind] += need.of[kind] > 0 ? site->node->entry->headroom.of[kind] : 0;
+    if (line->want.is_exclusive) {
+        int64_t all = find_room_for_runs(site->node, line->scope->role).of[ROOM_CPUS];
+        need.of[ROOM_CPUS] = all > need.of[ROOM_CPUS] ? all : need.of[ROOM_CPUS];
+    }
+    return need;
 }
 
 struct amounts site_room(const struct survey *s, struct site *site, const char *role,
@@ -506,7 +524,10 @@ static bool could_take(const struct run *run, const struct amounts *size, const 
     return amounts_hold(&room, size);
 }
 
-static bool has_enough_nodes_with(struct run *run, enum fit fit, bool counts_failed_gpus)
+// What a verdict takes as used, beside the tasks of others.
+enum beside { BESIDE_NOTHING, BESIDE_FAILED_GPUS, BESIDE_HEADROOM };
+
+static bool has_enough_nodes_with(struct run *run, enum fit fit, enum beside beside)
 {
     struct order *order = order_of(run->marathon);
     const struct want want = run_want(run);
@@ -518,8 +539,11 @@ static bool has_enough_nodes_with(struct run *run, enum fit fit, bool counts_fai
             break;
         order->verdict_looks -= order->verdict_looks > 0;
         struct amounts size = want.size;
-        if (!counts_failed_gpus)
-            size.of[ROOM_GPUS] += ((const struct node *)entry->value)->withheld_gpus;
+        const struct node *node = entry->value;
+        if (beside == BESIDE_FAILED_GPUS)
+            size.of[ROOM_GPUS] += node->withheld_gpus;
+        for (size_t kind = 0; beside == BESIDE_HEADROOM && kind < ROOM_KINDS; kind++)
+            size.of[kind] += size.of[kind] > 0 ? node->entry->headroom.of[kind] : 0;
         if (could_take(run, &size, entry->value, fit) && picker_suits(&p, entry->value))
             count += picker_take(&p, entry->value);
     }
@@ -529,7 +553,7 @@ static bool has_enough_nodes_with(struct run *run, enum fit fit, bool counts_fai
 
 static bool has_enough_nodes(struct run *run, enum fit fit)
 {
-    return has_enough_nodes_with(run, fit, true);
+    return has_enough_nodes_with(run, fit, BESIDE_NOTHING);
 }
 
 enum fit run_find_fit(struct run *run)
@@ -567,7 +591,7 @@ bool kind_is_interrupted(const struct kind *kind, int64_t now_mono)
 // A failed GPU stays away for long, so no plan keeps the node's other GPUs idle until it returns.
 static bool needs_failed_gpus(struct run *run)
 {
-    return run->gpus > 0 && !has_enough_nodes_with(run, FIT_NOT_NOW, false);
+    return run->gpus > 0 && !has_enough_nodes_with(run, FIT_NOT_NOW, BESIDE_FAILED_GPUS);
 }
 
 static enum fit judge_kind(struct line *line)
@@ -585,6 +609,11 @@ static enum fit judge_kind(struct line *line)
         kind->interrupted_at = 0;
     else if (kind->fit == FIT_IN_TIME && !needs_failed_gpus(run))
         kind->interrupted_at = run->marathon->now.mono;
+    bool takes_headroom = fit == FIT_IN_TIME && headroom_exists(run->marathon) &&
+                          !has_enough_nodes_with(run, FIT_IN_TIME, BESIDE_HEADROOM);
+    if (takes_headroom && !kind->takes_headroom)
+        queue_want_offers(run->marathon);
+    kind->takes_headroom = takes_headroom;
     kind->fit = fit;
     kind->nodes_version = nodes_version(run->marathon);
     kind->settings_version = order->settings_version;

@@ -181,7 +181,7 @@ const struct map *inherit_get_tasks(const struct marathon *m, const char *key)
 
 static void touch(struct marathon *m, const char *app_id)
 {
-    struct app *app = fleet_find_app(m, app_id);
+    struct app *app = app_find_any(m, app_id);
     if (app == NULL)
         return;
     if (inherit_is_taking_over(m) && app->owner->note_inherited != NULL)
@@ -231,7 +231,7 @@ static struct inherited_task *find_task(const struct marathon *m, const char *ta
 static void warn_of_first_task(const struct marathon *m, const char *key)
 {
     const struct owner *owner = find_by_prefix(m, key);
-    const struct app *app = fleet_find_app(m, key);
+    const struct app *app = app_find_any(m, key);
     if (owner != NULL)
         log_warning("%s have tasks from before the state was lost; they keep running until they "
                     "end, but are not listed",
@@ -263,7 +263,7 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
         r->was_live &= !task->is_killed;
     }
     free_task(task);
-    struct app *app = fleet_find_app(m, app_id);
+    struct app *app = app_find_any(m, app_id);
     if (app == NULL)
         return;
     if (r == NULL) // Only an offer shows the volumes that it had.
@@ -332,7 +332,7 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
     struct inherited_task *task = mem_zalloc(sizeof(*task));
     task->agent_id = mem_strdup(agent_id);
     task->found_at = m->now.mono;
-    task->version = version_of(fleet_find_app(m, key));
+    task->version = version_of(app_find_any(m, key));
     task->awaits_list = m->effects.list_tasks != NULL;
     map_put(tasks, task_id, task);
     touch(m, key);

@@ -22,7 +22,7 @@ bool inherit_is_app_key(const char *key)
 
 static bool is_undefined_app(const struct marathon *m, const char *key)
 {
-    return inherit_is_app_key(key) && fleet_find_app(m, key) == NULL;
+    return inherit_is_app_key(key) && app_find_any(m, key) == NULL;
 }
 
 // `app` is NULL if none has the task's id.
@@ -104,7 +104,7 @@ void inherit_find_others_ids(const struct marathon *m, const char *user, struct 
     const struct map *lists[] = {&m->unlisted->apps, &m->unlisted->down, &m->unlisted->accepted};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
         MAP_FOREACH (lists[i], app) {
-            bool is_undefined = app->key[0] == '/' && fleet_find_app(m, app->key) == NULL;
+            bool is_undefined = app->key[0] == '/' && app_find_any(m, app->key) == NULL;
             if (is_undefined && inherit_find_former_user(m, app->key, user).kind == FORMER_OTHER)
                 map_put(ids, app->key, ids);
         }
@@ -115,7 +115,7 @@ size_t inherit_put_orphans(const struct marathon *m, struct buf *out)
 {
     size_t count = 0;
     MAP_FOREACH (&m->unlisted->apps, app) {
-        const struct app *own = fleet_find_app(m, app->key);
+        const struct app *own = app_find_any(m, app->key);
         MAP_FOREACH ((struct map *)app->value, entry) {
             if (is_orphan(entry->value, own) && ++count <= NAMED_MAX)
                 buf_printf(out, "%s%s", count > 1 ? ", " : "", entry->key);
@@ -159,7 +159,7 @@ void inherit_count_on(const struct marathon *m, const char *agent_id, struct map
 static const struct inherited_task *find_left(struct findings *f, const char *app_id)
 {
     const struct map *tasks = inherit_get_tasks(f->marathon, app_id);
-    struct app *app = fleet_find_app(f->marathon, app_id);
+    struct app *app = app_find_any(f->marathon, app_id);
     if (tasks == NULL)
         return NULL;
     MAP_FOREACH (tasks, entry) {
@@ -196,7 +196,7 @@ bool inherit_find_troubles(struct findings *f)
             raise_jobs(f, app->value);
             continue;
         }
-        bool has_app = fleet_find_app(f->marathon, app->key) != NULL;
+        bool has_app = app_find_any(f->marathon, app->key) != NULL;
         const struct inherited_task *task = find_left(f, app->key);
         if (task != NULL)
             findings_raise(f, &(struct trouble){.kind = has_app ? TROUBLE_TASKS_UNLISTED

@@ -22,6 +22,7 @@
 #include "marathon/scheduler/launch.h"
 
 #define NO_REQUEUE_LABEL "slurm.no-requeue"
+#define EXCLUSIVE_LABEL "slurm.exclusive"
 #define RUN_LOGIN_VARIABLE "MARATHON_HTTP_CREDENTIALS"
 
 #define RUN_TASK_PREFIX "Run." // no app and no job can have such an instance
@@ -148,6 +149,7 @@ struct run {
     bool is_picky;     // it has several nodes, or constraints that count its own tasks
     bool requeues;     // an element starts again after NODE_FAIL
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
+    bool is_exclusive; // no other job may run on its nodes
     bool is_scavenger; // it may be preempted (run_preempt.h), and also `yields`
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`
@@ -183,9 +185,10 @@ struct run {
     struct timer pause_timer;                 // while it is set, nothing is launched
     struct timer delay_timer, start_timer, begin_timer;
     // Its part in the queue (queue/queue_parts.h).
-    struct share *share; // while it is active
-    struct line *line;   // while it is queued
-    uint32_t claimed;    // ready elements for which room is being freed (queue/reclaim.h)
+    struct share *share;     // while it is active
+    struct line *line;       // while it is queued
+    struct list in_commands; // likewise, if it may be the command of a service
+    uint32_t claimed;        // ready elements for which room is being freed (queue/reclaim.h)
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
     int64_t absent_since;           // monotonic: it has not been queued since; 0: it is
     int64_t rejoined_at;            // ms: when it was last queued after a long absence; or 0

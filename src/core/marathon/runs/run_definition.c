@@ -338,6 +338,8 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
                (long long)run->mem, (long long)run->gpus, (long long)scalar_from_double(work->disk),
                (long long)given->ports, run->nodes, run->yields);
+    if (run->is_exclusive)
+        buf_puts(&kind, " exclusive");
     if (run->reservation != NULL)
         buf_printf(&kind, " r%zu:%s", strlen(run->reservation), run->reservation);
     if (run->partition != NULL)
@@ -515,6 +517,9 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .fresh = {.flags = given->hold ? ELEMENT_IS_HELD : 0},
         .submitted_at = json_tree_integer(json, "submitted"),
     };
+    run->is_exclusive =
+        doc_filled(definition_find_text(given->labels, given->n_labels, EXCLUSIVE_LABEL)) != NULL;
+    list_init(&run->in_commands);
     list_init(&run->touched);
     list_init(&run->followers);
     list_init(&run->element_followers);
@@ -554,6 +559,7 @@ struct app *run_app(struct run *run)
         return run->app;
     AUTO_FREE char *id = run_app_id(run);
     run->app = app_new(run->marathon, id, &runs_owner, run);
+    run->app->is_exclusive = run->is_exclusive;
     run->app->current.time = run->app->current.configured_at = run->submitted_at;
     app_load_digest(run->app, run->submitted_at, run->digest);
     define_app(run);

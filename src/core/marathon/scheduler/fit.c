@@ -133,6 +133,17 @@ bool placing_may_take(const struct placing *p, struct offer *o)
     return !o->is_claimed && (!p->app->owner->is_planned || pack_may_fit(p, o));
 }
 
+static size_t count_volumes(const struct offer *o)
+{
+    const struct node_entry *entry = o->node->entry;
+    size_t count = entry->new_volume_count;
+    for (size_t at = 0; entry->node != NULL && at < entry->node->volume_count; at++)
+        count += entry->node->volumes[at].id != NULL;
+    return count;
+}
+
+// An app prefers the node with the fewest of its own instances, and then of all apps'. New volumes
+// go where the fewest volumes are, since their node's loss takes their apps down.
 int placing_compare(const struct placing *p, struct offer *a, struct offer *b)
 {
     if (p->app->owner->is_planned)
@@ -141,7 +152,12 @@ int placing_compare(const struct placing *p, struct offer *a, struct offer *b)
     placing_meet(p, b);
     if (a->here != b->here)
         return a->here < b->here ? -1 : 1;
-    return a->has_gpus - b->has_gpus;
+    if (a->has_gpus != b->has_gpus)
+        return a->has_gpus ? 1 : -1;
+    if (p->creates_volumes && count_volumes(a) != count_volumes(b))
+        return count_volumes(a) < count_volumes(b) ? -1 : 1;
+    size_t x = a->node->entry->app_count, y = b->node->entry->app_count;
+    return (x > y) - (x < y);
 }
 
 // Stops after CHOICES_MAX offers if one fits. The next choice then begins with the following offer.
@@ -282,6 +298,8 @@ void placing_begin(struct placing *p, struct app *app, const struct version *ver
     for (size_t i = 0; i < p->version->spec.constraint_count; i++)
         p->may_allow_again |= p->version->spec.constraints[i].op == CONSTRAINT_GROUP_BY;
     p->serial = offers_count_placing(p->marathon);
+    p->creates_volumes =
+        version->spec.volume_count > 0 || volumes_lacking_disk(p->marathon, &version->spec) > 0;
     p->class = hold_class_of(app);
     p->applicant = (struct applicant){.marathon = p->marathon,
                                       .spec = &version->spec,

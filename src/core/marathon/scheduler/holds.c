@@ -175,8 +175,9 @@ static bool binds(const struct room_hold *hold, enum hold_class class, const str
     return hold->class < class || hold->is_firm;
 }
 
-struct amounts node_held(const struct marathon *m, const struct node_entry *entry,
-                         enum hold_class class, const char *app_id)
+// Returns what work of that class must leave of the node's offers.
+static struct amounts node_held(const struct marathon *m, const struct node_entry *entry,
+                                enum hold_class class, const char *app_id)
 {
     const struct room_hold *own = find_own(entry, app_id);
     struct amounts sum = {0};
@@ -196,10 +197,42 @@ struct amounts node_held(const struct marathon *m, const struct node_entry *entr
     return sum;
 }
 
+static bool has_rival_job(const struct app *app, const struct node_entry *entry)
+{
+    if (entry->exclusive_count > 0 ||
+        (app->is_exclusive && !amounts_are_zero(entry->of[TENANT_RUN])))
+        return true;
+    LIST_FOREACH ((struct list *)&entry->holds, struct hold_part, on_node, part)
+        if (part->hold->app == NULL && (app->is_exclusive || part->hold->is_exclusive) &&
+            strcmp(part->hold->app_id, app->id) != 0)
+            return true;
+    return false;
+}
+
+// The headroom need not be on offer: a quota may keep it back.
+static bool leaves_headroom(const struct node_entry *entry, const char *role, struct amounts need)
+{
+    struct amounts free = node_offered(entry);
+    if (entry->node != NULL) {
+        const struct amounts unused = node_unused(entry->node, role);
+        amounts_raise(&free, &unused);
+    }
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        if (entry->headroom.of[kind] > 0 && need.of[kind] > 0 &&
+            free.of[kind] < need.of[kind] + entry->headroom.of[kind])
+            return false;
+    return true;
+}
+
 bool node_available(const struct app *app, enum hold_class class, const struct node_entry *entry,
                     const struct amounts *size)
 {
     const struct amounts held = node_held(app->marathon, entry, class, app->id);
+    if (class >= CLASS_JOB && has_rival_job(app, entry))
+        return false;
+    if (class == CLASS_JOB && !app->takes_headroom && !amounts_are_zero(entry->headroom) &&
+        !leaves_headroom(entry, app->current.spec.role, amounts_sum(held, *size)))
+        return false;
     if (amounts_are_zero(held))
         return true;
     const struct amounts offered = node_offered(entry);

@@ -39,6 +39,7 @@ struct room_hold {
 
     // A hold is firm if scavengers are preempted for it. It then binds all classes but the first.
     bool is_firm;
+    bool is_exclusive;  // its job is
     char *pause_key;    // of the work that may not preempt for a while if the hold expires
     int64_t expires_at; // monotonic
     int64_t retry_at;   // monotonic: no launch of the job is tried before
@@ -72,10 +73,7 @@ void node_note_offers(const struct marathon *m, struct node_entry *entry);
 struct amounts node_held_by_absent(const struct node_entry *entry);
 // Returns what the holds of apps need there. Plans count that as tasks that never end.
 struct amounts node_held_for_apps(const struct node_entry *entry);
-// Returns what work of that class must leave of the node's offers. `app_id` is the work's, and may
-// be NULL.
-struct amounts node_held(const struct marathon *m, const struct node_entry *entry,
-                         enum hold_class class, const char *app_id);
-// Returns whether the node's offers have room for a task of the app, beside the holds that bind it.
+// Returns whether the node's offers have room for a task of the app, beside the holds that bind it,
+// the headroom and exclusive jobs.
 bool node_available(const struct app *app, enum hold_class class, const struct node_entry *entry,
                     const struct amounts *size);

@@ -385,6 +385,7 @@ static bool reserve(struct placing *p, struct instance *i)
     for (size_t at = 0; at < spec->constraint_count; at++)
         reservation_add_value(i->reservation, node_value_of(o->node, spec->constraints[at].field));
     o->is_converted = true;
+    o->node->entry->new_volume_count += spec->volume_count;
     placing_count(p, o);
     return true;
 }
@@ -407,6 +408,7 @@ bool placing_has_volumes(struct placing *p)
         size_t count =
             volumes_create_lacking(m, p->version, o->offer, o->left, o->arena, &operations);
         offer_convert(o, operations, count);
+        o->node->entry->new_volume_count += count > 0;
     }
     return false;
 }

@@ -25,6 +25,7 @@ struct placing {
     struct tally *tallies; // one per constraint; the owner may add to them
     struct map counts;     // agent id -> the version's instances there, when the placing began
     size_t spread_level, spread_room; // spread.c caches the room below that count on other nodes
+    bool creates_volumes;
     bool asks_readiness;   // new tasks must pass their readiness check; the owner may set it
     bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
     bool is_refused;       // a launch was too large, and the next would be too

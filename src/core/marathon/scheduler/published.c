@@ -128,8 +128,7 @@ static void unreserve(struct offer *o, const struct resources *ports)
 static bool is_still_published(const struct marathon *m, const Mesos__V1__Resource *reserved,
                                int32_t port)
 {
-    const struct app *app =
-        fleet_find_app(m, reservation_find_label(reserved, PUBLISHED_LABEL_APP));
+    const struct app *app = app_find_any(m, reservation_find_label(reserved, PUBLISHED_LABEL_APP));
     if (app == NULL || app->is_removed || !may_use(&app->current, reserved))
         return false;
     const struct spec *spec = &app->current.spec;

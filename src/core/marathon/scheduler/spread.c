@@ -19,7 +19,7 @@ static size_t count_room(const struct placing *p, const struct node *node, size_
     if (!node_takes_tasks(m, node) || blame_rests(p, node->id) ||
         node_eligible(&p->applicant, node) != WHY_NOT)
         return 0;
-    return vacancy_count(m, node, spec, most);
+    return vacancy_count(node, spec, most);
 }
 
 // ---- placing ----
@@ -75,7 +75,8 @@ bool spread_refuses(struct placing *p, const struct offer *o)
         p->spread_level = o->here;
         p->spread_room = count_room_elsewhere(p, o->here);
     }
-    if (count_unplaced(p) > p->spread_room && !nodes_await_first_list(p->marathon))
+    if (count_unplaced(p) > p->spread_room &&
+        (p->class == CLASS_RESTART || !nodes_await_first_list(p->marathon)))
         return false;
     if (is_new_wait)
         app->spread_until = now + WAIT_NS;

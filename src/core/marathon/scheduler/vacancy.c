@@ -32,8 +32,7 @@ struct amounts vacancy_find_accepted(const struct node *node, const struct spec 
     return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
 }
 
-size_t vacancy_count(const struct marathon *m, const struct node *node, const struct spec *spec,
-                     size_t most)
+size_t vacancy_count(const struct node *node, const struct spec *spec, size_t most)
 {
     struct amounts size = amounts_of_spec(spec);
     struct amounts usable =

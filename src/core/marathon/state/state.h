@@ -54,6 +54,7 @@ struct marathon {
     struct epochs *epochs;             // recovery/stamp.c
     struct listing *listing;           // state/listing.c
     struct yielding *yielding;         // scheduler/yield.c
+    struct headroom *headroom;         // scheduler/headroom.c
     struct holds *holds;               // scheduler/holds.c
     struct quotas *quotas;             // scheduler/quotas.c; NULL: the master has not been asked
     struct reclaim *reclaim;           // queue/reclaim.c

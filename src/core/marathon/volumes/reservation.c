@@ -518,7 +518,7 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
 {
     struct reservation *r = reservation_new(m, id);
     read_record(r, stored);
-    r->app = fleet_find_app(m, json_tree_text(stored, "app"));
+    r->app = app_find_any(m, json_tree_text(stored, "app"));
     r->holder = map_get(&m->fleet->instances, json_tree_text(stored, "instance"));
     m->reservations->freeing_count += r->app == NULL;
     if (r->holder != NULL)
@@ -536,7 +536,7 @@ static int read_reservation(struct marathon *m, const struct stored_record *reco
     (void)err;
     // One without an app would be destroyed. Only a record that names none may mean that.
     const char *app_id = json_tree_text(record->json, "app");
-    if (app_id[0] != '\0' && fleet_find_app(m, app_id) == NULL)
+    if (app_id[0] != '\0' && app_find_any(m, app_id) == NULL)
         return STORED_ORPHAN;
     reservation_restore(m, record->id, record->json);
     return 0;

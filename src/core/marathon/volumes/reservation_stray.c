@@ -182,7 +182,7 @@ bool reservation_has_volumes_of(const struct reservation *r, const struct spec *
 void reservation_claim(struct reservation *r)
 {
     struct marathon *m = r->marathon;
-    struct app *app = fleet_find_app(m, r->stray_of);
+    struct app *app = app_find_any(m, r->stray_of);
     if (app == NULL || app->is_removed || reservation_is_withheld(r, app) ||
         !reservation_has_volumes_of(r, &app->current.spec, false))
         return;
@@ -210,7 +210,7 @@ size_t reservations_put_strays(const struct marathon *m, const struct app *app, 
     size_t count = 0;
     MAP_FOREACH (&m->reservations->strays, entry) {
         const struct reservation *r = entry->value;
-        if (r->volume_count == 0 || fleet_find_app(m, r->stray_of) != app)
+        if (r->volume_count == 0 || app_find_any(m, r->stray_of) != app)
             continue;
         if (app != NULL && reservation_is_withheld(r, app) != are_withheld)
             continue;

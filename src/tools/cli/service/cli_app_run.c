@@ -21,10 +21,8 @@
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
+#include "model/app_command.h"
 
-// An app may use more than it reserves, but a job may not.
-#define CPUS_MIN 0.5
-#define MEM_MB_MIN 512.0
 // It exits once it is alone in the container, so a client that was killed leaves no job behind.
 #define IDLE_SCRIPT "sleep 60; while kill -0 -1; do sleep 5; done"
 #define REPLACEMENT_CHARACTER "\xef\xbf\xbd"
@@ -94,8 +92,8 @@ static int set_resources(struct cli *cli, const struct json_tree *app, struct js
                          struct error *err)
 {
     const char *cpus_text = cli_flag_value(cli, "cpus"), *mem_text = cli_flag_value(cli, "mem");
-    double cpus = fmax(json_tree_number(app, "cpus"), CPUS_MIN);
-    double mem = fmax(json_tree_number(app, "mem"), MEM_MB_MIN);
+    double cpus = fmax(json_tree_number(app, "cpus"), APP_COMMAND_CPUS_MIN);
+    double mem = fmax(json_tree_number(app, "mem"), APP_COMMAND_MEM_MB_MIN);
     if (cpus_text != NULL && text_parse_double(cpus_text, &cpus, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--cpus: '%s' is no number", cpus_text);
     if (mem_text != NULL && !cli_parse_size(mem_text, &mem) &&

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Apps stay up on a full cluster, and exclusive jobs get whole nodes. Agents have 4 cpus.
+
+#include "queue_stories.h"
+
+static void open_with_headroom(struct world *w, void **state)
+{
+    open_world(w, 4, state);
+    w->options.headroom = 0.2;
+    world_crash(w);
+}
+
+static void deploy(struct world *w, const char *id, const char *more, int status)
+{
+    expect_answer(w, "PUT", FORMAT(w, "/v2/apps/%s", id), FORMAT(w, "{'user':'ann',%s}", more),
+                  status, "");
+    world_pass(w, 20);
+}
+
+static void fill_with_jobs(struct world *w)
+{
+    job(w, "bob", 1, 8 * HOUR, ",'array':'1-99'");
+    world_pass(w, 10);
+}
+
+static void expect_no_kill_of(const struct world *w, const char *user)
+{
+    for (size_t i = 0; i < w->task_count; i++)
+        assert_false(w->tasks[i].is_killed && strcmp(user_of(&w->tasks[i]), user) == 0);
+}
+
+static void without_apps_jobs_get_everything(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    fill_with_jobs(&w);
+    assert_int_equal(count_of(&w, "bob"), 16);
+    world_close(&w);
+}
+
+static void updates_complete_although_no_job_ends(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'1','cpus':1,'instances':2", 201);
+    fill_with_jobs(&w);
+    assert_int_equal(count_of(&w, "bob"), 12);
+    for (int release = 2; release < 5; release++) {
+        deploy(&w, "web", FORMAT(&w, "'cmd':'%d','cpus':1,'instances':2", release), 200);
+        assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+        assert_int_equal(world_count(&w, "/web"), 2);
+    }
+    expect_no_kill_of(&w, "bob");
+    world_close(&w);
+}
+
+static void each_nodes_loss_is_made_up_for(void **state)
+{
+    for (unsigned lost = 0; lost < 4; lost++) {
+        struct world w;
+        open_with_headroom(&w, state);
+        for (int app = 0; app < 4; app++)
+            deploy(&w, FORMAT(&w, "a%d", app),
+                   "'cmd':'x','cpus':1,'unreachableStrategy':{'inactiveAfterSeconds':1,"
+                   "'expungeAfterSeconds':1}",
+                   201);
+        fill_with_jobs(&w);
+        assert_int_equal(count_of(&w, "bob"), 10);
+        world_lose_agent(&w, lost);
+        world_pass(&w, 10);
+        size_t count = 0;
+        for (size_t i = 0; i < w.task_count; i++)
+            count += w.tasks[i].agent != lost && strcmp(user_of(&w.tasks[i]), "ann") == 0;
+        assert_int_equal(count, 4);
+        world_close(&w);
+    }
+}
+
+static void headroom_refills_from_the_first_end(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'x','cpus':1", 201);
+    fill_with_jobs(&w);
+    deploy(&w, "web", "'instances':2", 200);
+    assert_int_equal(world_count(&w, "/web"), 2);
+    size_t before = count_of(&w, "bob");
+    end_oldest(&w, "bob");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "bob"), before - 1);
+    expect_answer(&w, "DELETE", "/v2/apps/web", "", 200, "");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "bob"), 16);
+    world_close(&w);
+}
+
+static void only_the_apps_own_command_may_use_it(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'x','cpus':1", 201);
+    fill_with_jobs(&w);
+    unsigned others = job(&w, "eve", 1, 0, ",'name':'/web'");
+    unsigned own = job(&w, "ann", 1, 0, ",'name':'/web'");
+    unsigned second = job(&w, "ann", 1, 0, ",'name':'/web'");
+    world_pass(&w, 2);
+    IS(&w, own, "RUNNING");
+    assert_string_not_equal(word_of(&w, others), "RUNNING");
+    assert_string_not_equal(word_of(&w, second), "RUNNING");
+    world_close(&w);
+}
+
+static void scavengers_borrow_it(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'1','cpus':1", 201);
+    fill_with_jobs(&w);
+    job(&w, "sam", 1, 0, ",'array':'1-9','qos':'scavenger','yieldSeconds':1");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "sam"), 1);
+    deploy(&w, "web", "'cmd':'2','cpus':1", 200);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    expect_no_kill_of(&w, "bob");
+    world_close(&w);
+}
+
+static void a_job_that_never_fits_beside_it_takes_it(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'x','cpus':1,'instances':4", 201);
+    unsigned wide = job(&w, "bob", 3, HOUR, ",'nodes':4");
+    world_pass(&w, 10);
+    IS(&w, wide, "RUNNING");
+    world_close(&w);
+}
+
+static void sole_instances_spread_across_apps(void **state)
+{
+    struct world w;
+    unsigned used = 0;
+    open_world(&w, 4, state);
+    for (int app = 0; app < 4; app++)
+        deploy(&w, FORMAT(&w, "a%d", app), "'cmd':'x','cpus':0.1", 201);
+    for (size_t i = 0; i < w.task_count; i++)
+        used |= 1U << w.tasks[i].agent;
+    assert_int_equal(used, 15);
+    world_close(&w);
+}
+
+#define EXCLUSIVE ",'labels':{'slurm.exclusive':'1'}"
+
+static void no_job_runs_beside_an_exclusive_job(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    deploy(&w, "proxy", "'cmd':'x','cpus':0.5", 201);
+    job(&w, "eve", 0.5, HOUR, "");
+    world_pass(&w, 2);
+    unsigned whole = job(&w, "bob", 3, HOUR, EXCLUSIVE);
+    world_pass(&w, 10);
+    IS(&w, whole, "Resources");
+    STARTS_AT(&w, whole, now_ms(&w) + 1000 * (int64_t)(HOUR - 12));
+    end_oldest(&w, "eve");
+    world_pass(&w, 2);
+    IS(&w, whole, "RUNNING");
+    world_crash(&w);
+    job(&w, "eve", 0.5, HOUR, "");
+    job(&w, "sam", 0.5, 0, ",'qos':'scavenger'");
+    world_pass(&w, 60);
+    assert_int_equal(count_of(&w, "eve") + count_of(&w, "sam"), 0);
+    end_oldest(&w, "bob");
+    world_pass(&w, 2);
+    assert_int_equal(count_of(&w, "eve") + count_of(&w, "sam"), 2);
+    world_close(&w);
+}
+
+static void an_exclusive_job_preempts_all_scavengers(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    job(&w, "sam", 0.5, 0, ",'array':'1-20','qos':'scavenger','yieldSeconds':1");
+    world_pass(&w, 5);
+    unsigned whole = job(&w, "bob", 3, HOUR, EXCLUSIVE);
+    world_pass(&w, 20);
+    IS(&w, whole, "RUNNING");
+    assert_int_equal(count_of(&w, "sam"), 0);
+    world_close(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_apps_jobs_get_everything),
+        cmocka_unit_test(updates_complete_although_no_job_ends),
+        cmocka_unit_test(each_nodes_loss_is_made_up_for),
+        cmocka_unit_test(headroom_refills_from_the_first_end),
+        cmocka_unit_test(only_the_apps_own_command_may_use_it),
+        cmocka_unit_test(scavengers_borrow_it),
+        cmocka_unit_test(a_job_that_never_fits_beside_it_takes_it),
+        cmocka_unit_test(sole_instances_spread_across_apps),
+        cmocka_unit_test(no_job_runs_beside_an_exclusive_job),
+        cmocka_unit_test(an_exclusive_job_preempts_all_scavengers),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
