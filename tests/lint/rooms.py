@@ -25,11 +25,11 @@ ROOMS = {
     "definition": ([], ALL),
     "state": (BASE[:1], ALL),
     "instances": (BASE[:2], "amounts.h app.h digests.h health.h holding.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h "
-                            "shared_gpus.h"),
+                            "node_table.h shared_gpus.h"),
     "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h partitions.h presence.h room.h"),
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
-    "scheduler": (BASE[:6], "blame_place.h claims.h launch.h member.h secret_use.h offers.h pack.h packer.h placing.h quotas.h "
+    "scheduler": (BASE[:6], "blame_place.h eligible.h headroom.h holds.h launch.h member.h secret_use.h offers.h pack.h packer.h placing.h quotas.h "
                             "silent.h spread.h status.h sticky.h task_size.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),

@@ -408,6 +408,7 @@ static void make_core(struct service_host *host)
     options.role = host->all->role;
     options.versions_max = 5;
     options.heeds_maintenance = host->all->has_moves;
+    options.headroom = host->all->sim->seed % 3 == 0 ? 0.2 : 0;
     options.seed = prng_u64(&host->all->prng);
     host->core = marathon_new(&options, &effects, host);
 }

@@ -137,6 +137,51 @@ static void a_job_that_never_fits_beside_it_takes_it(void **state)
     world_close(&w);
 }
 
+static void a_larger_app_starts_by_the_limits_of_the_jobs(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    job(&w, "bob", 2, 2 * HOUR, ",'array':'1-2'");
+    world_pass(&w, 2);
+    unsigned first = job(&w, "eve", 2, HOUR, ",'array':'1-99'");
+    world_pass(&w, 2);
+    deploy(&w, "large", "'cmd':'x','cpus':4", 201);
+    expect_answer(&w, "GET", "/v2/queue", "", 200, "expectedStart");
+    expect_answer(&w, "GET", "/v2/queue", "", 200, FORMAT(&w, "end: %u, %u on", first, first + 1));
+    world_pass(&w, 700); // beyond the time of its extra nodes
+    end_oldest(&w, "eve");
+    assert_int_equal(count_of(&w, "eve"), 1);
+    end_oldest(&w, "eve");
+    assert_int_equal(world_count(&w, "/large"), 1);
+    world_close(&w);
+}
+
+static void a_waiting_app_leaves_the_room_of_a_crash_without_any_job(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    deploy(&w, "db", "'cmd':'x','cpus':4,'backoffSeconds':10", 201);
+    deploy(&w, "new", "'cmd':'x','cpus':1", 201);
+    world_end_task(&w, world_task(&w, "/db", 0), TASK(FAILED));
+    world_pass(&w, 20);
+    assert_int_equal(world_count(&w, "/db"), 1);
+    assert_int_equal(world_count(&w, "/new"), 0);
+    world_close(&w);
+}
+
+static void a_job_of_another_role_leaves_the_room_of_a_crash(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    deploy(&w, "db", "'cmd':'x','cpus':4,'backoffSeconds':10", 201);
+    job(&w, "bob", 1, HOUR, ",'role':'batch'");
+    world_end_task(&w, world_task(&w, "/db", 0), TASK(FAILED));
+    world_pass(&w, 20);
+    assert_int_equal(world_count(&w, "/db"), 1);
+    assert_int_equal(count_of(&w, "bob"), 0);
+    world_close(&w);
+}
+
 static void sole_instances_spread_across_apps(void **state)
 {
     struct world w;
@@ -200,6 +245,9 @@ int main(void)
         cmocka_unit_test(only_the_apps_own_command_may_use_it),
         cmocka_unit_test(scavengers_borrow_it),
         cmocka_unit_test(a_job_that_never_fits_beside_it_takes_it),
+        cmocka_unit_test(a_larger_app_starts_by_the_limits_of_the_jobs),
+        cmocka_unit_test(a_waiting_app_leaves_the_room_of_a_crash_without_any_job),
+        cmocka_unit_test(a_job_of_another_role_leaves_the_room_of_a_crash),
         cmocka_unit_test(sole_instances_spread_across_apps),
         cmocka_unit_test(no_job_runs_beside_an_exclusive_job),
         cmocka_unit_test(an_exclusive_job_preempts_all_scavengers),

@@ -16,6 +16,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/reservation.h"
 #include "model/task_state.h"
@@ -359,6 +360,9 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     JSON_KEY_BOOL(w, "overdue", left == 0);
     json_object_close(w);
     show_time(w, "since", app->waiting_since);
+    const struct room_hold *hold = holds_find_next(app);
+    if (hold != NULL && hold->ready_at != INT64_MAX)
+        show_time(w, "expectedStart", hold->ready_at);
     DOC_OPEN_OBJECT(w, "processedOffersSummary");
     JSON_KEY_U64(w, "processedOffersCount", unused + app->offers[WHY_NOT]);
     JSON_KEY_U64(w, "unusedOffersCount", unused);

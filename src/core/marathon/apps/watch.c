@@ -15,11 +15,11 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
+#include "marathon/scheduler/holds.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/scheduler/spread.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/scheduler/sticky.h"
-#include "marathon/scheduler/vacancy.h"
 #include "marathon/state/findings.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -273,15 +273,25 @@ static const char *tell_lacking_runtime(const struct app *app)
     return NULL;
 }
 
-// A node that is full in all respects makes no offer.
 static bool awaits_runs(const struct app *app)
 {
-    const uint64_t *offers = app->offers;
-    bool lacks_amounts = offers[WHY_CPUS] + offers[WHY_MEMORY] + offers[WHY_GPUS] > 0;
-    if ((!lacks_amounts && app->last_unused_at != 0) || app->last_offers[WHY_PORTS] > 0)
-        return false;
-    return !volumes_hinder(app->marathon, &app->current) &&
-           vacancy_awaits_runs(app->marathon, &app->current.spec);
+    return holds_find_next(app) != NULL && !volumes_hinder(app->marathon, &app->current);
+}
+
+// The text is valid until the next call for that app.
+static const char *tell_jobs(const struct app *app)
+{
+    const struct room_hold *hold = holds_find_next(app);
+    AUTO_BUF struct buf text = BUF_INIT;
+    char time[TIME_TEXT_SIZE];
+    buf_puts(&text, "batch jobs hold the room until they end: ");
+    hold_put_jobs(hold, &text);
+    if (hold->ready_at != INT64_MAX)
+        buf_printf(&text, ", by %s", marathon_time(hold->ready_at, time));
+    buf_puts(&text, ". An admin can free it with `mesos job requeue`, and limit them with `mesos "
+                    "queue user --max-cpus`");
+    mem_free(deployed(app)->jobs_in_way);
+    return deployed(app)->jobs_in_way = buf_take(&text);
 }
 
 static const char *tell_lack(const struct app *app)
@@ -308,8 +318,7 @@ static const char *tell_lack(const struct app *app)
     if (tell_lacking_runtime(app) != NULL)
         return tell_lacking_runtime(app);
     if (awaits_runs(app))
-        return "batch jobs hold the room until they end. An admin can free it with `mesos job "
-               "requeue`, and limit them with `mesos queue user --max-cpus`";
+        return tell_jobs(app);
     if (app->current.spec.mount_count > 0 && !app->lacks_part) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)

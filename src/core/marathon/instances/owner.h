@@ -65,7 +65,8 @@ struct owner {
     const struct yielder *yielder; // how it makes room for other roles (yield.h)
     // Returns when the task ends at the latest, in ms, or INT64_MAX. NULL: its tasks never end.
     int64_t (*find_end)(const struct instance *i);
-    bool (*is_scavenger)(const struct instance *i); // other work may preempt its task
+    uint64_t (*find_number)(const struct instance *i); // of its job; required with find_end
+    bool (*is_scavenger)(const struct instance *i);    // other work may preempt its task
 
     // ---- after a loss of the state (inherit.h) ----
     void (*note_inherited)(struct app *app); // the app has got tasks or volumes from before

@@ -150,7 +150,7 @@ static void set_element_gone(struct ledger *l, const struct occupant *o, bool is
 
 static uint64_t number_of(const struct occupant *o)
 {
-    return o->may_go ? run_of(o->instance->app)->number + o->instance->position : 0;
+    return o->may_go ? o->instance->app->owner->find_number(o->instance) : 0;
 }
 
 static int compare_losses(const void *left, const void *right)

@@ -106,6 +106,11 @@ static int64_t find_end(const struct instance *i)
     return length_ms > 0 ? (i->started_at != 0 ? i->started_at : now) + length_ms : INT64_MAX;
 }
 
+static uint64_t find_number(const struct instance *i)
+{
+    return run_of(i->app)->number + i->position;
+}
+
 static void take_state(struct instance *i)
 {
     if (i->state == INSTANCE_RUNNING)
@@ -152,6 +157,7 @@ const struct owner runs_owner = {
     .needs_all_offers = needs_all_offers,
     .yielder = &yielder,
     .find_end = find_end,
+    .find_number = find_number,
     .is_scavenger = is_scavenger,
     .task_prefix = RUN_TASK_PREFIX,
     .name = "Submitted runs",

@@ -113,6 +113,31 @@ void holds_note_launch(const struct instance *i)
         hold_remove(i->marathon, own);
 }
 
+const struct room_hold *holds_find_next(const struct app *app)
+{
+    const struct room_hold *next = NULL;
+    LIST_FOREACH ((struct list *)&app->holds, struct room_hold, in_app, hold)
+        if (hold->ready_at != 0 && (next == NULL || hold->ready_at < next->ready_at))
+            next = hold;
+    return next;
+}
+
+void hold_put_jobs(const struct room_hold *hold, struct buf *out)
+{
+    enum { NAMED_MAX = 5 };
+    struct node_entry *entry = hold->parts[0].entry;
+    size_t count = 0;
+    LIST_FOREACH (&entry->tasks, struct instance, on_node, i) {
+        const struct owner *owner = i->app->owner;
+        if (owner->find_end != NULL && count++ < NAMED_MAX)
+            buf_printf(out, "%s%llu", count > 1 ? ", " : "",
+                       (unsigned long long)owner->find_number(i));
+    }
+    if (count > NAMED_MAX)
+        buf_printf(out, " and %zu more", count - NAMED_MAX);
+    buf_printf(out, " on %s", entry->node != NULL ? entry->node->name : entry->id);
+}
+
 enum hold_class hold_class_of(struct app *app)
 {
     if (!app->owner->is_planned)

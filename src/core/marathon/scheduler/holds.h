@@ -61,6 +61,10 @@ void hold_remove(struct marathon *m, struct room_hold *hold);
 void holds_drop_app(struct app *app);
 void holds_note_launch(const struct instance *i); // uses up one of its app's holds
 
+// Returns the app's hold whose room jobs free first, or NULL if no job is in its way.
+const struct room_hold *holds_find_next(const struct app *app);
+void hold_put_jobs(const struct room_hold *hold, struct buf *out); // a few, like "12, 13 on m1"
+
 enum hold_class hold_class_of(struct app *app);
 
 // ---- what is free ----

@@ -43,22 +43,6 @@ size_t vacancy_count(const struct node *node, const struct spec *spec, size_t mo
     return most;
 }
 
-bool vacancy_awaits_runs(const struct marathon *m, const struct spec *spec)
-{
-    MAP_FOREACH (nodes_all(m), entry) {
-        const struct node *node = entry->value;
-        const struct amounts lack =
-            amounts_rest(amounts_of_spec(spec), node_unused(node, spec->role));
-        if (amounts_are_zero(amounts_rest(lack, node->entry->lent)) ||
-            !amounts_are_zero(amounts_rest(lack, node_by_runs(node))))
-            continue;
-        if (node_takes_tasks(m, node) &&
-            node_eligible(&(struct applicant){.marathon = m, .spec = spec}, node) == WHY_NOT)
-            return true;
-    }
-    return false;
-}
-
 static bool has_room(const struct node *node, const struct instance *i)
 {
     const struct marathon *m = i->marathon;

@@ -69,6 +69,9 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "owner_limits", "standard",
      .effect = "Members can store only so much for each owner, such as 300 apps and 1,000 routes. "
                "An owner keeps what she has, but only the newest 16MB of earlier versions."},
+    {"marathon", "headroom", "0.2",
+     .effect = "Batch jobs leave room for one node's stateless instances, a rolling update and "
+               "`mesos app run`, up to a fifth of the cluster. Without apps they leave nothing."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",
