@@ -3,7 +3,6 @@
 #include "marathon/scheduler/published.h"
 
 #include "marathon/definition/maker.h"
-#include "marathon/definition/runtime.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/scheduler/blame_place.h"
 #include "marathon/scheduler/offer_parts.h"
@@ -226,44 +225,4 @@ void published_take(const struct placing *p, struct offer *o, struct resources *
     unreserve(o, taken_over);
     reserve(o, fresh);
     resources_add(resources, fresh);
-}
-
-// ---- a running task ----
-
-static bool maps_port(const Mesos__V1__TaskStatus *status, int32_t port)
-{
-    WIRE_FOREACH (status->container_status, network_infos, network)
-        WIRE_FOREACH (network, port_mappings, one)
-            if (one->host_port == (uint32_t)port)
-                return true;
-    return false;
-}
-
-void published_take_status(struct instance *i, const Mesos__V1__TaskStatus *status)
-{
-    const Marathon__Container *container = i->app->current.definition->container;
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    if (i->published != NULL || status->container_status == NULL || instance_is_outdated(i) ||
-        !runtime_is_oci(container) || container->n_port_mappings == 0)
-        return;
-    json_begin(&w, &text);
-    json_array_open(&w);
-    WIRE_FOREACH (container, port_mappings, one) {
-        if (one_index >= i->port_count || i->ports[one_index] <= 0 || one->container_port == 0)
-            continue;
-        json_object_open(&w);
-        JSON_KEY_I64(&w, "containerPort", one->container_port);
-        JSON_KEY_STRING(&w, "protocol", one->protocol);
-        JSON_KEY_I64(&w, "port",
-                     maps_port(status, one->published_port) ? one->published_port
-                                                            : i->ports[one_index]);
-        if (one->has_published_port)
-            JSON_KEY_I64(&w, "publishedPort", one->published_port);
-        DOC_KEY_OPTIONAL(&w, "hostIp", one->host_ip);
-        json_object_close(&w);
-    }
-    json_array_close(&w);
-    i->published = buf_take(&text);
-    instance_keep(i);
 }

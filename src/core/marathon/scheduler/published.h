@@ -17,5 +17,3 @@ struct offer *published_choose(struct placing *p);
 void published_take(const struct placing *p, struct offer *o, struct resources *resources);
 // Unreserves the offer's ports that their apps no longer publish.
 void published_sweep(struct marathon *m, struct offer *o);
-// Records where a running task is reached. Its status tells which aliases the node has given.
-void published_take_status(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -8,13 +8,13 @@
 #include "base/log.h"
 #include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/lingering.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/recovery/inherit.h"
-#include "marathon/scheduler/published.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/task.h"
 #include "marathon/state/findings.h"
@@ -247,6 +247,45 @@ static bool is_also_start(const struct instance *i, const Mesos__V1__TaskStatus 
     return i->app->owner->is_planned && i->started_at == 0;
 }
 
+static bool maps_port(const Mesos__V1__TaskStatus *status, int32_t port)
+{
+    WIRE_FOREACH (status->container_status, network_infos, network)
+        WIRE_FOREACH (network, port_mappings, one)
+            if (one->host_port == (uint32_t)port)
+                return true;
+    return false;
+}
+
+// Records where a running task is reached. Its status tells which aliases the node has given.
+static void take_published_ports(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const Marathon__Container *container = i->app->current.definition->container;
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    if (i->published != NULL || status->container_status == NULL || instance_is_outdated(i) ||
+        !runtime_is_oci(container) || container->n_port_mappings == 0)
+        return;
+    json_begin(&w, &text);
+    json_array_open(&w);
+    WIRE_FOREACH (container, port_mappings, one) {
+        if (one_index >= i->port_count || i->ports[one_index] <= 0 || one->container_port == 0)
+            continue;
+        json_object_open(&w);
+        JSON_KEY_I64(&w, "containerPort", one->container_port);
+        JSON_KEY_STRING(&w, "protocol", one->protocol);
+        JSON_KEY_I64(&w, "port",
+                     maps_port(status, one->published_port) ? one->published_port
+                                                            : i->ports[one_index]);
+        if (one->has_published_port)
+            JSON_KEY_I64(&w, "publishedPort", one->published_port);
+        DOC_KEY_OPTIONAL(&w, "hostIp", one->host_ip);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    i->published = buf_take(&text);
+    instance_keep(i);
+}
+
 static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(UNKNOWN)) {
@@ -275,7 +314,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         if (i->only_pulls)
             break; // it serves nothing, and --task_launch_timeout limits it
         take_agent(i, status);
-        published_take_status(i, status);
+        take_published_ports(i, status);
         take_addresses(i, status);
         take_start(i, status);
         health_note_image(i, status); // before it could count as ready

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: the parts of the messages that launch a task or a pod.
+// The parts of the messages that launch a task or a pod.
 
 #pragma once
 
