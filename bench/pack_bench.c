@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "marathon/scheduler/packer.h"
+#include "marathon/placement/packer.h"
 #include "model/gpu_share.h"
 
 enum { NODES_MAX = 10000 };

@@ -3,7 +3,7 @@
 // Any text as a set of indices, an executor's order, a submission, an action and a setting of the
 // queue. What the service takes looks the same after a restart.
 
-#include "marathon/runs/indices.h"
+#include "marathon/batch/jobs/indices.h"
 #include "model/task_message.h"
 #include "service.h"
 

@@ -4,8 +4,8 @@
 // A request that is refused, or that asks for a preview, deletes nothing.
 
 #include "base/arena.h"
+#include "marathon/batch/jobs/run.h"
 #include "marathon/ingress/parts.h"
-#include "marathon/runs/run.h"
 #include "service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

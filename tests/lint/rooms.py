@@ -19,7 +19,7 @@ CORE = "src/core/marathon"
 TOP = "the top"
 ALL = "*.h"
 # Each of these may use those before it. All other rooms may use them all.
-BASE = ["definition", "state", "instances", "agents", "volumes", "recovery", "scheduler"]
+BASE = ["definition", "state", "instances", "agents", "volumes", "recovery", "scheduler", "placement"]
 # For each room: the rooms that it may use, and the headers that others may include.
 ROOMS = {
     "definition": ([], ALL),
@@ -29,16 +29,17 @@ ROOMS = {
     "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h partitions.h presence.h room.h"),
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
-    "scheduler": (BASE[:6], "blame_place.h eligible.h headroom.h holds.h launch.h member.h secret_use.h offers.h pack.h packer.h placing.h quotas.h "
-                            "silent.h spread.h status.h sticky.h task_size.h vacancy.h yield.h"),
+    "scheduler": (BASE[:6], "launch.h member.h secret_use.h silent.h status.h task.h task_size.h"),
+    "placement": (BASE[:7], "blame_place.h eligible.h headroom.h holds.h offers.h pack.h packer.h placing.h quotas.h spread.h sticky.h "
+                            "vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),
     "apps": (BASE + ["ingress", "names"], "apps.h"),
-    "jobs": (BASE, "jobs.h"),
-    "runs": (BASE, "indices.h run.h run_partition.h run_upload.h run_preempt.h runs.h"),
-    "queue": (BASE + ["runs"], "order.h"),
-    "runs_api": (BASE + ["runs", "queue"], "runs_api.h"),
-    "api": (BASE + ["ingress", "apps", "jobs", "runs", "queue", "runs_api"], "openapi.h routes.h schema.h"),
+    "cron": (BASE, "jobs.h"),
+    "batch/jobs": (BASE, "indices.h run.h run_partition.h run_upload.h run_preempt.h runs.h"),
+    "batch/queue": (BASE + ["batch/jobs"], "order.h"),
+    "batch/api": (BASE + ["batch/jobs", "batch/queue"], "runs_api.h"),
+    "api": (BASE + ["ingress", "apps", "cron", "batch/jobs", "batch/queue", "batch/api"], "openapi.h routes.h schema.h"),
 }
 # Headers that only the rooms of BASE and the top may include.
 BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "instances/lingering.h",
@@ -151,30 +152,30 @@ def find_faults(root, build, report=print):
 # ---- the check of this check ----
 
 SOUND = {
-    "marathon.c": '#include "marathon/runs/runs.h"\nint top(void) { return runs(); }',
+    "marathon.c": '#include "marathon/batch/jobs/runs.h"\nint top(void) { return runs(); }',
     "state/state.c": "int state(void) { return 1; }",
-    "jobs/job.c": "int job(void) { return 1; }",
-    "runs/run_fate.h": "int state(void);",
-    "runs/runs.h": "int runs(void);",
-    "runs/run.c": '#include "marathon/runs/run_fate.h"\nint runs(void) { return state(); }',
-    **{room + "/README.md": "" for room in ("state", "jobs", "runs")},
+    "cron/job.c": "int job(void) { return 1; }",
+    "batch/jobs/run_fate.h": "int state(void);",
+    "batch/jobs/runs.h": "int runs(void);",
+    "batch/jobs/run.c": '#include "marathon/batch/jobs/run_fate.h"\nint runs(void) { return state(); }',
+    **{room + "/README.md": "" for room in ("state", "cron", "batch/jobs")},
 }
 # Each is one file more or another text, and a part of what must be said about it.
 FAULTS = [
-    ("state/up.c", "int runs(void);\nint up(void) { return runs(); }", "state/up.c uses runs of runs/run.c"),
-    ("runs/across.c", "int job(void);\nint across(void) { return job(); }", "runs may not use jobs"),
-    ("runs/to_top.c", "int top(void);\nint (*const to_top)(void) = top;", "runs may not use the top"),
-    ("state/up.h", '#include "marathon/runs/runs.h"', "state may not use runs"),
-    ("store.h", '#include "marathon/runs/run_fate.h"', "it is private to runs"),
-    ("runs/runs.h", '#include "marathon/runs/run_fate.h"\nint runs(void);', "a door would show it"),
-    ("jobs/job.h", '#include "marathon/instances/fleet.h"', "it is private to instances"),
+    ("state/up.c", "int runs(void);\nint up(void) { return runs(); }", "state/up.c uses runs of batch/jobs/run.c"),
+    ("batch/jobs/across.c", "int job(void);\nint across(void) { return job(); }", "batch/jobs may not use cron"),
+    ("batch/jobs/to_top.c", "int top(void);\nint (*const to_top)(void) = top;", "batch/jobs may not use the top"),
+    ("state/up.h", '#include "marathon/batch/jobs/runs.h"', "state may not use batch/jobs"),
+    ("store.h", '#include "marathon/batch/jobs/run_fate.h"', "it is private to batch/jobs"),
+    ("batch/jobs/runs.h", '#include "marathon/batch/jobs/run_fate.h"\nint runs(void);', "a door would show it"),
+    ("cron/job.h", '#include "marathon/instances/fleet.h"', "it is private to instances"),
     ("attic/old.h", "", "attic has no row"),
 ]
 
 
 def make_cycle(size):
     """Files of a room, each of which calls the next."""
-    return {"jobs/link%d.c" % at: "int link%d(void);\nint link%d(void) { return link%d(); }" % ((at + 1) % size, at, (at + 1) % size)
+    return {"cron/link%d.c" % at: "int link%d(void);\nint link%d(void) { return link%d(); }" % ((at + 1) % size, at, (at + 1) % size)
             for at in range(size)}
 
 
@@ -198,7 +199,7 @@ def check_rooms_see():
     """The check of the rooms passes a small sound core, and finds each fault that is put into it."""
     reports = []
     found = ["in a sound core: " + line for line in judge_sample({**SOUND, **make_cycle(CYCLE_MAX)}, reports.append)]
-    if not any("jobs %d, runs 0," % CYCLE_MAX in line for line in reports):
+    if not any("cron %d, batch/jobs 0," % CYCLE_MAX in line for line in reports):
         found.append("the cycles of a sound core are reported as %r" % reports)
     if not any("in a cycle" in line for line in judge_sample({**SOUND, **make_cycle(CYCLE_MAX + 1)})):
         found.append("a cycle of %d files passes" % (CYCLE_MAX + 1))

@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/batch/jobs/runs.h"
 #include "marathon/instances/queue.h"
-#include "marathon/runs/runs.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 

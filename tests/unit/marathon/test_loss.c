@@ -3,9 +3,9 @@
 // After a lost state: the troubles that tell of it, and who may use the ids of the lost apps.
 
 #include "marathon/adopt.h"
+#include "marathon/batch/jobs/run.h"
 #include "marathon/recovery/inherit_parts.h"
 #include "marathon/recovery/stamp.h"
-#include "marathon/runs/run.h"
 #include "trouble_stories.h"
 
 static void lose_state(struct world *w)

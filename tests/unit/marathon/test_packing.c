@@ -3,7 +3,7 @@
 // Where the tasks of runs go, and how they share GPUs. The world's master holds no rests, so the
 // tests of shares have one GPU on each agent.
 
-#include "marathon/scheduler/packer.h"
+#include "marathon/placement/packer.h"
 #include "model/gpu_share.h"
 #include "queue_stories.h"
 

@@ -3,7 +3,7 @@
 // Backfill: the plan of the first run that waits, windows and reservations, and what waiting runs
 // are told.
 
-#include "marathon/queue/queue_parts.h"
+#include "marathon/batch/queue/queue_parts.h"
 #include "queue_stories.h"
 
 #define MANY ",'array':'1-100000'"

@@ -3,7 +3,7 @@
 // Projects in mesos-marathon. ann and bob are in the project shop, cat is not, and zoe is an admin.
 
 #include "marathon/apps/deployed.h"
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "model/project.h"
 #include "trouble_stories.h"
 

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "run_stories.h"
 
 static void expect_submission(struct world *w, const char *run, const char *more, int status,

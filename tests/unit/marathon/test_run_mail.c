@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "model/job_mail.h"
 #include "run_stories.h"
 

@@ -2,7 +2,7 @@
 //
 // Which waiting run starts next, and which agents a stuck run claims with --run_order=arrival.
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "queue_stories.h"
 
 // ---- the order of starts ----

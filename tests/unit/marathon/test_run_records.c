@@ -2,7 +2,7 @@
 //
 // The record of a run: what it tells the queue, what its elements have used, and what it costs.
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "member_stories.h"
 #include "model/end_texts.h"
 

@@ -2,7 +2,7 @@
 //
 // The single rules by which elements of submitted runs wait and end.
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "model/end_texts.h"
 #include "run_stories.h"
 

@@ -2,7 +2,7 @@
 //
 // All elements of a run at once: its summary, its picture, and the search.
 
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "member_stories.h"
 
 static void fail_with(struct world *w, unsigned number, int reason, const char *message)

@@ -8,7 +8,7 @@
 
 #include "base/prng.h"
 #include "base/text.h"
-#include "marathon/runs/run.h"
+#include "marathon/batch/jobs/run.h"
 #include "run_stories.h"
 
 // ---- arrays ----

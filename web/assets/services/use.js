@@ -8,7 +8,7 @@ import { hasMaster } from './data.js';
 
 /** How the ids of an app's or a pod's tasks begin. */
 export const keyOf = (id) => id.slice(1).replaceAll('/', '_');
-/** The same for a job, before the run's id (src/core/marathon/jobs/job_run.c). */
+/** The same for a job, before the run's id (src/core/marathon/cron/job_run.c). */
 export const keyOfJob = (id) => id.replaceAll('.', '_').replace(/[^\w-]/gu, '-');
 
 export const instanceOf = (task) => /^.*\.instance-[^.]+/.exec(task)?.[0] ?? task;

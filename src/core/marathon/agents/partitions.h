@@ -7,7 +7,7 @@
 // that way to a partition with users. An undefined partition has only the unrestricted nodes with
 // its label, and "batch" has all unrestricted nodes until it gets a list.
 //
-// So the nodes of a run depend on its partition alone. runs/run_partition.h checks its user.
+// So the nodes of a run depend on its partition alone. batch/jobs/run_partition.h checks its user.
 
 #pragma once
 

@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "marathon/scheduler/yield.h"
+#include "marathon/placement/yield.h"
 
 struct change;
 

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "marathon/apps/census.h"
-#include "marathon/scheduler/placing.h"
+#include "marathon/placement/placing.h"
 
 // An app has one while it has leaving instances that can move, and no change of its definition.
 struct move {

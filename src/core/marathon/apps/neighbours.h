@@ -6,7 +6,7 @@
 
 #pragma once
 
-#include "marathon/scheduler/placing.h"
+#include "marathon/placement/placing.h"
 
 // An instance is old if it is stopping, or differs from the version that is being placed.
 

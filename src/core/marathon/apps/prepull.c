@@ -8,7 +8,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
-#include "marathon/scheduler/placing.h"
+#include "marathon/placement/placing.h"
 #include "model/resources.h"
 
 #define TASK_CPUS 0.01

@@ -20,9 +20,9 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
+#include "marathon/placement/sticky.h"
+#include "marathon/placement/vacancy.h"
 #include "marathon/recovery/inherit.h"
-#include "marathon/scheduler/sticky.h"
-#include "marathon/scheduler/vacancy.h"
 #include "marathon/volumes/reservation.h"
 
 enum { VACANCY_LOOK_S = 5 }; // at agents that could not take the successors of their instances

@@ -16,7 +16,7 @@
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
-#include "marathon/scheduler/holds.h"
+#include "marathon/placement/holds.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/reservation.h"
 #include "model/task_state.h"

@@ -18,7 +18,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
-#include "marathon/scheduler/sticky.h"
+#include "marathon/placement/sticky.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 

@@ -100,7 +100,7 @@ struct app {
     int64_t last_unused_at, last_used_at; // ms; 0: never
     int64_t lacking_at;   // monotonic: when an agent last had too little room; 0: never
     int64_t spread_until; // monotonic: the end of its last wait for emptier nodes (spread.h)
-    struct list holds;    // struct room_hold (scheduler/holds.h)
+    struct list holds;    // struct room_hold (placement/holds.h)
     int64_t free_since;   // monotonic: its room has been free but not offered since; 0: it has not
     int64_t scanned_at;   // monotonic: when all nodes were last searched for its holds; 0: never
     size_t unused_count;

@@ -37,7 +37,7 @@ enum readiness { READINESS_NOT_ASKED, READINESS_PENDING, READINESS_SHOWN };
 // Whose an instance is, for what it holds of a node. The last kind has a reservation of its own.
 enum tenant { TENANT_RUN, TENANT_APP, TENANT_RESERVED, TENANT_KINDS };
 
-// For the agent of an instance's predecessor (scheduler/sticky.h). The instance keeps its wish
+// For the agent of an instance's predecessor (placement/sticky.h). The instance keeps its wish
 // while it runs there. Only the first two members are stored, so a new leader begins the wait anew.
 struct wish {
     char *agent_id, *host;

@@ -20,11 +20,11 @@ struct node_entry {
     size_t new_volume_count; // that were ordered since the last list of nodes
     struct shared_gpu *shared_gpus;
 
-    // Offers and holds (scheduler/holds.h).
+    // Offers and holds (placement/holds.h).
     struct list offers;      // struct offer, by `on_node`: those of the current round
     struct amounts untold;   // of those offers: what apps may hold, whose tasks' ends are not told
     struct list holds;       // struct hold_part, the oldest first
-    struct amounts headroom; // scheduler/headroom.h
+    struct amounts headroom; // placement/headroom.h
 
     char id[];
 };

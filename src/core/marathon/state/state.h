@@ -43,8 +43,8 @@ struct marathon {
     // The parts.
     struct fleet *fleet;               // instances/
     struct queue *queue;               // instances/queue.c
-    struct offers *offers;             // scheduler/offers.c
-    struct refusals *refusals;         // scheduler/refusal.c
+    struct offers *offers;             // placement/offers.c
+    struct refusals *refusals;         // placement/refusal.c
     struct reconciler *reconciler;     // scheduler/status.c
     struct reservations *reservations; // volumes/reservation*.c
     struct volumes *volumes;           // volumes/volume*.c
@@ -53,11 +53,11 @@ struct marathon {
     struct unlisted *unlisted;         // recovery/inherit.c
     struct epochs *epochs;             // recovery/stamp.c
     struct listing *listing;           // state/listing.c
-    struct yielding *yielding;         // scheduler/yield.c
-    struct headroom *headroom;         // scheduler/headroom.c
-    struct holds *holds;               // scheduler/holds.c
-    struct quotas *quotas;             // scheduler/quotas.c; NULL: the master has not been asked
-    struct reclaim *reclaim;           // queue/reclaim.c
+    struct yielding *yielding;         // placement/yield.c
+    struct headroom *headroom;         // placement/headroom.c
+    struct holds *holds;               // placement/holds.c
+    struct quotas *quotas;             // placement/quotas.c; NULL: the master has not been asked
+    struct reclaim *reclaim;           // batch/queue/reclaim.c
     struct closings *closings;         // agents/closing.c
     struct presence *presence;         // agents/presence.c
     struct nodes *nodes;               // agents/nodes.c
@@ -66,9 +66,9 @@ struct marathon {
     struct ingress *ingress;           // ingress/
     struct apps *apps;                 // apps/
     struct history *history;           // apps/history.c
-    struct jobs *jobs;                 // jobs/
-    struct runs *runs;                 // runs/
-    struct order *order;               // queue/
+    struct jobs *jobs;                 // cron/
+    struct runs *runs;                 // batch/jobs/
+    struct order *order;               // batch/queue/
     struct formers *formers;           // state/former.c; NULL: there are none
     struct roles *roles;               // roles.c
 };

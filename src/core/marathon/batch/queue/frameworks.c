@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Users' own frameworks. The master's list of agents tells what they hold, which counts in their
+// users' shares. In a secure cluster, the service tells the master in turn what limits and
+// partitions leave to them (master/member_limits.h). Both are some seconds late.
+
+#include "marathon/agents/nodes.h"
+#include "marathon/agents/partitions.h"
+#include "marathon/batch/queue/queue_parts.h"
+#include "marathon/instances/holding.h"
+
+#define TELL_NS NS_PER_S        // the least time between two messages about changed use
+#define WATCH_NS (5 * NS_PER_S) // between two lists, while there are rules or such frameworks
+#define IDLE_NS (60 * NS_PER_S) // otherwise, in a secure cluster
+
+typedef Mesos__V1__Scheduler__Call__MemberLimits limits_message;
+typedef Mesos__V1__Scheduler__Call__MemberLimits__Allowance allowance_message;
+typedef Mesos__V1__Scheduler__Call__MemberLimits__Restriction restriction_message;
+
+// ---- counting ----
+
+static void count_holdings(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    struct map found = MAP_INIT;
+    size_t count;
+    struct node_user *users = nodes_framework_users(m, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (!holding_limits_user(m, users[i].name))
+            continue;
+        map_put(&found, users[i].name, &users[i]);
+        share_set_frameworks(m, share_get(m, users[i].name), users[i].held);
+    }
+    if (order->frameworks.exist)
+        LIST_FOREACH (&order->active, struct share, in_active, share)
+            if (!map_has(&found, share->name))
+                share_set_frameworks(m, share, (struct amounts){0});
+    order->frameworks.exist = found.count > 0;
+    map_free(&found);
+}
+
+// ---- telling the master ----
+
+static void add_allowance(const struct marathon *m, const struct share *share,
+                          limits_message *limits, struct arena *arena)
+{
+    const struct amounts left = shares_find_allowance(m, share->name);
+    allowance_message *one =
+        WIRE_NEW(arena, allowance_message, mesos__v1__scheduler__call__member_limits__allowance);
+    const int64_t *held = share->by_frameworks.of;
+    one->user = TEXT(share->name);
+    if (left.of[ROOM_CPUS] != INT64_MAX)
+        WIRE_SET(one, cpus, amount_bound(left.of[ROOM_CPUS] + held[ROOM_CPUS]));
+    if (left.of[ROOM_MEM] != INT64_MAX)
+        WIRE_SET(one, mem, amount_bound(left.of[ROOM_MEM] + held[ROOM_MEM]));
+    if (left.of[ROOM_GPUS] != INT64_MAX)
+        WIRE_SET(one, gpus, amount_bound(left.of[ROOM_GPUS] + held[ROOM_GPUS]));
+    if (one->has_cpus || one->has_mem || one->has_gpus)
+        WIRE_PUSH(limits, allowances, one);
+}
+
+static void add_restriction(const struct marathon *m, const struct partition *partition,
+                            limits_message *limits, struct arena *arena)
+{
+    restriction_message *one = WIRE_NEW(arena, restriction_message,
+                                        mesos__v1__scheduler__call__member_limits__restriction);
+    WIRE_SHARE(one, users, partition->given, users);
+    WIRE_RESERVE(arena, one, agent_ids, nodes_all(m)->count);
+    MAP_FOREACH (nodes_all(m), entry) {
+        const struct partition_node node = partition_node_of(entry->value);
+        if (partitions_have(m, partition->name, &node) && !partitions_open_to(m, NULL, &node))
+            WIRE_PUSH(one, agent_ids, TEXT(entry->key));
+    }
+    WIRE_PUSH(limits, restrictions, one);
+}
+
+static void tell_master(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    limits_message *limits =
+        WIRE_NEW(arena, limits_message, mesos__v1__scheduler__call__member_limits);
+    WIRE_RESERVE(arena, limits, allowances, order->shares.count);
+    MAP_FOREACH (&order->shares, entry) {
+        const struct share *share = entry->value;
+        if ((share_has_terms(share) || share_holds_some(share)) && !marathon_acts_as_0_4(m))
+            add_allowance(m, share, limits, arena);
+    }
+    WIRE_RESERVE(arena, limits, restrictions, partitions_defined(m)->count);
+    MAP_FOREACH (partitions_defined(m), entry)
+        if (((const struct partition *)entry->value)->users.count > 0)
+            add_restriction(m, entry->value, limits, arena);
+    bool had_rules = order->frameworks.have_rules;
+    order->frameworks.have_rules = limits->n_allowances + limits->n_restrictions > 0;
+    if (!had_rules && !order->frameworks.have_rules)
+        return;
+    Mesos__V1__Scheduler__Call__Request request = MESOS__V1__SCHEDULER__CALL__REQUEST__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    request.member_limits = limits;
+    call.request = &request;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__REQUEST);
+}
+
+// ---- a step ----
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now; // the step that runs this timer follows the frameworks
+}
+
+static void wake_by(struct marathon *m, int64_t deadline)
+{
+    struct timer *timer = &order_of(m)->frameworks.timer;
+    timer->run = on_timer;
+    if (!timer_is_set(timer) || deadline < timer->deadline)
+        timer_set(&m->timers, timer, deadline);
+}
+
+void frameworks_count(struct marathon *m)
+{
+    struct user_frameworks *all = &order_of(m)->frameworks;
+    if (all->list_count == nodes_count_lists(m))
+        return;
+    all->list_count = nodes_count_lists(m);
+    all->is_stale = true; // this also repeats a message that was lost
+    count_holdings(m);
+}
+
+void frameworks_note_subscribed(struct marathon *m)
+{
+    order_of(m)->frameworks.told_version = 0;
+}
+
+void frameworks_follow(struct marathon *m)
+{
+    struct order *order = order_of(m);
+    struct user_frameworks *all = &order->frameworks;
+    bool is_secure = m->options.roster != NULL;
+    if (!m->is_subscribed || (!is_secure && !all->exist))
+        return;
+    bool is_new = all->told_version != order->settings_version + 1;
+    bool is_stale = all->is_stale && all->have_rules;
+    if (is_secure && (is_new || (is_stale && m->now.mono >= all->told_at + TELL_NS))) {
+        tell_master(m);
+        all->told_version = order->settings_version + 1;
+        all->told_at = m->now.mono;
+        all->is_stale = false;
+    } else if (is_stale) {
+        wake_by(m, all->told_at + TELL_NS);
+    }
+    int64_t period_ns = all->exist || all->have_rules ? WATCH_NS : IDLE_NS;
+    if (m->now.mono >= all->renewed_at + period_ns) {
+        all->renewed_at = m->now.mono;
+        nodes_renew(m);
+    }
+    wake_by(m, all->renewed_at + period_ns);
+}

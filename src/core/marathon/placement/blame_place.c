@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses among offers when some agents are in doubt. Apps only prefer the others, and never wait:
+// they have any number of attempts, and a service that is down is worse than one more failure. Jobs
+// and runs have few attempts, so they wait for a better agent, where there is one.
+
+#include "marathon/placement/blame_place.h"
+#include "marathon/agents/blame_parts.h"
+#include "marathon/instances/owner.h"
+#include "marathon/instances/queue.h"
+#include "model/value.h"
+
+#define PAUSE_MAX_NS (600 * NS_PER_S) // between two tries of a resting agent
+#define ASK_AGAIN_NS (5 * NS_PER_S)   // for the offers that were refused
+#define PACE_NS (30 * NS_PER_S)       // between two of a user's jobs on a paced agent
+
+enum { REFUSERS_MIN = 3 }; // agents that did not start a work, before they can outvote the others
+
+// The least doubt wins.
+enum suspicion {
+    DOUBT_NONE,
+    DOUBT_FAILED, // it has just failed this retry, or has not started this work
+    DOUBT_BAD,    // it keeps failing this work, or all work
+};
+
+static struct work *work_of(const struct placing *p)
+{
+    return blame_find_work(p->app, p->version->configured_at);
+}
+
+static struct score *score_of(const struct placing *p, const char *agent_id)
+{
+    const struct work *work = work_of(p);
+    return work != NULL ? map_get(&work->scores, agent_id) : NULL;
+}
+
+// Returns the agent's streak if it rests from all work of that user, and NULL otherwise.
+static struct streak *find_full_rest(const struct placing *p, const char *agent_id)
+{
+    const struct blame *all = p->marathon->blame;
+    struct known_agent *agent = all->resting_count > 0 ? map_get(&all->agents, agent_id) : NULL;
+    if (agent == NULL || agent->streak.rests_since_ms == 0)
+        return NULL;
+    return blame_holds_for(agent, p->app) ? &agent->streak : NULL;
+}
+
+// Returns the user's pace if it holds for that agent, and NULL otherwise.
+static struct pace *find_pace(const struct placing *p, const char *agent_id)
+{
+    struct pace *pace = pace_find(p->app);
+    return pace != NULL && text_is_equal(pace->agent->id, agent_id) ? pace : NULL;
+}
+
+static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
+{
+    const struct score *score = score_of(p, agent_id);
+    if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
+        return DOUBT_BAD;
+    if (find_pace(p, agent_id) != NULL)
+        return DOUBT_BAD;
+    if (text_is_equal(p->failed_on, agent_id))
+        return DOUBT_FAILED;
+    if (score != NULL && score->has_failed_start)
+        return DOUBT_FAILED;
+    if (score != NULL && score->streak.count > 0 && p->is_of_several)
+        return DOUBT_FAILED;
+    return DOUBT_NONE;
+}
+
+bool blame_has_doubts(const struct placing *p)
+{
+    return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL ||
+           pace_find(p->app) != NULL;
+}
+
+bool blame_doubts(const struct placing *p, const struct offer *o)
+{
+    return find_doubt(p, o->offer->agent_id->value) != DOUBT_NONE;
+}
+
+bool blame_rests(const struct placing *p, const char *agent_id)
+{
+    const struct score *score = score_of(p, agent_id);
+    if (score != NULL && score->streak.rests_since_ms != 0)
+        return true;
+    return find_full_rest(p, agent_id) != NULL;
+}
+
+// ---- is there another agent ----
+
+static void look_at_offers(struct placing *p)
+{
+    struct blame *all = p->marathon->blame;
+    all->looks++;
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
+        struct known_agent *agent = map_get(&all->agents, o->offer->agent_id->value);
+        enum why why = placing_look(p, o);
+        if (agent == NULL)
+            continue;
+        agent->look = all->looks;
+        agent->may_fit = why == WHY_NOT || why == WHY_CPUS || why == WHY_MEMORY || why == WHY_GPUS;
+    }
+    // An agent that runs the work meets its constraints.
+    LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
+        struct known_agent *agent = i->agent_id != NULL ? map_get(&all->agents, i->agent_id) : NULL;
+        if (agent == NULL)
+            continue;
+        agent->look = all->looks;
+        agent->may_fit = i->state <= INSTANCE_RUNNING;
+    }
+    p->has_looked = true;
+}
+
+static bool may_take(const struct placing *p, const struct known_agent *agent)
+{
+    const struct spec *spec = &p->version->spec;
+    if (agent->cpus < scalar_from_double(spec->cpus) || agent->mem < scalar_from_double(spec->mem))
+        return false;
+    if (agent->gpus < scalar_from_double(spec->gpus))
+        return false;
+    if (agent->look == p->marathon->blame->looks)
+        return agent->may_fit;
+    return spec->constraint_count == 0; // only an offer would tell its attributes
+}
+
+static bool may_take_by_owner(const struct placing *p, const struct known_agent *agent)
+{
+    if (agent->look == p->marathon->blame->looks && !agent->may_fit)
+        return false;
+    return p->may_use(p, agent->id);
+}
+
+// Returns whether so many agents are in no doubt, and could take the work once they have room.
+static bool has_others(struct placing *p, size_t needed)
+{
+    if (!p->has_looked)
+        look_at_offers(p);
+    // Without another agent, what could not start is given up. So even a slight chance counts then.
+    const struct work *work = work_of(p);
+    bool has_refusers = work != NULL && work_count_refusers(work) > 0;
+    bool asks_owner = p->may_use != NULL && (has_refusers || pace_find(p->app) != NULL);
+    MAP_FOREACH (&p->marathon->blame->agents, entry) {
+        bool may = asks_owner ? may_take_by_owner(p, entry->value) : may_take(p, entry->value);
+        if (may && find_doubt(p, entry->key) == DOUBT_NONE && --needed == 0)
+            return true;
+    }
+    return false;
+}
+
+// Returns whether most agents have failed to start the work, so that the fault is probably its own.
+static bool is_outvoted(const struct placing *p, const struct work *work)
+{
+    size_t count = work_count_refusers(work);
+    if (count < REFUSERS_MIN || 2 * count <= p->marathon->blame->agents.count)
+        return false;
+    return !work_has_witness(work, p->app);
+}
+
+// ---- waiting ----
+
+// An agent that cannot start the work always has room, while the good ones may be full for hours.
+static bool avoids_refuser(struct placing *p, const struct score *score, size_t needed)
+{
+    if (!score_is_bad(score) || !score->has_failed_start)
+        return false;
+    struct work *work = work_of(p);
+    work->awaits_others = has_others(p, needed) && !is_outvoted(p, work);
+    return work->awaits_others && p->marathon->now.mono < score->streak.try_at;
+}
+
+bool blame_awaits_others(const struct app *app)
+{
+    const struct work *work = app != NULL ? blame_find_work(app, app->current.configured_at) : NULL;
+    return work != NULL && work->awaits_others;
+}
+
+bool blame_shuns(struct app *app, const char *agent_id)
+{
+    if (!blame_awaits_others(app))
+        return false;
+    const struct placing p = {.marathon = app->marathon, .app = app, .version = &app->current};
+    return find_doubt(&p, agent_id) != DOUBT_NONE;
+}
+
+static bool is_patient(const struct placing *p)
+{
+    int64_t age_ms = marathon_now_ms(p->marathon) - p->failed_at;
+    return p->failed_on != NULL && age_ms >= 0 && age_ms < BLAME_PATIENCE_MS;
+}
+
+// Work that keeps failing there has the longer pauses of a rest, so the user's other jobs get
+// turns.
+static bool is_paced(const struct placing *p, const char *agent_id)
+{
+    int64_t now = p->marathon->now.mono;
+    const struct pace *pace = find_pace(p, agent_id);
+    const struct score *score = score_of(p, agent_id);
+    if (pace == NULL)
+        return false;
+    return now - pace->last_at < PACE_NS || (score_is_bad(score) && now < score->streak.try_at);
+}
+
+static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
+{
+    int64_t now = p->marathon->now.mono;
+    const struct score *score = score_of(p, agent_id);
+    const struct streak *full = find_full_rest(p, agent_id);
+    if (!p->may_wait || find_doubt(p, agent_id) == DOUBT_NONE)
+        return false;
+    if (avoids_refuser(p, score, needed))
+        return true;
+    // Only a first attempt tries a resting agent, so that no element loses all its attempts there.
+    if (needed == 1 && score_is_bad(score) &&
+        (p->failed_on != NULL || now < score->streak.try_at) &&
+        work_has_witness(work_of(p), p->app))
+        return true;
+    if ((full != NULL && now < full->try_at) || is_paced(p, agent_id))
+        return has_others(p, needed);
+    return is_patient(p) && has_others(p, needed);
+}
+
+bool blame_refuses(struct placing *p, const struct offer *o, size_t needed)
+{
+    struct marathon *m = p->marathon;
+    struct work *work = work_of(p);
+    if (work != NULL)
+        work->has_ended = false;
+    if (!should_wait(p, o->offer->agent_id->value, needed))
+        return false;
+    p->has_refused = true;
+    const struct score *score = score_of(p, o->offer->agent_id->value);
+    p->has_met_rest |= find_doubt(p, o->offer->agent_id->value) == DOUBT_BAD;
+    p->has_met_rest |= score != NULL && score->has_failed_start;
+    // The better agent's offer may have been declined before the failure.
+    if (work != NULL && work->has_news)
+        queue_want_offers(m);
+    if (work != NULL)
+        work->has_news = false;
+    if (!timer_is_set(&m->blame->offer_timer))
+        timer_set(&m->timers, &m->blame->offer_timer, m->now.mono + ASK_AGAIN_NS);
+    return true;
+}
+
+// ---- choosing ----
+
+static int64_t last_failure(const struct placing *p, const struct offer *o)
+{
+    const struct score *score = score_of(p, o->offer->agent_id->value);
+    return score != NULL && score->streak.count > 0 ? score->streak.last_at : INT64_MIN;
+}
+
+static bool is_better(const struct placing *p, struct offer *a, struct offer *b)
+{
+    enum suspicion x = find_doubt(p, a->offer->agent_id->value);
+    enum suspicion y = find_doubt(p, b->offer->agent_id->value);
+    if (x != y)
+        return x < y;
+    // Packing alone would send each task of a run to the node on which the last task has failed.
+    if (p->app->owner->is_planned && a->has_gpus == b->has_gpus &&
+        last_failure(p, a) != last_failure(p, b))
+        return last_failure(p, a) < last_failure(p, b);
+    int order = placing_compare(p, a, b);
+    return order != 0 ? order < 0 : last_failure(p, a) < last_failure(p, b);
+}
+
+struct offer *blame_choose(struct placing *p)
+{
+    struct offer *best = NULL;
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
+        if (placing_may_take(p, o) && (best == NULL || is_better(p, o, best)) &&
+            placing_look(p, o) == WHY_NOT)
+            best = o;
+    return best == NULL || blame_refuses(p, best, 1) ? NULL : best;
+}
+
+// The launch is this pause's one try.
+static void use_try(struct blame *all, struct streak *s)
+{
+    int64_t now = all->marathon->now.mono;
+    if (s == NULL || s->try_at == 0 || now < s->try_at)
+        return;
+    s->pause_ns = 2 * s->pause_ns < PAUSE_MAX_NS ? 2 * s->pause_ns : PAUSE_MAX_NS;
+    s->try_at = now + s->pause_ns;
+    if (s->rests_since_ms != 0)
+        blame_keep(all);
+}
+
+void blame_note_launch(struct placing *p, const struct offer *o)
+{
+    const char *agent_id = o->offer->agent_id->value;
+    struct work *work = work_of(p);
+    struct score *score = score_of(p, agent_id);
+    use_try(p->marathon->blame, find_full_rest(p, agent_id));
+    use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
+    struct pace *pace = find_pace(p, agent_id);
+    if (pace != NULL)
+        pace->last_at = p->marathon->now.mono;
+    if (work == NULL || !work->has_attempts)
+        return;
+    work->has_ended = false;
+    work->knows_others = p->may_use != NULL;
+    if (blame_doubts(p, o))
+        work->is_cornered =
+            !has_others(p, p->is_of_several ? p->agents_needed : 1) || is_outvoted(p, work);
+    else if (!p->is_of_several)
+        work->is_cornered = false;
+    if (work->is_cornered)
+        work->awaits_others = false;
+}

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/placement/headroom.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "marathon/agents/nodes.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/queue.h"
+#include "marathon/placement/eligible.h"
+#include "marathon/placement/holds.h"
+#include "marathon/placement/vacancy.h"
+#include "model/app_command.h"
+#include "model/value.h"
+
+#define PAUSE_NS NS_PER_S // between two drafts that no job waits for
+#define PAUSE_NS_PER_LOOK INT64_C(20000)
+
+enum {
+    STEP_LOOKS = 20000,   // at nodes and instances
+    CANDIDATES_MAX = 200, // nodes among which a new part is chosen
+};
+
+// The order in which the cases get room, which matters at the cap.
+enum stage { STAGE_FAILURES, STAGE_UPDATES, STAGE_BOUND_APPS, STAGES };
+
+// The headroom of one node in a draft.
+struct part {
+    struct node_entry *entry;
+    struct amounts size;
+    struct amounts used; // by the case with that number
+    uint64_t used_in;
+};
+
+struct draft {
+    struct marathon *marathon;
+    struct arena *arena;
+    uint64_t nodes_version; // The entries are valid while the nodes have this version.
+    struct node_entry **entries;
+    size_t count, next;   // `next` goes through the entries once for each stage
+    struct map parts;     // agent id -> struct part
+    struct amounts spare; // below the cap
+    uint64_t case_number;
+    int64_t looks;
+};
+
+struct headroom {
+    struct draft *draft;                 // NULL: none is under way
+    struct map nodes;                    // the ids of those with a part
+    uint64_t nodes_version, app_changes; // when the last draft began
+    bool is_short;                       // jobs were in the way of some part
+    int64_t last_looks, next_at;
+    struct timer timer; // only makes a step due
+};
+
+struct amounts headroom_find_command_size(const struct app *app)
+{
+    struct amounts size = amounts_of_spec(&app->current.spec);
+    amounts_raise(
+        &size, &(struct amounts){.of = {[ROOM_CPUS] = scalar_from_double(APP_COMMAND_CPUS_MIN),
+                                        [ROOM_MEM] = scalar_from_double(APP_COMMAND_MEM_MB_MIN)}});
+    return size;
+}
+
+// ---- one task of a case ----
+
+// A task that some case must be able to start.
+struct need {
+    const struct app *app;
+    struct amounts size;
+    const struct node_entry *failed; // NULL: all nodes work
+    struct node_entry *only;         // NULL: it may run on any eligible node
+};
+
+static bool needs_own_node(const struct spec *spec)
+{
+    for (size_t at = 0; at < spec->constraint_count; at++)
+        if (spec->constraints[at].op == CONSTRAINT_UNIQUE)
+            return true;
+    for (size_t at = 0; at < spec->port_count; at++)
+        if (spec->ports[at].host_port > 0)
+            return true;
+    return false;
+}
+
+static bool may_use(struct draft *d, const struct need *need, struct node_entry *entry)
+{
+    const struct applicant applicant = applicant_of(need->app);
+    d->looks++;
+    if (entry == need->failed || !list_is_empty(&entry->absent) ||
+        !node_takes_tasks(d->marathon, entry->node) ||
+        node_eligible(&applicant, entry->node) != WHY_NOT)
+        return false;
+    if (need->failed != NULL && needs_own_node(applicant.spec))
+        LIST_FOREACH (&entry->tasks, struct instance, on_node, i)
+            if (i->app == need->app)
+                return false;
+    return true;
+}
+
+// Returns what the part lacks for the task, beside the others of the present case.
+static struct amounts find_growth(const struct draft *d, const struct part *part,
+                                  const struct need *need)
+{
+    if (part == NULL)
+        return need->size;
+    bool is_used = part->used_in == d->case_number;
+    return amounts_rest(need->size, is_used ? amounts_rest(part->size, part->used) : part->size);
+}
+
+// Returns the largest fraction that `some` is of `whole`.
+static double find_fraction(struct amounts some, struct amounts whole)
+{
+    double most = 0;
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        if (whole.of[kind] > 0)
+            most = fmax(most, (double)some.of[kind] / (double)whole.of[kind]);
+    return most;
+}
+
+static struct amounts find_free(const struct node_entry *entry, const char *role)
+{
+    return amounts_rest(amounts_sum(node_unused(entry->node, role), entry->lent),
+                        node_held_for_apps(entry));
+}
+
+struct choice {
+    struct node_entry *entry;
+    double lack;   // of the task: what jobs still hold
+    double growth; // of the task: what the headroom grows by
+};
+
+// Free room goes first. Headroom then stays where it is, and leaves nodes without apps whole.
+static bool is_better(const struct choice *a, const struct choice *b)
+{
+    if (a->lack != b->lack)
+        return a->lack < b->lack;
+    if (a->growth != b->growth)
+        return a->growth < b->growth;
+    if (amounts_are_zero(a->entry->headroom) != amounts_are_zero(b->entry->headroom))
+        return amounts_are_zero(b->entry->headroom);
+    if ((a->entry->app_count > 0) != (b->entry->app_count > 0))
+        return a->entry->app_count > 0;
+    return strcmp(a->entry->id, b->entry->id) < 0;
+}
+
+// Returns whether the node could have room for the task.
+static bool consider(struct draft *d, const struct need *need, struct node_entry *entry,
+                     struct choice *best)
+{
+    const struct spec *spec = &need->app->current.spec;
+    const struct part *part = map_get(&d->parts, entry->id);
+    const struct amounts growth = find_growth(d, part, need);
+    const struct amounts whole = part != NULL ? amounts_sum(part->size, growth) : growth;
+    d->looks++;
+    if (entry->node == NULL || !amounts_hold(&d->spare, &growth))
+        return false;
+    const struct amounts room = amounts_least(
+        vacancy_find_accepted(entry->node, spec),
+        amounts_rest(node_most(entry->node, spec->role), node_others(entry->node, spec->role)));
+    if (!amounts_hold(&room, &whole) || !may_use(d, need, entry))
+        return false;
+    const struct amounts lack = amounts_rest(whole, find_free(entry, spec->role));
+    const struct choice choice = {entry, find_fraction(lack, need->size),
+                                  find_fraction(growth, need->size)};
+    if (best->entry == NULL || is_better(&choice, best))
+        *best = choice;
+    return true;
+}
+
+static struct node_entry *choose_node(struct draft *d, const struct need *need)
+{
+    struct choice best = {0};
+    size_t count = 0;
+    if (need->only != NULL)
+        return consider(d, need, need->only, &best) ? need->only : NULL;
+    MAP_FOREACH (&d->parts, at) {
+        count += consider(d, need, ((struct part *)at->value)->entry, &best);
+        if (best.entry != NULL && best.growth == 0)
+            return best.entry;
+        if (count == CANDIDATES_MAX)
+            break;
+    }
+    if (!amounts_hold(&d->spare, &need->size))
+        return best.entry;
+    count = 0;
+    MAP_FOREACH (&d->marathon->headroom->nodes, at) {
+        struct node_entry *entry = node_table_find(d->marathon, at->key);
+        if (entry != NULL && consider(d, need, entry, &best) && ++count == CANDIDATES_MAX)
+            break;
+    }
+    count = 0;
+    for (size_t at = 0; at < d->count; at++) {
+        // Beyond so many, only a node with an offer can be better.
+        if (count < CANDIDATES_MAX || !list_is_empty(&d->entries[at]->offers))
+            count += consider(d, need, d->entries[at], &best);
+        else if (best.lack == 0)
+            break;
+    }
+    return best.entry;
+}
+
+static void make_room(struct draft *d, const struct need *need)
+{
+    struct node_entry *entry = choose_node(d, need);
+    if (entry == NULL)
+        return;
+    struct part *part = map_get(&d->parts, entry->id);
+    if (part == NULL) {
+        part = arena_zalloc(d->arena, sizeof(*part));
+        part->entry = entry;
+        map_put(&d->parts, entry->id, part);
+    }
+    const struct amounts growth = find_growth(d, part, need);
+    part->size = amounts_sum(part->size, growth);
+    part->used = part->used_in == d->case_number ? amounts_sum(part->used, need->size) : need->size;
+    part->used_in = d->case_number;
+    d->spare = amounts_rest(d->spare, growth);
+}
+
+// ---- the cases ----
+
+static bool is_bound(const struct spec *spec)
+{
+    for (size_t at = 0; at < spec->constraint_count; at++)
+        if (constraint_names_node(&spec->constraints[at]))
+            return true;
+    return spec->mount_count > 0;
+}
+
+static void draft_node(struct draft *d, struct node_entry *entry, enum stage stage)
+{
+    d->case_number++;
+    d->looks++;
+    // An unreachable instance is replaced only later, and its room must still be there then.
+    LIST_FOREACH (&entry->absent, struct instance, on_node, i)
+        if (stage == STAGE_FAILURES && !i->app->current.spec.is_daemon &&
+            !is_bound(&i->app->current.spec))
+            make_room(
+                d, &(struct need){i->app, amounts_of_spec(&i->app->current.spec), .failed = entry});
+    LIST_FOREACH (&entry->tasks, struct instance, on_node, i) {
+        const struct app *app = i->app;
+        const struct spec *spec = &app->current.spec;
+        d->looks++;
+        if (!app->owner->has_replicas || app->is_removed || spec->is_daemon ||
+            is_bound(spec) != (stage == STAGE_BOUND_APPS))
+            continue;
+        if (stage == STAGE_FAILURES && !i->is_stopping && spec->volume_count == 0)
+            make_room(d, &(struct need){app, amounts_of_spec(spec), .failed = entry});
+        if (stage == STAGE_FAILURES || i->in_app.next != &app->instances)
+            continue; // only its last instance stands for the app
+        d->case_number++;
+        make_room(d, &(struct need){app, headroom_find_command_size(app),
+                                    .only = stage == STAGE_BOUND_APPS ? entry : NULL});
+    }
+}
+
+// ---- drafts ----
+
+static struct draft *draft_new(struct marathon *m)
+{
+    struct arena *arena = arena_new(0, 0);
+    struct draft *d = arena_zalloc(arena, sizeof(*d));
+    *d = (struct draft){.marathon = m, .arena = arena, .nodes_version = nodes_version(m)};
+    d->entries = arena_alloc(arena, (nodes_all(m)->count + 1) * sizeof(*d->entries));
+    MAP_FOREACH (nodes_all(m), at) {
+        const struct node *node = at->value;
+        if (node->state == NODE_UNREACHABLE && list_is_empty(&node->entry->absent))
+            continue;
+        d->entries[d->count++] = node->entry;
+        amounts_change(&d->spare, &node->total, 1);
+    }
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
+        d->spare.of[kind] = (int64_t)((double)d->spare.of[kind] * m->options.headroom);
+    return d;
+}
+
+static struct draft *draft_free(struct draft *d)
+{
+    if (d == NULL)
+        return NULL;
+    map_free(&d->parts);
+    arena_free(d->arena);
+    return NULL;
+}
+
+static void adopt(struct marathon *m, const struct draft *d)
+{
+    struct headroom *all = m->headroom;
+    MAP_FOREACH (&all->nodes, at) {
+        struct node_entry *entry = node_table_find(m, at->key);
+        const struct part *part = map_get(&d->parts, at->key);
+        if (entry == NULL)
+            continue;
+        if (part == NULL || !amounts_hold(&part->size, &entry->headroom))
+            queue_want_offers(m); // those that jobs have declined
+        entry->headroom = (struct amounts){0};
+    }
+    map_clear(&all->nodes);
+    all->is_short = false;
+    MAP_FOREACH (&d->parts, at) {
+        const struct part *part = at->value;
+        const struct amounts free = find_free(part->entry, m->options.role);
+        part->entry->headroom = part->size;
+        all->is_short |= !amounts_hold(&free, &part->size);
+        map_put(&all->nodes, at->key, all);
+    }
+    all->last_looks = d->looks;
+    all->next_at = m->now.mono + PAUSE_NS + d->looks * PAUSE_NS_PER_LOOK;
+}
+
+void headroom_follow(struct marathon *m, bool jobs_follow)
+{
+    struct headroom *all = m->headroom;
+    if (m->options.headroom <= 0)
+        return;
+    if (all->draft != NULL && all->draft->nodes_version != nodes_version(m))
+        all->draft = draft_free(all->draft);
+    if (all->draft == NULL) {
+        bool has_changed =
+            all->nodes_version != nodes_version(m) || all->app_changes != m->fleet->app_changes;
+        if (!has_changed && !(jobs_follow && all->is_short))
+            return;
+        if (m->now.mono < all->next_at && !(jobs_follow && all->last_looks <= STEP_LOOKS)) {
+            timer_set(&m->timers, &all->timer, all->next_at);
+            return;
+        }
+        all->nodes_version = nodes_version(m);
+        all->app_changes = m->fleet->app_changes;
+        all->draft = draft_new(m);
+    }
+    struct draft *d = all->draft;
+    for (int64_t most = d->looks + STEP_LOOKS; d->next < STAGES * d->count; d->next++) {
+        if (d->looks >= most) {
+            timer_set(&m->timers, &all->timer, m->now.mono);
+            return;
+        }
+        draft_node(d, d->entries[d->next % d->count], (enum stage)(d->next / d->count));
+    }
+    adopt(m, d);
+    all->draft = draft_free(d);
+}
+
+bool headroom_exists(const struct marathon *m)
+{
+    return m->headroom->nodes.count > 0;
+}
+
+// ---- life cycle ----
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+}
+
+void headroom_begin(struct marathon *m)
+{
+    m->headroom = arena_zalloc(m->arena, sizeof(*m->headroom));
+    m->headroom->timer.run = on_timer;
+}
+
+void headroom_free(struct marathon *m)
+{
+    draft_free(m->headroom->draft);
+    map_free(&m->headroom->nodes);
+}
