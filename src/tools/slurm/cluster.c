@@ -59,10 +59,12 @@ static struct words read_partitions(const struct words *labelled, const struct j
 }
 
 // Jobs take whole units, so an app with 0.1 of 4 CPUs leaves 3.
-static int64_t read_held_by_apps(const struct json_tree *node, const char *name)
+static int64_t read_held_by_apps(const struct json_tree *node, const char *name, bool adds_headroom)
 {
     double total = json_tree_number(json_tree_get(node, "total"), name);
     double held = json_tree_number(json_tree_get(node, "byServices"), name);
+    if (adds_headroom)
+        held += json_tree_number(json_tree_get(node, "headroom"), name);
     return (int64_t)total - (held < total ? (int64_t)(total - held + 0.0005) : 0);
 }
 
@@ -90,9 +92,11 @@ static struct slurm_node read_node(const struct slurm *s, const struct json_tree
         .used_memory = (int64_t)json_tree_number(used, "mem"),
         .used_gpus = (int64_t)(json_tree_number(used, "gpus") + 0.9995),
         .gpu_rest = (1000 - (int64_t)(json_tree_number(used, "gpus") * 1000 + 0.5) % 1000) % 1000,
-        .app_cpus = read_held_by_apps(json, "cpus"),
-        .app_memory = read_held_by_apps(json, "mem"),
-        .app_gpus = read_held_by_apps(json, "gpus"),
+        .app_cpus = read_held_by_apps(json, "cpus", false),
+        .app_memory = read_held_by_apps(json, "mem", false),
+        .app_gpus = read_held_by_apps(json, "gpus", false),
+        .kept_cpus = read_held_by_apps(json, "cpus", true),
+        .kept_memory = read_held_by_apps(json, "mem", true),
         .is_down = strcmp(state, "unreachable") == 0,
     };
     node.is_closed = !node.is_down && strcmp(state, "active") != 0;

@@ -245,11 +245,12 @@ static bool fit(const struct fitting *f)
 // ---- beside apps, which never finish ----
 
 // A job that names no memory rather waits than start with a scrap of it.
-static struct slurm_node without_apps(const struct slurm_needs *n, const struct slurm_node *node)
+static struct slurm_node without_apps(const struct slurm_needs *n, const struct slurm_node *node,
+                                      bool leaves_headroom)
 {
     struct slurm_node rest = *node;
-    rest.cpus -= node->app_cpus;
-    rest.memory -= node->app_memory;
+    rest.cpus -= leaves_headroom ? node->kept_cpus : node->app_cpus;
+    rest.memory -= leaves_headroom ? node->kept_memory : node->app_memory;
     rest.gpus -= node->app_gpus;
     if (!names_memory(n) && rest.memory < SLURM_MEM_PER_CPU_MB && rest.memory < node->memory / 2)
         rest.cpus = 0;
@@ -268,14 +269,15 @@ static int64_t find_common_cpus(const struct fitting *f)
 }
 
 // Fits the job again if apps keep it off too many nodes. `asked` is its size by the options alone.
-static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size asked)
+static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size asked,
+                                      bool leaves_headroom)
 {
     size_t count = (size_t)(f->end - f->nodes);
     AUTO_FREE struct slurm_node *rests = mem_calloc(count + 1, sizeof(*rests));
     const struct fitting beside = {f->needs, rests, rests + count, &asked, .takes_absent = false};
     int64_t whole = 0;
     for (size_t i = 0; i < count; i++) {
-        rests[i] = without_apps(f->needs, &f->nodes[i]);
+        rests[i] = without_apps(f->needs, &f->nodes[i], leaves_headroom);
         whole += counts(f, &rests[i]) && slurm_size_fits(f->size, &rests[i]);
     }
     if (whole >= f->size->nodes)
@@ -312,8 +314,11 @@ enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slur
     struct slurm_size later = *size;
     const struct fitting present = {needs, nodes, nodes + count, size, .takes_absent = false};
     const struct fitting all = {needs, nodes, nodes + count, &later, .takes_absent = true};
-    if (fit(&present))
-        return fit_beside_apps(&present, later);
+    if (fit(&present)) {
+        // A job that could never start beside the headroom may take it.
+        enum slurm_fit found = fit_beside_apps(&present, later, true);
+        return found != SLURM_FITS_WITHOUT_APPS ? found : fit_beside_apps(&present, later, false);
+    }
     if (fit(&all)) {
         *size = later;
         return SLURM_FITS_LATER;

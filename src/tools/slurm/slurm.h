@@ -248,6 +248,7 @@ struct slurm_node {
     int64_t cpus, memory, gpus, disk; // all 0 if it is down and its size is not known
     int64_t used_cpus, used_memory, used_gpus;
     int64_t app_cpus, app_memory, app_gpus; // how much less than its size apps leave to jobs
+    int64_t kept_cpus, kept_memory;         // likewise, apps and their headroom
     int64_t gpu_rest; // thousandths by which shares of GPUs are rounded up in `used_gpus`
 };
 // All agents, and the nodes that are down for maintenance, sorted by name.

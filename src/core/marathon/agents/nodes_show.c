@@ -108,6 +108,8 @@ static void show_node(const struct marathon *m, const struct node *node, const c
     show_amounts(w, "byRuns", node_by_runs(node));
     if (services != NULL)
         show_amounts(w, "byServices", *services);
+    if (!amounts_are_zero(node->entry->headroom))
+        show_amounts(w, "headroom", node->entry->headroom);
     DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));
     show_window(node, w);
     json_object_close(w);

@@ -20,6 +20,7 @@
 #include "marathon/batch/queue/queue_parts.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/shared_gpus.h"
+#include "marathon/placement/holds.h"
 #include "marathon/volumes/volume.h"
 #include "model/gpu_share.h"
 #include "model/value.h"
@@ -280,6 +281,19 @@ void share_count_ended(struct order *order, struct share *share, const struct am
     find_now(order, share);
 }
 
+// Returns the CPUs that an exclusive run leaves idle on its nodes. Its user is charged for them.
+static int64_t sum_idle_cpus(const struct run *run)
+{
+    int64_t sum = 0;
+    if (!run->is_exclusive || run->app == NULL)
+        return 0;
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
+        if (i->entry != NULL && i->entry->node != NULL)
+            sum += amounts_rest(node_unused(i->entry->node, run->role), i->entry->headroom)
+                       .of[ROOM_CPUS];
+    return sum;
+}
+
 static void count_running(struct run *run, int64_t more)
 {
     struct marathon *m = run->marathon;
@@ -290,6 +304,9 @@ static void count_running(struct run *run, int64_t more)
     note_fullness(share, m);
     amounts_change(&share->running, &want.size, more * run->nodes);
     share->running_count += more;
+    int64_t idle_cpus = run->counted_running + more > 0 ? sum_idle_cpus(run) : 0;
+    share->running.of[ROOM_CPUS] += idle_cpus - run->counted_idle_cpus;
+    run->counted_idle_cpus = idle_cpus;
     order->frameworks.is_stale = true;
     find_now(order, share);
     review_activity(order, share);
