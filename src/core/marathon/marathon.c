@@ -461,8 +461,10 @@ void marathon_step(struct marathon *m, struct instant now)
         reclaim_launch(m);
         commands_place(m);
         headroom_follow(m, runs_wait(m));
-        runs_place(m);
-        reclaim_lend(m);
+        if (!runs_wait(m) || headroom_lets_jobs_start(m)) {
+            runs_place(m);
+            reclaim_lend(m);
+        }
         offers_end_round(m);
     }
     refusals_report(m);

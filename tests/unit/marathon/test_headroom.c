@@ -126,6 +126,20 @@ static void scavengers_borrow_it(void **state)
     world_close(&w);
 }
 
+static void an_apps_command_takes_it_back_from_scavengers(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'1','cpus':1", 201);
+    fill_with_jobs(&w);
+    job(&w, "sam", 1, 0, ",'array':'1-9','qos':'scavenger','yieldSeconds':1");
+    world_pass(&w, 10);
+    unsigned own = job(&w, "ann", 1, 0, ",'name':'/web'");
+    world_pass(&w, 10);
+    IS(&w, own, "RUNNING");
+    world_close(&w);
+}
+
 static void a_job_that_never_fits_beside_it_takes_it(void **state)
 {
     struct world w;
@@ -195,6 +209,25 @@ static void sole_instances_spread_across_apps(void **state)
     world_close(&w);
 }
 
+static void a_new_volume_waits_for_the_offer_of_an_emptier_node(void **state)
+{
+    static const char database[] = "'cmd':'x','cpus':0.1,'container':{'type':'MESOS','"
+                                   "volumes':[{'containerPath':'data',"
+                                   "'persistent':{'size':1}}]}";
+    struct world w;
+    (void)state;
+    world_open_as(&w, 2, "services", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    deploy(&w, "first", database, 201);
+    unsigned other = 1 - world_task(&w, "/first", 0)->agent;
+    w.agents[other].is_offered = true; // to another framework
+    expect_answer(&w, "PUT", "/v2/apps/second", FORMAT(&w, "{%s}", database), 201, "");
+    world_pass(&w, 1);
+    w.agents[other].is_offered = false;
+    world_pass(&w, 10);
+    assert_int_equal(world_task(&w, "/second", 0)->agent, other);
+    world_close(&w);
+}
+
 #define EXCLUSIVE ",'labels':{'slurm.exclusive':'1'}"
 
 static void no_job_runs_beside_an_exclusive_job(void **state)
@@ -235,6 +268,20 @@ static void an_exclusive_job_preempts_all_scavengers(void **state)
     world_close(&w);
 }
 
+static void an_exclusive_job_counts_as_its_whole_node(void **state)
+{
+    struct world w;
+    open_world(&w, 4, state);
+    expect_answer(&w, "PUT", "/v1/queue/users/bob", "{'maxCpus':8}", 200, "");
+    job(&w, "bob", 1, HOUR, ",'array':'1-4'" EXCLUSIVE);
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "bob"), 2);
+    end_oldest(&w, "bob");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "bob"), 2);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,13 +291,16 @@ int main(void)
         cmocka_unit_test(headroom_refills_from_the_first_end),
         cmocka_unit_test(only_the_apps_own_command_may_use_it),
         cmocka_unit_test(scavengers_borrow_it),
+        cmocka_unit_test(an_apps_command_takes_it_back_from_scavengers),
         cmocka_unit_test(a_job_that_never_fits_beside_it_takes_it),
         cmocka_unit_test(a_larger_app_starts_by_the_limits_of_the_jobs),
         cmocka_unit_test(a_waiting_app_leaves_the_room_of_a_crash_without_any_job),
         cmocka_unit_test(a_job_of_another_role_leaves_the_room_of_a_crash),
         cmocka_unit_test(sole_instances_spread_across_apps),
+        cmocka_unit_test(a_new_volume_waits_for_the_offer_of_an_emptier_node),
         cmocka_unit_test(no_job_runs_beside_an_exclusive_job),
         cmocka_unit_test(an_exclusive_job_preempts_all_scavengers),
+        cmocka_unit_test(an_exclusive_job_counts_as_its_whole_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -62,6 +62,7 @@ struct app {
     struct version current;
     bool is_removed;     // its owner frees it with its last instance
     bool is_exclusive;   // a job that shares its nodes with no other job
+    bool is_command;     // a job that is being placed as a service's command, so like an app
     bool takes_headroom; // a job that may start in the headroom
     bool has_published;  // one of its definitions has published ports
     size_t version_count;

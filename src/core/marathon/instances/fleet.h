@@ -24,7 +24,7 @@ struct fleet {
     bool holds_launches;
     struct doubt doubt;       // here any response counts as passing
     size_t silent_apps;       // apps with an unanswered check since then
-    uint64_t app_changes;     // counts the starts and ends of apps' tasks
+    uint64_t app_changes;     // counts the starts and ends of apps' tasks and holds
     uint64_t launched, ended; // tasks, since the start
 };
 

@@ -25,6 +25,7 @@ struct node_entry {
     struct amounts untold;   // of those offers: what apps may hold, whose tasks' ends are not told
     struct list holds;       // struct hold_part, the oldest first
     struct amounts headroom; // placement/headroom.h
+    int64_t headroom_until;  // monotonic: it does not shrink before
 
     char id[];
 };

@@ -4,6 +4,7 @@
 
 #include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/instances/node_table.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/volumes/volume.h"
@@ -38,5 +39,8 @@ enum why node_eligible(const struct applicant *a, const struct node *node)
 
 bool node_takes_tasks(const struct marathon *m, const struct node *node)
 {
-    return node_state_of(m, node) == NODE_ACTIVE && !silent_has_agent(m, node->id);
+    if (node_state_of(m, node) != NODE_ACTIVE)
+        return false;
+    // The offer of a node that is back may come before the next list of silent agents.
+    return !list_is_empty(&node->entry->offers) || !silent_has_agent(m, node->id);
 }

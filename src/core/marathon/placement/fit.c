@@ -12,6 +12,7 @@
 #include "marathon/placement/pack.h"
 #include "marathon/placement/placing.h"
 #include "marathon/placement/published.h"
+#include "marathon/placement/spread.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
 #include "model/gpu_share.h"
@@ -133,15 +134,6 @@ bool placing_may_take(const struct placing *p, struct offer *o)
     return !o->is_claimed && (!p->app->owner->is_planned || pack_may_fit(p, o));
 }
 
-static size_t count_volumes(const struct offer *o)
-{
-    const struct node_entry *entry = o->node->entry;
-    size_t count = entry->new_volume_count;
-    for (size_t at = 0; entry->node != NULL && at < entry->node->volume_count; at++)
-        count += entry->node->volumes[at].id != NULL;
-    return count;
-}
-
 // An app prefers the node with the fewest of its own instances, and then of all apps'. New volumes
 // go where the fewest volumes are, since their node's loss takes their apps down.
 int placing_compare(const struct placing *p, struct offer *a, struct offer *b)
@@ -154,8 +146,9 @@ int placing_compare(const struct placing *p, struct offer *a, struct offer *b)
         return a->here < b->here ? -1 : 1;
     if (a->has_gpus != b->has_gpus)
         return a->has_gpus ? 1 : -1;
-    if (p->creates_volumes && count_volumes(a) != count_volumes(b))
-        return count_volumes(a) < count_volumes(b) ? -1 : 1;
+    if (p->creates_volumes &&
+        spread_count_volumes(a->node->entry) != spread_count_volumes(b->node->entry))
+        return spread_count_volumes(a->node->entry) < spread_count_volumes(b->node->entry) ? -1 : 1;
     size_t x = a->node->entry->app_count, y = b->node->entry->app_count;
     return (x > y) - (x < y);
 }

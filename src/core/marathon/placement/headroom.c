@@ -3,10 +3,12 @@
 #include "marathon/placement/headroom.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/placement/eligible.h"
 #include "marathon/placement/holds.h"
@@ -15,6 +17,8 @@
 #include "model/value.h"
 
 #define PAUSE_NS NS_PER_S // between two drafts that no job waits for
+#define KEEP_NS                                                                                    \
+    (60 * NS_PER_S) // What jobs take during a crash or an update would be gone for hours.
 #define PAUSE_NS_PER_LOOK INT64_C(20000)
 
 enum {
@@ -37,6 +41,7 @@ struct draft {
     struct marathon *marathon;
     struct arena *arena;
     uint64_t nodes_version; // The entries are valid while the nodes have this version.
+    uint64_t list_count;
     struct node_entry **entries;
     size_t count, next;   // `next` goes through the entries once for each stage
     struct map parts;     // agent id -> struct part
@@ -50,6 +55,8 @@ struct headroom {
     struct map nodes;                    // the ids of those with a part
     uint64_t nodes_version, app_changes; // when the last draft began
     bool is_short;                       // jobs were in the way of some part
+    bool is_known;                       // a draft was made from the master's list of nodes
+    int64_t shrink_at; // monotonic: some part is larger than its draft until then; or 0
     int64_t last_looks, next_at;
     struct timer timer; // only makes a step due
 };
@@ -88,8 +95,8 @@ static bool may_use(struct draft *d, const struct need *need, struct node_entry 
 {
     const struct applicant applicant = applicant_of(need->app);
     d->looks++;
-    if (entry == need->failed || !list_is_empty(&entry->absent) ||
-        !node_takes_tasks(d->marathon, entry->node) ||
+    bool is_away = !list_is_empty(&entry->absent) && list_is_empty(&entry->offers);
+    if (entry == need->failed || is_away || !node_takes_tasks(d->marathon, entry->node) ||
         node_eligible(&applicant, entry->node) != WHY_NOT)
         return false;
     if (need->failed != NULL && needs_own_node(applicant.spec))
@@ -229,31 +236,39 @@ static bool is_bound(const struct spec *spec)
     return spec->mount_count > 0;
 }
 
+// `is_last`: the instance stands for its app in the cases that need one more instance.
+static void draft_instance(struct draft *d, struct node_entry *entry, enum stage stage,
+                           const struct app *app, bool is_last)
+{
+    const struct spec *spec = &app->current.spec;
+    d->looks++;
+    if (!app->owner->has_replicas || app->is_removed || spec->is_daemon ||
+        is_bound(spec) != (stage == STAGE_BOUND_APPS))
+        return;
+    if (stage == STAGE_FAILURES && spec->volume_count == 0)
+        make_room(d, &(struct need){app, amounts_of_spec(spec), .failed = entry});
+    if (stage == STAGE_FAILURES || !is_last)
+        return;
+    d->case_number++;
+    make_room(d, &(struct need){app, headroom_find_command_size(app),
+                                .only = stage == STAGE_BOUND_APPS ? entry : NULL});
+}
+
 static void draft_node(struct draft *d, struct node_entry *entry, enum stage stage)
 {
     d->case_number++;
     d->looks++;
     // An unreachable instance is replaced only later, and its room must still be there then.
     LIST_FOREACH (&entry->absent, struct instance, on_node, i)
-        if (stage == STAGE_FAILURES && !i->app->current.spec.is_daemon &&
-            !is_bound(&i->app->current.spec))
-            make_room(
-                d, &(struct need){i->app, amounts_of_spec(&i->app->current.spec), .failed = entry});
-    LIST_FOREACH (&entry->tasks, struct instance, on_node, i) {
-        const struct app *app = i->app;
-        const struct spec *spec = &app->current.spec;
-        d->looks++;
-        if (!app->owner->has_replicas || app->is_removed || spec->is_daemon ||
-            is_bound(spec) != (stage == STAGE_BOUND_APPS))
-            continue;
-        if (stage == STAGE_FAILURES && !i->is_stopping && spec->volume_count == 0)
-            make_room(d, &(struct need){app, amounts_of_spec(spec), .failed = entry});
-        if (stage == STAGE_FAILURES || i->in_app.next != &app->instances)
-            continue; // only its last instance stands for the app
-        d->case_number++;
-        make_room(d, &(struct need){app, headroom_find_command_size(app),
-                                    .only = stage == STAGE_BOUND_APPS ? entry : NULL});
-    }
+        if (stage == STAGE_FAILURES)
+            draft_instance(d, entry, stage, i->app, false);
+    LIST_FOREACH (&entry->tasks, struct instance, on_node, i)
+        if (stage != STAGE_FAILURES || !i->is_stopping)
+            draft_instance(d, entry, stage, i->app, i->in_app.next == &i->app->instances);
+    // An instance in its back-off counts on the node that has room for it.
+    LIST_FOREACH (&entry->holds, struct hold_part, on_node, part)
+        if (part->hold->app != NULL && (part->hold->ready_at == 0 || part->hold->is_firm))
+            draft_instance(d, entry, stage, part->hold->app, true);
 }
 
 // ---- drafts ----
@@ -262,7 +277,10 @@ static struct draft *draft_new(struct marathon *m)
 {
     struct arena *arena = arena_new(0, 0);
     struct draft *d = arena_zalloc(arena, sizeof(*d));
-    *d = (struct draft){.marathon = m, .arena = arena, .nodes_version = nodes_version(m)};
+    *d = (struct draft){.marathon = m,
+                        .arena = arena,
+                        .nodes_version = nodes_version(m),
+                        .list_count = nodes_count_lists(m)};
     d->entries = arena_alloc(arena, (nodes_all(m)->count + 1) * sizeof(*d->entries));
     MAP_FOREACH (nodes_all(m), at) {
         const struct node *node = at->value;
@@ -285,26 +303,48 @@ static struct draft *draft_free(struct draft *d)
     return NULL;
 }
 
+// Returns whether the node still has a part. Without apps, no part is kept.
+static bool shrink(struct marathon *m, const struct draft *d, struct node_entry *entry)
+{
+    struct headroom *all = m->headroom;
+    const struct part *part = map_get(&d->parts, entry->id);
+    if (part != NULL && amounts_hold(&part->size, &entry->headroom)) {
+        entry->headroom_until = 0;
+        return true;
+    }
+    if (entry->headroom_until == 0)
+        entry->headroom_until = m->now.mono + KEEP_NS;
+    if (m->now.mono < entry->headroom_until && d->parts.count > 0) {
+        if (entry->headroom_until > all->shrink_at)
+            all->shrink_at = entry->headroom_until;
+        return true;
+    }
+    entry->headroom = (struct amounts){0};
+    entry->headroom_until = 0;
+    queue_want_offers(m); // those that jobs have declined
+    return false;
+}
+
 static void adopt(struct marathon *m, const struct draft *d)
 {
     struct headroom *all = m->headroom;
+    all->is_short = false;
+    all->shrink_at = 0;
     MAP_FOREACH (&all->nodes, at) {
         struct node_entry *entry = node_table_find(m, at->key);
-        const struct part *part = map_get(&d->parts, at->key);
-        if (entry == NULL)
-            continue;
-        if (part == NULL || !amounts_hold(&part->size, &entry->headroom))
-            queue_want_offers(m); // those that jobs have declined
-        entry->headroom = (struct amounts){0};
+        if (entry == NULL || !shrink(m, d, entry))
+            map_remove(&all->nodes, at->key);
     }
-    map_clear(&all->nodes);
-    all->is_short = false;
     MAP_FOREACH (&d->parts, at) {
         const struct part *part = at->value;
         const struct amounts free = find_free(part->entry, m->options.role);
-        part->entry->headroom = part->size;
+        amounts_raise(&part->entry->headroom, &part->size);
         all->is_short |= !amounts_hold(&free, &part->size);
         map_put(&all->nodes, at->key, all);
+    }
+    if (!all->is_known && d->list_count > 0) {
+        all->is_known = true;
+        queue_want_offers(m);
     }
     all->last_looks = d->looks;
     all->next_at = m->now.mono + PAUSE_NS + d->looks * PAUSE_NS_PER_LOOK;
@@ -320,8 +360,13 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
     if (all->draft == NULL) {
         bool has_changed =
             all->nodes_version != nodes_version(m) || all->app_changes != m->fleet->app_changes;
-        if (!has_changed && !(jobs_follow && all->is_short))
+        has_changed |= all->shrink_at != 0 && m->now.mono >= all->shrink_at;
+        has_changed |= !all->is_known && nodes_count_lists(m) > 0;
+        if (!has_changed && !(jobs_follow && all->is_short)) {
+            if (all->shrink_at != 0)
+                timer_set(&m->timers, &all->timer, all->shrink_at);
             return;
+        }
         if (m->now.mono < all->next_at && !(jobs_follow && all->last_looks <= STEP_LOOKS)) {
             timer_set(&m->timers, &all->timer, all->next_at);
             return;
@@ -340,11 +385,59 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
     }
     adopt(m, d);
     all->draft = draft_free(d);
+    if (all->shrink_at != 0)
+        timer_set(&m->timers, &all->timer, all->shrink_at);
+}
+
+// A new leader hears of a few nodes by their offers before it knows the others.
+bool headroom_lets_jobs_start(struct marathon *m)
+{
+    bool has_apps = m->fleet->app_changes > 0;
+    if (m->effects.list_nodes == NULL || (!has_apps && list_is_empty(queue_apps(m))))
+        return true;
+    nodes_renew(m);
+    return !nodes_await_first_list(m) &&
+           (!has_apps || m->options.headroom <= 0 || m->headroom->is_known);
 }
 
 bool headroom_exists(const struct marathon *m)
 {
     return m->headroom->nodes.count > 0;
+}
+
+// ---- the order of replacements ----
+
+struct replacement {
+    struct app *app;
+    size_t place;
+};
+
+static int compare_replacements(const void *left, const void *right)
+{
+    const struct replacement *a = left, *b = right;
+    const struct spec *x = &a->app->current.spec, *y = &b->app->current.spec;
+    if (x->cpus != y->cpus || x->mem != y->mem)
+        return x->cpus > y->cpus || (x->cpus == y->cpus && x->mem > y->mem) ? -1 : 1;
+    return a->place < b->place ? -1 : 1;
+}
+
+void headroom_order_replacements(struct marathon *m)
+{
+    AUTO_BUF struct buf list = BUF_INIT;
+    if (!headroom_exists(m))
+        return;
+    LIST_FOREACH (queue_apps(m), struct app, waiting, app)
+        if (app_is_below_grant(app))
+            buf_append(&list, &(struct replacement){app, list.size}, sizeof(struct replacement));
+    struct replacement *all = (struct replacement *)(void *)list.data;
+    size_t count = list.size / sizeof(*all);
+    if (count < 2)
+        return;
+    qsort(all, count, sizeof(*all), compare_replacements);
+    for (size_t at = 0; at < count; at++) {
+        list_remove(&all[at].app->waiting);
+        list_append(queue_apps(m), &all[at].app->waiting);
+    }
 }
 
 // ---- life cycle ----

@@ -15,6 +15,12 @@ void headroom_begin(struct marathon *m);
 void headroom_free(struct marathon *m);
 // Call in each step. `jobs_follow`: waiting jobs are about to see offers.
 void headroom_follow(struct marathon *m, bool jobs_follow);
+// Returns false while it is not known yet what jobs must leave to apps. Offers are asked for again
+// then.
+bool headroom_lets_jobs_start(struct marathon *m);
+// Sorts the waiting apps that replace instances, the largest first. A small instance could
+// otherwise take the only room that a large instance fits into.
+void headroom_order_replacements(struct marathon *m);
 bool headroom_exists(const struct marathon *m);
 // Returns the largest command of that app that the headroom is meant for (`mesos app run`).
 struct amounts headroom_find_command_size(const struct app *app);

@@ -65,6 +65,7 @@ struct room_hold *hold_add(struct marathon *m, const struct room_hold *model,
     if (hold->is_firm)
         list_append(&m->holds->firm, &hold->in_firm);
     m->holds->firm_count += hold->is_firm;
+    m->fleet->app_changes += hold->app != NULL;
     return hold;
 }
 
@@ -77,6 +78,7 @@ void hold_remove(struct marathon *m, struct room_hold *hold)
     list_remove(&hold->in_firm);
     list_remove(&hold->in_app);
     m->holds->firm_count -= hold->is_firm;
+    m->fleet->app_changes += hold->app != NULL;
     if (!hold->is_stale)
         queue_want_offers(m); // those that were declined for its sake
     mem_free(hold->app_id);
@@ -253,7 +255,7 @@ bool node_available(const struct app *app, enum hold_class class, const struct n
                     const struct amounts *size)
 {
     const struct amounts held = node_held(app->marathon, entry, class, app->id);
-    if (class >= CLASS_JOB && has_rival_job(app, entry))
+    if (class >= CLASS_JOB && !app->is_command && has_rival_job(app, entry))
         return false;
     if (class == CLASS_JOB && !app->takes_headroom && !amounts_are_zero(entry->headroom) &&
         !leaves_headroom(entry, app->current.spec.role, amounts_sum(held, *size)))

@@ -10,6 +10,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
+#include "marathon/placement/headroom.h"
 #include "marathon/placement/holds.h"
 #include "marathon/placement/offer_parts.h"
 #include "marathon/placement/published.h"
@@ -345,6 +346,7 @@ static void put_gpus_last(struct list *offers)
 
 static void begin_round(struct marathon *m)
 {
+    headroom_order_replacements(m);
     take_batch(m->offers);
     offers_release_kept(m);
     put_gpus_last(&m->offers->current);

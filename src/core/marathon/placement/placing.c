@@ -403,7 +403,7 @@ bool placing_has_volumes(struct placing *p)
     if (volumes_lacking_disk(m, &p->version->spec) == 0)
         return true;
     struct offer *o = inherit_allows_volumes(p->app, NULL) ? placing_choose(p) : NULL;
-    if (o != NULL) {
+    if (o != NULL && !spread_refuses(p, o)) {
         Mesos__V1__Offer__Operation **operations;
         size_t count =
             volumes_create_lacking(m, p->version, o->offer, o->left, o->arena, &operations);
@@ -540,7 +540,8 @@ void placing_fill(struct placing *p, size_t *room)
     if (!placing_has_room(p, *room))
         return;
     if (!placing_has_volumes(p)) {
-        note_reasons(p, false);
+        if (!p->has_refused)
+            note_reasons(p, false);
         return;
     }
     struct map busy = inherit_find_busy(p->app);

@@ -11,6 +11,8 @@
 #define ASK_AGAIN_NS (500 * NS_PER_MS) // for the offers that were declined during a wait
 #define PAUSE_NS (10 * NS_PER_S)       // between two waits of an app that stays in the queue
 
+enum { SMALL_CLUSTER = 200 };
+
 // Returns how many instances the node could take, up to `most`.
 static size_t count_room(const struct placing *p, const struct node *node, size_t most)
 {
@@ -59,24 +61,68 @@ static size_t count_unplaced(const struct placing *p)
     return count;
 }
 
+size_t spread_count_volumes(const struct node_entry *entry)
+{
+    size_t count = entry->new_volume_count;
+    for (size_t at = 0; entry->node != NULL && at < entry->node->volume_count; at++)
+        count += entry->node->volumes[at].id != NULL;
+    return count;
+}
+
+// Returns whether the node has fewer of all apps' volumes than the other, or two instances fewer.
+static bool is_emptier(const struct placing *p, const struct node_entry *entry,
+                       const struct node_entry *other)
+{
+    if (p->creates_volumes)
+        return spread_count_volumes(entry) < spread_count_volumes(other);
+    return entry->app_count + 1 < other->app_count;
+}
+
+// Returns whether nodes that are not on offer would be better places.
+static bool has_better_nodes(struct placing *p, const struct offer *o)
+{
+    if (o->here > 0 && p->spread_level != o->here) {
+        p->spread_level = o->here;
+        p->spread_room = count_room_elsewhere(p, o->here);
+    }
+    if (o->here > 0)
+        return count_unplaced(p) <= p->spread_room;
+    MAP_FOREACH (nodes_all(p->marathon), entry) {
+        const struct node *node = entry->value;
+        p->looks++;
+        if (is_emptier(p, node->entry, o->node->entry) && !map_has(&p->counts, node->id) &&
+            nodes_has_gpus(p->marathon, node->id) <= o->has_gpus &&
+            !is_on_offer(node, p->version->spec.role) && count_room(p, node, 1) > 0)
+            return true;
+    }
+    return false;
+}
+
+// A replacement does not wait for the sake of other apps. A large cluster has enough on offer.
+static bool may_pile(const struct placing *p, const struct offer *o)
+{
+    const struct spec *spec = &p->version->spec;
+    if (!p->creates_volumes && spec->mount_count > 0)
+        return false;
+    if (o->here > 0)
+        return true;
+    return p->class != CLASS_RESTART && !spec->is_daemon && !spec->publishes &&
+           nodes_all(p->marathon)->count <= SMALL_CLUSTER &&
+           is_emptier(p, &(struct node_entry){0}, o->node->entry);
+}
+
 bool spread_refuses(struct placing *p, const struct offer *o)
 {
     struct app *app = p->app;
     int64_t now = p->marathon->now.mono;
-    if (o->here == 0 || !app->owner->has_replicas || app->instance_count > PLACING_CROWD)
-        return false;
-    if (p->version->spec.mount_count > 0)
+    if (!app->owner->has_replicas || app->instance_count > PLACING_CROWD || !may_pile(p, o))
         return false;
     bool is_new_wait = app->spread_until == 0 || now >= app->spread_until + PAUSE_NS;
     if (!is_new_wait && now >= app->spread_until)
         return false;
     nodes_renew(p->marathon);
-    if (p->spread_level != o->here) {
-        p->spread_level = o->here;
-        p->spread_room = count_room_elsewhere(p, o->here);
-    }
-    if (count_unplaced(p) > p->spread_room &&
-        (p->class == CLASS_RESTART || !nodes_await_first_list(p->marathon)))
+    bool may_await_list = p->class != CLASS_RESTART && (o->here > 0 || p->creates_volumes);
+    if (!has_better_nodes(p, o) && !(may_await_list && nodes_await_first_list(p->marathon)))
         return false;
     if (is_new_wait)
         app->spread_until = now + WAIT_NS;

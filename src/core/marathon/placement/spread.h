@@ -9,8 +9,9 @@
 
 #include "marathon/placement/placing.h"
 
-// Returns whether the next instance should wait for an emptier node than that of the offer. If so,
-// sets `has_refused`, and has offers asked for again.
+size_t spread_count_volumes(const struct node_entry *entry); // of all apps
+// Returns whether the next instance or new volume should wait for an emptier node than that of the
+// offer. If so, sets `has_refused`, and has offers asked for again.
 bool spread_refuses(struct placing *p, const struct offer *o);
 
 // More than two thirds of an app's instances are on one host.

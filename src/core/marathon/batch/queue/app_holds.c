@@ -14,6 +14,7 @@
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/placement/blame_place.h"
+#include "marathon/placement/headroom.h"
 #include "marathon/placement/sticky.h"
 #include "marathon/placement/vacancy.h"
 #include "marathon/recovery/inherit.h"
@@ -529,6 +530,7 @@ static int find_turn(struct app *app)
 void pass_serve_apps(struct pass *pass, enum hold_class weakest)
 {
     struct marathon *m = pass->marathon;
+    headroom_order_replacements(m);
     drop_needless(pass);
     pass_review_holds(pass, false);
     for (int turn = 0; turn < (weakest == CLASS_RESTART ? 2 : 6); turn++) {

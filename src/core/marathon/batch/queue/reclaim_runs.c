@@ -160,6 +160,7 @@ void pass_serve_runs(struct pass *pass)
                           .site = site,
                           .left = left};
     }
+    round_walk_commands(&r);
     round_walk(&r);
     survey_end(&r.survey);
 }

@@ -233,7 +233,8 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
 bool round_knows_failure(const struct round *r, const struct line *line);
 void round_note_failure(const struct round *r, const struct line *line);
 
-// ---- arrival.c ----
+// ---- arrival.c, commands.c ----
+void round_walk_commands(struct round *r);
 void round_place_by_arrival(struct round *r);
 
 // ---- place.c ----
