@@ -326,7 +326,7 @@ static void read_work(struct exec_task *task, const Mesos__V1__TaskInfo *info)
     if (!text_starts_with(command, WORK_COMMAND))
         return;
     CHECK(text_parse_i64(command + strlen(WORK_COMMAND), &task->run_ns, NULL) == 0);
-    if (task->container->host->sim->calm)
+    if (task->container->host->sim->calm && !task->container->host->sim->config.is_pool)
         task->run_ns = NS_PER_S;
     task->awaits_start = work_variable(info, TASK_MESSAGE_VARIABLE) != NULL;
     if (task->awaits_start)

@@ -17,7 +17,7 @@
 
 struct options {
     int64_t seed, first, seeds, jobs, failures;
-    bool trace, log, replay, marks, large, services, groups, outages, restores, scavengers;
+    bool trace, log, replay, marks, large, services, groups, outages, pools, restores, scavengers;
 };
 
 #define ROW(member, type, text, help)                                                              \
@@ -34,6 +34,7 @@ static const struct flag rows[] = {
     ROW(replay, FLAG_BOOL, "false", "Simulate each seed twice: both must go the same way."),
     ROW(large, FLAG_BOOL, "false", "Simulate only clusters with thousands of tasks."),
     ROW(outages, FLAG_BOOL, "false", "Simulate power cuts and network outages, with deadlines."),
+    ROW(pools, FLAG_BOOL, "false", "Simulate only apps on clusters that jobs keep full."),
     ROW(restores, FLAG_BOOL, "false", "Simulate only services that are restored during faults."),
     ROW(services, FLAG_BOOL, "false", "Simulate mesos-marathon in each cluster, and not in some."),
     ROW(scavengers, FLAG_BOOL, "false", "Like --services, and half of the runs may be preempted."),
@@ -58,6 +59,7 @@ static void run_seed(void *ctx, uint64_t seed, struct sim_result *result)
                               .services = options->services || options->scavengers,
                               .scavengers = options->scavengers,
                               .outages = options->outages,
+                              .pools = options->pools,
                               .restores = options->restores};
     (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (!options->replay)
@@ -95,6 +97,7 @@ static int run_all(struct options *options, struct sim_result *result)
                  : options->scavengers ? " --scavengers"
                  : options->services   ? " --services"
                  : options->outages    ? " --outages"
+                 : options->pools      ? " --pools"
                  : options->restores   ? " --restores"
                  : options->groups     ? " --groups"
                                        : "",

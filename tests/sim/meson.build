@@ -11,7 +11,7 @@ sim_inc = [inc, include_directories('..')]
 sim_lib = static_library('meseta-sim', files('agent_disk.c', 'agent_host.c', 'agent_look.c', 'checks.c', 'container.c', 'detector.c', 'disk.c',
   'executor.c', 'extremes.c', 'faults.c', 'framework.c', 'framework_act.c', 'framework_operate.c', 'jobs.c',
   'ledger_books.c', 'ledger_operations.c', 'ledger_offers.c', 'ledger_tasks.c', 'master_group.c', 'master_host.c',
-  'master_look.c', 'master_store.c', 'net.c', 'operator.c', 'other_cluster.c', 'outages.c', 'process.c', 'promises.c', 'registry.c',
+  'master_look.c', 'master_store.c', 'net.c', 'operator.c', 'other_cluster.c', 'outages.c', 'pool.c', 'pool_table.c', 'process.c', 'promises.c', 'registry.c',
   'restore_books.c', 'restore_copies.c', 'restore_person.c', 'restore_users.c', 'restore_world.c', 'service_books.c', 'service_host.c', 'service_link.c', 'service_users.c', 'sim.c',
   'service_moves.c', 'service_nodes.c', 'service_restore.c', 'service_tasks.c', 'work_books.c', 'work_preempt.c', 'work_queue.c', 'work_users.c', 'zoo_client.c', 'zoo_server.c', 'zoo_tree.c',
   'zoo_wire.c', '../unit/master/invariants.c'),

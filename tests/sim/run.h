@@ -16,6 +16,7 @@ struct sim_options {
     bool services;   // mesos-marathon in each world, and not in some
     bool scavengers; // with `services`: runs compete, and some may be preempted
     bool outages;    // the scenes of outages.c, in place of random faults
+    bool pools;      // the scenes of pool.c, likewise
     bool restores;   // only the worlds of restores.h
 };
 

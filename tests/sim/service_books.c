@@ -252,8 +252,6 @@ void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__C
     if (call->kill != NULL && !work_has_task(call->kill->task_id->value))
         note_kill(host, call->kill->task_id->value);
     visit_launches(host, call, note_launch);
-    visit_launches(host, call, work_preempt_launch);
-    work_preempt_call(host, call);
 }
 
 static void note_sent(struct service_host *host, const Mesos__V1__TaskInfo *info)
@@ -290,7 +288,6 @@ void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus
     const char *task_id = status->task_id->value;
     if (work_has_task(task_id)) {
         work_books_update(host->all, status);
-        work_preempt_update(host->all, status);
         return;
     }
     struct launched_task *task = map_get(&host->all->tasks, task_id);

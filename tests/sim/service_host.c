@@ -119,6 +119,8 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
         restore_books_call(host->all->restores, call);
     else if (!host->all->sim->config.is_scripted)
         service_books_call(host, call);
+    if (host->all->sim->config.has_scavengers)
+        work_preempt_call(host, call);
 }
 
 void service_answer_later(struct service_host *host, service_told_fn *told, uint64_t number)
@@ -260,6 +262,7 @@ static void step(struct service_host *host, struct instant now)
 {
     if (marathon_next(host->core) <= now.mono)
         marathon_step(host->core, now);
+    pool_check_table(host->all->sim, host->core);
     if (list_is_empty(&host->batches))
         let_go(host, &host->effects);
     else
@@ -408,7 +411,7 @@ static void make_core(struct service_host *host)
     options.role = host->all->role;
     options.versions_max = 5;
     options.heeds_maintenance = host->all->has_moves;
-    options.headroom = host->all->sim->seed % 3 == 0 ? 0.2 : 0;
+    options.headroom = host->all->sim->config.is_pool || host->all->sim->seed % 3 == 0 ? 0.2 : 0;
     options.seed = prng_u64(&host->all->prng);
     host->core = marathon_new(&options, &effects, host);
 }

@@ -152,6 +152,7 @@ static void take_error(struct service_host *host, const char *text)
     marathon_disconnected(host->core, service_now(s));
     marathon_forget_framework(host->core, service_now(s));
     service_books_clear(host);
+    work_preempt_excuse(s, 0);
     host->is_forgotten = true;
     service_host_touch(host);
 }
@@ -168,6 +169,7 @@ static void take_update(struct service_host *host, const Mesos__V1__TaskStatus *
         restore_books_update(host->all->restores, status);
     else if (!sim->config.is_scripted)
         service_books_update(host, status);
+    work_preempt_update(host->all, status);
 }
 
 static void on_frame(void *ctx, const void *data, size_t size)
@@ -224,8 +226,10 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct service_host *host)
     info->name = arena_strdup(arena, "marathon");
     info->has_failover_timeout = info->has_checkpoint = info->checkpoint = true;
     info->failover_timeout = s->failover_timeout;
-    info->roles = arena_calloc(arena, 1, sizeof(*info->roles));
+    info->roles = arena_calloc(arena, 2, sizeof(*info->roles));
     info->roles[info->n_roles++] = arena_strdup(arena, s->role);
+    if (s->sim->config.has_scavengers)
+        info->roles[info->n_roles++] = arena_strdup(arena, "batch");
     info->capabilities = arena_calloc(arena, ARRAY_COUNT(types), sizeof(*info->capabilities));
     for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
         Mesos__V1__FrameworkInfo__Capability *capability = WIRE_NEW(

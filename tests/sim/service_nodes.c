@@ -31,7 +31,8 @@ void service_nodes_ask(void *ctx)
     struct service_host *host = ctx;
     struct services *s = host->all;
     const struct master_host *master = &s->sim->masters[host->stream_master];
-    const char *without = s->sim->seed % 7 == 0 ? NULL : marathon_framework_id(host->core);
+    bool is_old = s->sim->seed % 7 == 0 && !s->sim->config.is_pool;
+    const char *without = is_old ? NULL : marathon_framework_id(host->core);
     bool is_lost = !s->sim->calm && prng_below(&s->nodes_prng, 8) == 0;
     REQUIRE(s->sim, !timer_is_set(&host->nodes_timer), "service %zu asks twice for the nodes",
             host->index);

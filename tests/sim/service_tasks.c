@@ -26,7 +26,8 @@ static void note_finished(struct services *s, const struct json_tree *tasks)
         id.value = arena_strdup(s->sim->scratch, json_tree_text(task, "id"));
         status.task_id = &id;
         status.state = MESOS__V1__TASK_STATE__TASK_FINISHED;
-        if (work_has_task(id.value) && strcmp(json_tree_text(task, "state"), "TASK_FINISHED") == 0)
+        if (!s->sim->config.is_pool && work_has_task(id.value) &&
+            strcmp(json_tree_text(task, "state"), "TASK_FINISHED") == 0)
             work_books_update(s, &status);
     }
 }

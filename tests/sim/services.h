@@ -13,6 +13,8 @@
 
 #define WORK_CALM_RUN "calm"       // the name of the array that is submitted after the faults
 #define WORK_SCAVENGER "SCAVENGER" // a variable of the runs that are submitted as such
+#define WORK_EXCLUSIVE "EXCLUSIVE" // likewise, of those with the label
+#define WORK_EXCLUSIVE_LABEL "'labels':{'slurm.exclusive':'1'}"
 #define WORK_JOB "chore"
 #define WORK_POD "pair"
 #define WORK_COMMAND "work " // followed by the nanoseconds that it takes
@@ -188,6 +190,12 @@ void service_answer_later(struct service_host *host, service_told_fn *told, uint
 void outages_configure(struct sim *sim);
 void outages_play(struct sim *sim);
 
+// ---- pool.c, pool_table.c ----
+
+void pool_configure(struct sim *sim);
+void pool_play(struct sim *sim);
+void pool_check_table(struct sim *sim, const struct marathon *m);
+
 // ---- service_link.c ----
 void service_link_begin(struct service_host *host); // from now on it is tried until it works
 void service_link_end(struct service_host *host, bool is_crash);
@@ -271,10 +279,9 @@ void work_queue_check_launch(struct service_host *host, const Mesos__V1__TaskInf
 
 // ---- work_preempt.c ----
 void work_preempt_free(struct services *s);
-void work_preempt_launch(struct service_host *host, const Mesos__V1__TaskInfo *info);
 void work_preempt_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
 void work_preempt_update(struct services *s, const Mesos__V1__TaskStatus *status);
-void work_preempt_excuse(struct services *s, int64_t run); // a user acts on it
+void work_preempt_excuse(struct services *s, int64_t run); // a user acts on it; 0: on all
 
 // ---- work_users.c ----
 // Returns the status. `body` is JSON with single quotes. Only 2xx and `refusal` may come.

@@ -233,6 +233,21 @@ static bool has_work(const struct sim *sim, const struct sim_options *options)
     return options->services || sim->seed % 64 >= 32;
 }
 
+// Half of those also have scavengers, a second role and exclusive jobs.
+static bool has_scavengers(const struct sim *sim, const struct sim_options *options)
+{
+    return options->scavengers ||
+           (!options->services && has_services(sim, options) && sim->seed % 128 >= 96);
+}
+
+// One world in 32.
+static bool is_pool(const struct sim *sim, const struct sim_options *options)
+{
+    bool is_any =
+        !sim->config.is_large && !options->services && !options->outages && !options->restores;
+    return options->pools || (is_any && sim->seed % 32 == 2);
+}
+
 // One world in sixteen.
 static bool has_restores(const struct sim *sim, const struct sim_options *options)
 {
@@ -263,13 +278,16 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     sim->scratch = arena_new(64 * 1024, 0);
     prng_seed(&sim->prng, seed);
     draw_config(sim, options->large);
-    sim->config.has_scavengers = options->scavengers;
-    if (options->outages) {
+    if (is_pool(sim, options)) {
+        pool_configure(sim);
+        master_group_begin(sim);
+    } else if (options->outages) {
         outages_configure(sim);
         master_group_begin(sim);
     } else if (has_restores(sim, options)) {
         restores_configure(sim);
     } else {
+        sim->config.has_scavengers = has_scavengers(sim, options);
         read_acls(sim);
         choose_group(sim, options);
         if (has_services(sim, options) && seed % 7 >= 4)
@@ -332,7 +350,9 @@ static void end(struct sim *sim)
 void sim_run(uint64_t seed, const struct sim_options *options, struct sim_result *result)
 {
     struct sim *sim = begin(seed, options, result->marks);
-    if (options->outages) {
+    if (sim->config.is_pool) {
+        pool_play(sim);
+    } else if (options->outages) {
         outages_play(sim);
     } else if (sim->config.has_restores) {
         restores_play(sim);

@@ -54,7 +54,8 @@ struct config {
     int64_t ping_timeout_ns;
     size_t max_ping_timeouts;
     int64_t silence_timeout_ns; // --agent_silence_timeout; 0: none
-    bool is_scripted;           // outages.c or restore_world.c makes the service's work
+    bool is_pool;               // see pool.c
+    bool is_scripted;           // outages.c, pool.c or restore_world.c makes the service's work
     bool has_restores;          // it is the latter
     int64_t reregister_timeout_ns, offer_timeout_ns, allocation_interval_ns;
     int64_t recovery_timeout_ns; // how long executors wait for their agent

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checks of `--scavengers`, from the service's calls. Protected runs are never preempted, and
-// no scavenger is preempted again and again while no other work starts. service_books.c checks the
+// The checks of worlds with scavengers, from the service's calls. Protected runs are never
+// preempted, and no scavenger is preempted again and again while no other work starts. No job
+// starts beside an exclusive job, nor an exclusive job beside another. service_books.c checks the
 // kills of apps, and work_lack that every run ends.
+
+#include <string.h>
 
 #include <string.h>
 
@@ -11,6 +14,7 @@
 #include "model/task_message.h"
 #include "sim/process.h"
 #include "sim/services.h"
+#include "wire/shape.h"
 
 // Faults and the other frameworks can take freed room away, so a few preemptions may be in vain.
 enum { IN_VAIN_MAX = 5 };
@@ -20,6 +24,8 @@ struct run_task {
     bool runs;                   // by all that its process has heard
     bool has_excuse;             // a user or a fault has given the service a reason to kill it
     uint64_t process;            // that has launched it
+    bool is_exclusive, is_killed;
+    char agent_id[];
 };
 
 void work_preempt_free(struct services *s)
@@ -30,23 +36,38 @@ void work_preempt_free(struct services *s)
     map_free(&s->preempted);
 }
 
-void work_preempt_launch(struct service_host *host, const Mesos__V1__TaskInfo *info)
+static void check_neighbours(struct services *s, const char *id, const struct run_task *task)
+{
+    MAP_FOREACH (&s->run_tasks, entry) {
+        const struct run_task *other = entry->value;
+        bool is_beside = other->runs && !other->has_excuse && !other->is_killed &&
+                         other->process == task->process &&
+                         strcmp(other->agent_id, task->agent_id) == 0;
+        REQUIRE(s->sim, !is_beside || !(task->is_exclusive || other->is_exclusive),
+                "task %s starts beside %s, and one of them is exclusive", id, entry->key);
+    }
+    if (task->is_exclusive)
+        mark(s->sim, MARK_EXCLUSIVE_JOB_STARTED);
+}
+
+static void note_launch(struct service_host *host, const Mesos__V1__TaskInfo *info)
 {
     struct services *s = host->all;
     bool is_run = text_starts_with(info->task_id->value, "Run.");
     bool is_scavenger = is_run && work_variable(info, WORK_SCAVENGER) != NULL;
-    if (!s->sim->config.has_scavengers)
-        return;
     if (!is_scavenger && s->preempted.count > 0)
         mark(s->sim, MARK_START_AFTER_PREEMPTION);
     if (!is_scavenger)
         map_clear(&s->preempted);
-    if (!is_run)
+    if (!is_run || info->name[0] == '/') // an app's command counts as the app
         return;
-    struct run_task *task = mem_alloc(sizeof(*task));
+    struct run_task *task = mem_alloc(sizeof(*task) + strlen(info->agent_id->value) + 1);
     *task = (struct run_task){.is_scavenger = is_scavenger,
                               .is_alone = work_variable(info, TASK_MESSAGE_VARIABLE) == NULL,
-                              .process = host->env->number};
+                              .process = host->env->number,
+                              .is_exclusive = work_variable(info, WORK_EXCLUSIVE) != NULL};
+    memcpy(task->agent_id, info->agent_id->value, strlen(info->agent_id->value) + 1);
+    check_neighbours(s, info->task_id->value, task);
     mem_free(map_put(&s->run_tasks, info->task_id->value, task));
 }
 
@@ -63,7 +84,7 @@ void work_preempt_update(struct services *s, const Mesos__V1__TaskStatus *status
 
 void work_preempt_excuse(struct services *s, int64_t run)
 {
-    const char *prefix = arena_printf(s->sim->scratch, "Run.%lld.", (long long)run);
+    const char *prefix = run != 0 ? arena_printf(s->sim->scratch, "Run.%lld.", (long long)run) : "";
     MAP_FOREACH (&s->run_tasks, entry)
         ((struct run_task *)entry->value)->has_excuse |= text_starts_with(entry->key, prefix);
 }
@@ -71,6 +92,8 @@ void work_preempt_excuse(struct services *s, int64_t run)
 static void check_kill(struct service_host *host, const char *id)
 {
     struct run_task *task = map_get(&host->all->run_tasks, id);
+    if (task != NULL)
+        task->is_killed = true;
     if (task == NULL || task->is_scavenger || !task->is_alone || task->process != host->env->number)
         return;
     task->has_excuse |= !task->runs; // its launch has taken too long
@@ -94,6 +117,12 @@ static void check_notice(struct services *s, const char *id)
 void work_preempt_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
 {
     struct task_signal signal;
+    WIRE_FOREACH (call->accept, operations, operation) {
+        WIRE_FOREACH (operation->launch, task_infos, info)
+            note_launch(host, info);
+        if (operation->launch_group != NULL)
+            note_launch(host, operation->launch_group->task_group->tasks[0]);
+    }
     if (call->kill != NULL)
         check_kill(host, call->kill->task_id->value);
     if (call->message != NULL &&

@@ -149,12 +149,18 @@ void work_queue_put_run(struct service_host *host, unsigned name, struct buf *bo
     }
     if (is_scavenger && service_chance(s, 0.1))
         buf_puts(body, "'requeue':false,");
+    bool is_exclusive = s->sim->config.has_scavengers && service_chance(s, 0.15);
+    if (is_exclusive)
+        buf_puts(body, WORK_EXCLUSIVE_LABEL ",");
+    if (s->sim->config.has_scavengers && service_chance(s, 0.3))
+        buf_puts(body, "'role':'batch',");
     if (is_reserved)
         buf_printf(body, "'reservation':'r%d',", wished);
     buf_printf(body, "'run':{'cmd':'" WORK_COMMAND "%lld','user':'%s','cpus':%.2f,'mem':1", ns,
                users[user], (double)demand->cpus / 1000);
-    if (is_scavenger)
-        buf_puts(body, ",'env':{'" WORK_SCAVENGER "':'1'}");
+    if (is_scavenger || is_exclusive)
+        buf_printf(body, ",'env':{'%s':'1','%s':'1'}", is_scavenger ? WORK_SCAVENGER : "ORDINARY",
+                   is_exclusive ? WORK_EXCLUSIVE : "SHARING");
     if (demand->limit_s > 0)
         buf_printf(body, ",'maxCompletionTime':%lld", (long long)demand->limit_s);
     if (service_chance(s, 0.4))

@@ -6,6 +6,7 @@ test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=40'])
 test('sim-services', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--services', '--seeds=3'])
 test('sim-scavengers', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--scavengers', '--seeds=6'])
+test('sim-pools', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--pools', '--seeds=6'])
 test('sim-outages', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--outages', '--seeds=6'])
 test('sim-restores', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--restores', sanitized ? '--seeds=4' : '--seeds=20'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
