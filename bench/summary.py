@@ -147,6 +147,11 @@ ROWS = [
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("an app on a cluster full of scavenger jobs", "", [
         ("the longest wait beyond their grace period, s", "preempt", figure("longest_s"), 2, False)]),
+    ("apps and arrays on 10,000 nodes, to 1,000 nodes", "", [
+        ("CPU per instance, ratio", "large", figure("instance_ratio"), 2, False),
+        ("CPU per array task, ratio", "large", figure("task_ratio"), 1.5, False),
+        ("the longest turn, ms", "large", figure("longest_turn_ms"), 100, False),
+        ("one app of 100,000 instances, time to that of 10,000", "large", figure("one_app_ratio"), 12, False)]),
     ("a member at all her limits", "", [
         ("the longest turn of a daemon, ms", "limits", figure("longest_turn_ms"), 100, False),
         ("failed requests for another member's site", "limits", figure("failed_requests"), 0, False)]),
