@@ -305,9 +305,10 @@ static void step(struct marathon_server *server, struct instant now)
     else
         move_effects(&server->effects,
                      &LIST_ENTRY(server->batches.previous, struct batch, link)->effects);
+    // A further step waits for the next turn, so that input is read in between.
     int64_t next = marathon_next(server->core);
     if (next <= now.mono)
-        server_touch(server);
+        timer_set(env_timers(server->env), &server->timer, 0);
     else if (next == INT64_MAX)
         env_timer_cancel(server->env, &server->timer);
     else if (!timer_is_set(&server->timer) || server->timer.deadline != next)

@@ -531,7 +531,6 @@ void app_settle(struct marathon *m, struct app *app)
 
 bool app_is_settled(const struct app *app, enum plan_type type)
 {
-    struct census c = app_census(app);
     size_t wanted = app->current.spec.instances;
     if (type == PLAN_STOP)
         return app->instance_count == 0;
@@ -541,6 +540,9 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return once_state(app) == ONCE_SUCCEEDED && app->instance_count == 0;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
+    if (type == PLAN_SCALE && app->instance_count - app->scheduled_count < wanted)
+        return false; // without a census, which a large app would repeat in each step
+    struct census c = app_census(app);
     if (type == PLAN_SCALE) // it does not wait for a move
         return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
     // A step does not wait for instances that get the former definition, which may be broken.
