@@ -201,3 +201,9 @@ void timers_run(struct timers *timers, struct instant now)
         is_full = timers->due_count == most;
     } while (!run_due(timers, now) && is_full);
 }
+
+void timer_only_wakes(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+}

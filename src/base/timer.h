@@ -57,6 +57,8 @@ struct timer {
     const char *place; // source line that set it, or NULL: for the log of slow turns
 };
 
+void timer_only_wakes(struct timer *timer, struct instant now); // a `run` that does nothing
+
 struct timers {
     struct timer **heap;
     size_t count;

@@ -7,8 +7,6 @@
 
 #include <string.h>
 
-#include <string.h>
-
 #include "base/text.h"
 #include "model/preemption.h"
 #include "model/task_message.h"

@@ -279,6 +279,36 @@ static void an_exclusive_job_counts_as_its_whole_node(void **state)
     end_oldest(&w, "bob");
     world_pass(&w, 10);
     assert_int_equal(count_of(&w, "bob"), 2);
+    world_crash(&w);
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "bob"), 2);
+    world_close(&w);
+}
+
+static void an_exclusive_job_gets_no_nodes_beyond_its_users_limit(void **state)
+{
+    struct world w;
+    open_world(&w, 4, state);
+    expect_answer(&w, "PUT", "/v1/queue/users/bob", "{'maxCpus':8}", 200, "");
+    unsigned wide = job(&w, "bob", 0.1, HOUR, ",'nodes':4" EXCLUSIVE);
+    job(&w, "eve", 1, 2 * HOUR, ",'array':'1-16'");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "eve"), 16);
+    expect_answer(&w, "POST", FORMAT(&w, "/v1/runs/%u/actions/update", wide),
+                  "{'labels':{'slurm.exclusive':''}}", 422, "must not change");
+    world_close(&w);
+}
+
+static void a_definition_that_cannot_start_gets_no_headroom(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    expect_answer(&w, "PUT", "/v1/queue/users/ann", "{'maxCpus':1}", 200, "");
+    deploy(&w, "web", "'cmd':'x','cpus':0.5", 201);
+    deploy(&w, "web", "'cpus':3", 200);
+    world_pass(&w, 70);
+    fill_with_jobs(&w);
+    assert_true(count_of(&w, "bob") >= 14);
     world_close(&w);
 }
 
@@ -301,6 +331,8 @@ int main(void)
         cmocka_unit_test(no_job_runs_beside_an_exclusive_job),
         cmocka_unit_test(an_exclusive_job_preempts_all_scavengers),
         cmocka_unit_test(an_exclusive_job_counts_as_its_whole_node),
+        cmocka_unit_test(an_exclusive_job_gets_no_nodes_beyond_its_users_limit),
+        cmocka_unit_test(a_definition_that_cannot_start_gets_no_headroom),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,16 +41,11 @@ struct nodes {
     struct timer timer;  // only makes a step due
 };
 
-static void on_timer(struct timer *timer, struct instant now)
-{
-    (void)timer;
-    (void)now;
-}
-
 void nodes_begin(struct marathon *m)
 {
     m->nodes = arena_zalloc(m->arena, sizeof(*m->nodes));
-    *m->nodes = (struct nodes){.marathon = m, .list = node_list_new(), .timer.run = on_timer};
+    *m->nodes =
+        (struct nodes){.marathon = m, .list = node_list_new(), .timer.run = timer_only_wakes};
 }
 
 void nodes_free(struct marathon *m)
@@ -109,15 +104,14 @@ uint64_t nodes_version(const struct marathon *m)
 // ---- the service's own tasks ----
 
 // The part that comes from the pools.
-static struct amounts held_plainly(const struct marathon *m, const char *agent_id)
+static struct amounts held_plainly(const struct node_entry *entry)
 {
-    return amounts_sum(tenancy_held(m, agent_id, TENANT_RUN),
-                       tenancy_held(m, agent_id, TENANT_APP));
+    return amounts_sum(entry->of[TENANT_RUN], entry->of[TENANT_APP]);
 }
 
-static struct amounts held_in_all(const struct marathon *m, const char *agent_id)
+static struct amounts held_in_all(const struct node_entry *entry)
 {
-    return amounts_sum(held_plainly(m, agent_id), tenancy_held(m, agent_id, TENANT_RESERVED));
+    return amounts_sum(held_plainly(entry), entry->of[TENANT_RESERVED]);
 }
 
 // ---- a node ----
@@ -145,16 +139,16 @@ struct amounts node_most(const struct node *node, const char *role)
 
 struct amounts node_others(const struct node *node, const char *role)
 {
-    struct amounts others = node_by_apps(node);
+    struct amounts others = node->entry->of[TENANT_APP];
     for (size_t i = 0; i < node->pool_count; i++)
         if (is_open_to(&node->pools[i], role))
             others = amounts_sum(others, node->pools[i].foreign);
     return amounts_least(others, node_most(node, role));
 }
 
-struct amounts node_by_apps(const struct node *node)
+struct amounts node_room(const struct node *node, const char *role)
 {
-    return node->entry->of[TENANT_APP];
+    return amounts_rest(node_most(node, role), node_others(node, role));
 }
 
 struct amounts node_by_runs(const struct node *node)
@@ -164,10 +158,7 @@ struct amounts node_by_runs(const struct node *node)
 
 struct amounts node_allocated(const struct node *node)
 {
-    struct amounts sum = node->foreign;
-    for (size_t kind = 0; kind < TENANT_KINDS; kind++)
-        sum = amounts_sum(sum, node->entry->of[kind]);
-    return amounts_least(sum, node->total);
+    return amounts_least(amounts_sum(node->foreign, held_in_all(node->entry)), node->total);
 }
 
 struct node_names node_names_of(const struct node *node)
@@ -337,7 +328,8 @@ bool nodes_has_gpus(const struct marathon *m, const char *agent_id)
     const struct node *node = nodes_find(m, agent_id);
     if (node != NULL && node->total.of[ROOM_GPUS] > 0)
         return true;
-    return !m->nodes->is_known && held_in_all(m, agent_id).of[ROOM_GPUS] > 0;
+    const struct node_entry *entry = node_table_find(m, agent_id);
+    return !m->nodes->is_known && entry != NULL && held_in_all(entry).of[ROOM_GPUS] > 0;
 }
 
 bool node_is_only_for_runs(const struct marathon *m, const struct node *node)
@@ -472,7 +464,7 @@ static void learn_from(struct marathon *m, const Mesos__V1__Offer *offer,
         least.of[kind] = resources_scalar_of(plain, room_names[kind], false);
     // The end of a task may be told after its room is offered, so only the larger one is certain.
     if (!m->nodes->is_known)
-        least = amounts_sum(least, amounts_rest(held_plainly(m, node->id), least));
+        least = amounts_sum(least, amounts_rest(held_plainly(node->entry), least));
     struct amounts more = amounts_rest(least, sum_pools(node));
     if (amounts_are_zero(more))
         return;
@@ -505,10 +497,10 @@ void nodes_note_loss(struct marathon *m, const char *agent_id)
 // ---- the master's list ----
 
 // An older master counts our own tasks, too. Those take reserved resources first.
-static void leave_out_own(const struct marathon *m, struct node *node)
+static void leave_out_own(struct node *node)
 {
-    struct amounts own = held_plainly(m, node->id);
-    node->foreign = amounts_rest(node->foreign, held_in_all(m, node->id));
+    struct amounts own = held_plainly(node->entry);
+    node->foreign = amounts_rest(node->foreign, held_in_all(node->entry));
     for (size_t i = node->pool_count; i-- > 0;) {
         struct amounts part = amounts_least(own, node->pools[i].foreign);
         node->pools[i].foreign = amounts_rest(node->pools[i].foreign, part);
@@ -558,9 +550,9 @@ static void adopt(struct marathon *m, struct node_list *list)
             continue; // an earlier release has marked it unreachable
         if (map_put(&hosts, node->name, node) != NULL && is_away)
             continue; // those come last, so another agent has taken its place
-        if (!list->is_without_own)
-            leave_out_own(m, node);
         enter(m, &by_id, node);
+        if (!list->is_without_own)
+            leave_out_own(node);
     }
     map_free(&hosts);
     map_free(&all->by_id);

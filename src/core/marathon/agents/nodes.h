@@ -70,7 +70,7 @@ enum node_state node_state_of(const struct marathon *m, const struct node *node)
 struct amounts node_most(const struct node *node, const char *role);
 // How much of that is held by others than runs: by other frameworks, apps and scheduled jobs.
 struct amounts node_others(const struct node *node, const char *role);
-struct amounts node_by_apps(const struct node *node); // not reserved
+struct amounts node_room(const struct node *node, const char *role); // what those leave to jobs
 struct amounts node_by_runs(const struct node *node);
 struct amounts node_allocated(const struct node *node); // by anybody
 struct node_names node_names_of(const struct node *node);

@@ -68,7 +68,7 @@ static void show_window(const struct node *node, struct json_writer *w)
 static bool stays(const struct instance *i)
 {
     const struct app *app = i->app;
-    if (i->entry == NULL || i->is_stopping || !app->owner->has_replicas)
+    if (i->is_stopping || !app->owner->has_replicas)
         return false;
     const Marathon__App *definition = app->current.definition;
     if (definition->run_once != NULL)
@@ -77,25 +77,19 @@ static bool stays(const struct instance *i)
            (int64_t)app->instance_count <= (int64_t)definition->autoscale->min_instances;
 }
 
-// Sums up, by agent, the room that no wait would free.
-static struct map sum_services(const struct marathon *m, struct arena *arena)
+// Shows the room that no wait would free.
+static void show_services(const struct node *node, struct json_writer *w)
 {
-    struct map sums = MAP_INIT;
-    MAP_FOREACH (instances_all(m), entry) {
-        const struct instance *i = entry->value;
-        if (i->agent_id == NULL || !stays(i))
-            continue;
-        if (!map_has(&sums, i->agent_id))
-            map_put(&sums, i->agent_id, arena_zalloc(arena, sizeof(struct amounts)));
-        struct amounts *sum = map_get(&sums, i->agent_id);
-        *sum = amounts_sum(*sum, i->held);
-    }
-    return sums;
+    struct amounts sum = {0};
+    LIST_FOREACH (&node->entry->tasks, struct instance, on_node, i)
+        if (stays(i))
+            sum = amounts_sum(sum, i->held);
+    if (!amounts_are_zero(sum))
+        show_amounts(w, "byServices", sum);
 }
 
 static void show_node(const struct marathon *m, const struct node *node, const char *rest,
-                      const struct amounts *services, const char **partitions,
-                      struct json_writer *w)
+                      const char **partitions, struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "id", node->id);
@@ -106,8 +100,7 @@ static void show_node(const struct marathon *m, const struct node *node, const c
     show_amounts(w, "total", node->total);
     show_amounts(w, "allocated", node_allocated(node));
     show_amounts(w, "byRuns", node_by_runs(node));
-    if (services != NULL)
-        show_amounts(w, "byServices", *services);
+    show_services(node, w);
     if (!amounts_are_zero(node->entry->headroom))
         show_amounts(w, "headroom", node->entry->headroom);
     DOC_KEY_OPTIONAL(w, "gpuType", node_value_of(node, NODE_GPU_TYPE));
@@ -146,17 +139,15 @@ void rest_nodes(struct rest_call *c)
         return;
     }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map rests = MAP_INIT, services = sum_services(m, arena);
+    struct map rests = MAP_INIT;
     const char **partitions = partitions_list(m, arena);
     blame_describe_rests(c, arena, &rests);
     rest_open_object(c, &w);
     JSON_KEY_BOOL(&w, "complete", nodes_are_current(m));
     DOC_OPEN_ARRAY(&w, "nodes");
     MAP_FOREACH (nodes_all(m), entry)
-        show_node(m, entry->value, map_get(&rests, entry->key), map_get(&services, entry->key),
-                  partitions, &w);
+        show_node(m, entry->value, map_get(&rests, entry->key), partitions, &w);
     map_free(&rests);
-    map_free(&services);
     json_array_close(&w);
     show_down(m, partitions, &w);
     DOC_OPEN_ARRAY(&w, "partitions");

@@ -60,11 +60,11 @@ struct app {
     const struct owner *owner;
     void *of; // the owner's own record
     struct version current;
-    bool is_removed;     // its owner frees it with its last instance
-    bool is_exclusive;   // a job that shares its nodes with no other job
-    bool is_command;     // a job that is being placed as a service's command, so like an app
-    bool takes_headroom; // a job that may start in the headroom
-    bool has_published;  // one of its definitions has published ports
+    bool is_removed;      // its owner frees it with its last instance
+    bool is_exclusive;    // a job that shares its nodes with no other job
+    bool is_command;      // a job that is being placed as a service's command, so like an app
+    uint64_t command_run; // the number of the last run that has started as its command
+    bool has_published;   // one of its definitions has published ports
     size_t version_count;
     struct kept_version *versions;  // the oldest first
     struct health_plan *old_health; // caches the checks of one of them

@@ -25,6 +25,7 @@ struct fleet {
     struct doubt doubt;       // here any response counts as passing
     size_t silent_apps;       // apps with an unanswered check since then
     uint64_t app_changes;     // counts the starts and ends of apps' tasks and holds
+    uint64_t swept_count;     // of entries that have left the node table
     uint64_t launched, ended; // tasks, since the start
 };
 
@@ -129,8 +130,7 @@ void tenancies_begin(struct marathon *m);
 void tenancies_free(struct marathon *m);
 bool tenancies_exist(const struct marathon *m); // some task holds something
 void tenancy_follow(struct instance *i);        // call when its state has changed
-void tenancy_release(struct instance *i);       // its task holds nothing any more
-struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind);
+void tenancy_release(struct instance *i);
 bool instance_is_scavenger(const struct instance *i);
 
 // ---- events.c ----

@@ -22,7 +22,7 @@ struct node_entry {
 
     // Offers and holds (placement/holds.h).
     struct list offers;      // struct offer, by `on_node`: those of the current round
-    struct amounts untold;   // of those offers: what apps may hold, whose tasks' ends are not told
+    struct amounts untold;   // offered, but perhaps an app's, whose task's end is not reported yet
     struct list holds;       // struct hold_part, the oldest first
     struct amounts headroom; // placement/headroom.h
     int64_t headroom_until;  // monotonic: it does not shrink before

@@ -91,20 +91,16 @@ void node_table_sweep(struct marathon *m)
     MAP_FOREACH (&m->fleet->tenancies->by_agent, at) {
         const struct node_entry *entry = at->value;
         if (entry->node == NULL && list_is_empty(&entry->tasks) && list_is_empty(&entry->absent) &&
-            list_is_empty(&entry->offers) && list_is_empty(&entry->holds))
+            list_is_empty(&entry->offers) && list_is_empty(&entry->holds)) {
             mem_free(map_remove(&m->fleet->tenancies->by_agent, entry->id));
+            m->fleet->swept_count++;
+        }
     }
 }
 
 bool tenancies_exist(const struct marathon *m)
 {
     return m->fleet->tenancies->task_count > 0;
-}
-
-struct amounts tenancy_held(const struct marathon *m, const char *agent_id, enum tenant kind)
-{
-    const struct node_entry *t = map_get(&m->fleet->tenancies->by_agent, agent_id);
-    return t != NULL ? t->of[kind] : (struct amounts){0};
 }
 
 bool instance_is_scavenger(const struct instance *i)

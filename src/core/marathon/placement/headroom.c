@@ -17,8 +17,8 @@
 #include "model/value.h"
 
 #define PAUSE_NS NS_PER_S // between two drafts that no job waits for
-#define KEEP_NS                                                                                    \
-    (60 * NS_PER_S) // What jobs take during a crash or an update would be gone for hours.
+// A part shrinks only after this delay, or jobs would take its room during a crash or an update.
+#define KEEP_NS (60 * NS_PER_S)
 #define PAUSE_NS_PER_LOOK INT64_C(20000)
 
 enum {
@@ -40,11 +40,12 @@ struct part {
 struct draft {
     struct marathon *marathon;
     struct arena *arena;
-    uint64_t nodes_version; // The entries are valid while the nodes have this version.
+    uint64_t swept_count; // The entries are valid while the fleet has this count.
     uint64_t list_count;
     struct node_entry **entries;
     size_t count, next;   // `next` goes through the entries once for each stage
     struct map parts;     // agent id -> struct part
+    struct map searched;  // ids of apps
     struct amounts spare; // below the cap
     uint64_t case_number;
     int64_t looks;
@@ -61,9 +62,8 @@ struct headroom {
     struct timer timer; // only makes a step due
 };
 
-struct amounts headroom_find_command_size(const struct app *app)
+struct amounts headroom_find_command_size(struct amounts size)
 {
-    struct amounts size = amounts_of_spec(&app->current.spec);
     amounts_raise(
         &size, &(struct amounts){.of = {[ROOM_CPUS] = scalar_from_double(APP_COMMAND_CPUS_MIN),
                                         [ROOM_MEM] = scalar_from_double(APP_COMMAND_MEM_MB_MIN)}});
@@ -128,6 +128,8 @@ static double find_fraction(struct amounts some, struct amounts whole)
 
 static struct amounts find_free(const struct node_entry *entry, const char *role)
 {
+    if (entry->node == NULL)
+        return (struct amounts){0};
     return amounts_rest(amounts_sum(node_unused(entry->node, role), entry->lent),
                         node_held_for_apps(entry));
 }
@@ -163,9 +165,7 @@ static bool consider(struct draft *d, const struct need *need, struct node_entry
     d->looks++;
     if (entry->node == NULL || !amounts_hold(&d->spare, &growth))
         return false;
-    const struct amounts room = amounts_least(
-        vacancy_find_accepted(entry->node, spec),
-        amounts_rest(node_most(entry->node, spec->role), node_others(entry->node, spec->role)));
+    const struct amounts room = vacancy_find_room(entry->node, spec);
     if (!amounts_hold(&room, &whole) || !may_use(d, need, entry))
         return false;
     const struct amounts lack = amounts_rest(whole, find_free(entry, spec->role));
@@ -197,6 +197,9 @@ static struct node_entry *choose_node(struct draft *d, const struct need *need)
         if (entry != NULL && consider(d, need, entry, &best) && ++count == CANDIDATES_MAX)
             break;
     }
+    // A large cluster is searched only once for an app that few nodes suit.
+    if (map_has(&d->searched, need->app->id))
+        return best.entry;
     count = 0;
     for (size_t at = 0; at < d->count; at++) {
         // Beyond so many, only a node with an offer can be better.
@@ -205,6 +208,8 @@ static struct node_entry *choose_node(struct draft *d, const struct need *need)
         else if (best.lack == 0)
             break;
     }
+    if (count < CANDIDATES_MAX && d->count > 10 * (size_t)CANDIDATES_MAX)
+        map_put(&d->searched, need->app->id, d);
     return best.entry;
 }
 
@@ -236,21 +241,24 @@ static bool is_bound(const struct spec *spec)
     return spec->mount_count > 0;
 }
 
-// `is_last`: the instance stands for its app in the cases that need one more instance.
+// `size` is what the instance holds, since a new definition may be too large to start. `is_last`:
+// also make room for the app's update or command, once for each app.
 static void draft_instance(struct draft *d, struct node_entry *entry, enum stage stage,
-                           const struct app *app, bool is_last)
+                           const struct app *app, struct amounts size, bool is_last)
 {
     const struct spec *spec = &app->current.spec;
     d->looks++;
     if (!app->owner->has_replicas || app->is_removed || spec->is_daemon ||
         is_bound(spec) != (stage == STAGE_BOUND_APPS))
         return;
+    if (spec->volume_count > 0)
+        size.of[ROOM_DISK] = 0;
     if (stage == STAGE_FAILURES && spec->volume_count == 0)
-        make_room(d, &(struct need){app, amounts_of_spec(spec), .failed = entry});
+        make_room(d, &(struct need){app, size, .failed = entry});
     if (stage == STAGE_FAILURES || !is_last)
         return;
     d->case_number++;
-    make_room(d, &(struct need){app, headroom_find_command_size(app),
+    make_room(d, &(struct need){app, headroom_find_command_size(size),
                                 .only = stage == STAGE_BOUND_APPS ? entry : NULL});
 }
 
@@ -260,15 +268,15 @@ static void draft_node(struct draft *d, struct node_entry *entry, enum stage sta
     d->looks++;
     // An unreachable instance is replaced only later, and its room must still be there then.
     LIST_FOREACH (&entry->absent, struct instance, on_node, i)
-        if (stage == STAGE_FAILURES)
-            draft_instance(d, entry, stage, i->app, false);
+        draft_instance(d, entry, stage, i->app, amounts_of_spec(&i->app->current.spec),
+                       i->in_app.next == &i->app->instances);
     LIST_FOREACH (&entry->tasks, struct instance, on_node, i)
         if (stage != STAGE_FAILURES || !i->is_stopping)
-            draft_instance(d, entry, stage, i->app, i->in_app.next == &i->app->instances);
+            draft_instance(d, entry, stage, i->app, i->held, i->in_app.next == &i->app->instances);
     // An instance in its back-off counts on the node that has room for it.
     LIST_FOREACH (&entry->holds, struct hold_part, on_node, part)
         if (part->hold->app != NULL && (part->hold->ready_at == 0 || part->hold->is_firm))
-            draft_instance(d, entry, stage, part->hold->app, true);
+            draft_instance(d, entry, stage, part->hold->app, part->hold->size, true);
 }
 
 // ---- drafts ----
@@ -279,7 +287,7 @@ static struct draft *draft_new(struct marathon *m)
     struct draft *d = arena_zalloc(arena, sizeof(*d));
     *d = (struct draft){.marathon = m,
                         .arena = arena,
-                        .nodes_version = nodes_version(m),
+                        .swept_count = m->fleet->swept_count,
                         .list_count = nodes_count_lists(m)};
     d->entries = arena_alloc(arena, (nodes_all(m)->count + 1) * sizeof(*d->entries));
     MAP_FOREACH (nodes_all(m), at) {
@@ -299,6 +307,7 @@ static struct draft *draft_free(struct draft *d)
     if (d == NULL)
         return NULL;
     map_free(&d->parts);
+    map_free(&d->searched);
     arena_free(d->arena);
     return NULL;
 }
@@ -355,7 +364,7 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
     struct headroom *all = m->headroom;
     if (m->options.headroom <= 0)
         return;
-    if (all->draft != NULL && all->draft->nodes_version != nodes_version(m))
+    if (all->draft != NULL && all->draft->swept_count != m->fleet->swept_count)
         all->draft = draft_free(all->draft);
     if (all->draft == NULL) {
         bool has_changed =
@@ -393,7 +402,8 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
 bool headroom_lets_jobs_start(struct marathon *m)
 {
     bool has_apps = m->fleet->app_changes > 0;
-    if (m->effects.list_nodes == NULL || (!has_apps && list_is_empty(queue_apps(m))))
+    if (m->effects.list_nodes == NULL ||
+        (!has_apps && !tenancies_exist(m) && list_is_empty(queue_apps(m))))
         return true;
     nodes_renew(m);
     return !nodes_await_first_list(m) &&
@@ -442,16 +452,10 @@ void headroom_order_replacements(struct marathon *m)
 
 // ---- life cycle ----
 
-static void on_timer(struct timer *timer, struct instant now)
-{
-    (void)timer;
-    (void)now;
-}
-
 void headroom_begin(struct marathon *m)
 {
     m->headroom = arena_zalloc(m->arena, sizeof(*m->headroom));
-    m->headroom->timer.run = on_timer;
+    m->headroom->timer.run = timer_only_wakes;
 }
 
 void headroom_free(struct marathon *m)

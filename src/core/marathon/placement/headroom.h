@@ -22,5 +22,6 @@ bool headroom_lets_jobs_start(struct marathon *m);
 // otherwise take the only room that a large instance fits into.
 void headroom_order_replacements(struct marathon *m);
 bool headroom_exists(const struct marathon *m);
-// Returns the largest command of that app that the headroom is meant for (`mesos app run`).
-struct amounts headroom_find_command_size(const struct app *app);
+// Returns the largest command that the headroom is meant for (`mesos app run`), by the size of an
+// instance.
+struct amounts headroom_find_command_size(struct amounts size);

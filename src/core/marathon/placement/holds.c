@@ -69,7 +69,7 @@ struct room_hold *hold_add(struct marathon *m, const struct room_hold *model,
     return hold;
 }
 
-// A review may move a hold in each round, so the offers that it frees come back only by a timer.
+// Removing a stale hold sends no REVIVE, or a hold that moves would revive in every round.
 void hold_remove(struct marathon *m, struct room_hold *hold)
 {
     for (size_t i = 0; i < hold->part_count; i++)
@@ -126,12 +126,13 @@ const struct room_hold *holds_find_next(const struct app *app)
 
 void hold_put_jobs(const struct room_hold *hold, struct buf *out)
 {
-    enum { NAMED_MAX = 5 };
+    enum { NAMED_MAX = 5, MARGIN_MS = 10000 }; // The end of a scavenger moves with the time.
     struct node_entry *entry = hold->parts[0].entry;
     size_t count = 0;
     LIST_FOREACH (&entry->tasks, struct instance, on_node, i) {
         const struct owner *owner = i->app->owner;
-        if (owner->find_end != NULL && count++ < NAMED_MAX)
+        if (owner->find_end != NULL && owner->find_end(i) - MARGIN_MS <= hold->ready_at &&
+            count++ < NAMED_MAX)
             buf_printf(out, "%s%llu", count > 1 ? ", " : "",
                        (unsigned long long)owner->find_number(i));
     }
@@ -151,15 +152,15 @@ enum hold_class hold_class_of(struct app *app)
 
 struct amounts node_unused(const struct node *node, const char *role)
 {
-    struct amounts taken = amounts_sum(node_others(node, role), node_by_runs(node));
-    return amounts_rest(node_most(node, role), taken);
+    return amounts_rest(node_room(node, role), node_by_runs(node));
 }
 
-struct amounts node_offered(const struct node_entry *entry)
+struct amounts node_offered(const struct node_entry *entry, const char *role)
 {
     struct amounts sum = {0};
     LIST_FOREACH ((struct list *)&entry->offers, struct offer, on_node, o)
-        sum = amounts_sum(sum, offer_left(o));
+        if (role == NULL || offer_is_for(o, role))
+            sum = amounts_sum(sum, offer_left(o));
     return sum;
 }
 
@@ -171,7 +172,8 @@ void node_note_offers(const struct marathon *m, struct node_entry *entry)
     if (entry->node == NULL || !nodes_are_known(m) || amounts_are_zero(entry->of[TENANT_APP]))
         return;
     const struct amounts unused = amounts_rest(entry->node->total, node_allocated(entry->node));
-    entry->untold = amounts_least(entry->of[TENANT_APP], amounts_rest(node_offered(entry), unused));
+    entry->untold =
+        amounts_least(entry->of[TENANT_APP], amounts_rest(node_offered(entry, NULL), unused));
 }
 
 struct amounts node_held_by_absent(const struct node_entry *entry)
@@ -236,33 +238,15 @@ static bool has_rival_job(const struct app *app, const struct node_entry *entry)
     return false;
 }
 
-// The headroom need not be on offer: a quota may keep it back.
-static bool leaves_headroom(const struct node_entry *entry, const char *role, struct amounts need)
-{
-    struct amounts free = node_offered(entry);
-    if (entry->node != NULL) {
-        const struct amounts unused = node_unused(entry->node, role);
-        amounts_raise(&free, &unused);
-    }
-    for (size_t kind = 0; kind < ROOM_KINDS; kind++)
-        if (entry->headroom.of[kind] > 0 && need.of[kind] > 0 &&
-            free.of[kind] < need.of[kind] + entry->headroom.of[kind])
-            return false;
-    return true;
-}
-
 bool node_available(const struct app *app, enum hold_class class, const struct node_entry *entry,
                     const struct amounts *size)
 {
     const struct amounts held = node_held(app->marathon, entry, class, app->id);
     if (class >= CLASS_JOB && !app->is_command && has_rival_job(app, entry))
         return false;
-    if (class == CLASS_JOB && !app->takes_headroom && !amounts_are_zero(entry->headroom) &&
-        !leaves_headroom(entry, app->current.spec.role, amounts_sum(held, *size)))
-        return false;
     if (amounts_are_zero(held))
         return true;
-    const struct amounts offered = node_offered(entry);
+    const struct amounts offered = node_offered(entry, NULL);
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
         if (held.of[kind] > 0 && size->of[kind] > 0 &&
             offered.of[kind] < held.of[kind] + size->of[kind])

@@ -71,13 +71,14 @@ enum hold_class hold_class_of(struct app *app);
 
 // Returns what the tasks of that role could have beside all tasks that run, by the table alone.
 struct amounts node_unused(const struct node *node, const char *role);
-struct amounts node_offered(const struct node_entry *entry); // what this round's offers have left
+// Returns what this round's offers have left for that role, or with NULL for all roles.
+struct amounts node_offered(const struct node_entry *entry, const char *role);
 // Call when a round begins, after all its offers are entered.
 void node_note_offers(const struct marathon *m, struct node_entry *entry);
 struct amounts node_held_by_absent(const struct node_entry *entry);
 // Returns what the holds of apps need there. Plans count that as tasks that never end.
 struct amounts node_held_for_apps(const struct node_entry *entry);
 // Returns whether the node's offers have room for a task of the app, beside the holds that bind it,
-// the headroom and exclusive jobs.
+// and exclusive jobs. The queue keeps jobs out of the headroom.
 bool node_available(const struct app *app, enum hold_class class, const struct node_entry *entry,
                     const struct amounts *size);

@@ -23,7 +23,7 @@ bool vacancy_is_known(struct app *app)
     return false;
 }
 
-struct amounts vacancy_find_accepted(const struct node *node, const struct spec *spec)
+static struct amounts find_accepted(const struct node *node, const struct spec *spec)
 {
     struct amounts unreserved = node_most(node, "*");
     if (!spec->takes_reserved)
@@ -32,11 +32,15 @@ struct amounts vacancy_find_accepted(const struct node *node, const struct spec 
     return spec->takes_unreserved ? all : amounts_rest(all, unreserved);
 }
 
+struct amounts vacancy_find_room(const struct node *node, const struct spec *spec)
+{
+    return amounts_least(find_accepted(node, spec), node_room(node, spec->role));
+}
+
 size_t vacancy_count(const struct node *node, const struct spec *spec, size_t most)
 {
     struct amounts size = amounts_of_spec(spec);
-    struct amounts usable =
-        amounts_least(node_unused(node, spec->role), vacancy_find_accepted(node, spec));
+    struct amounts usable = amounts_least(node_unused(node, spec->role), find_accepted(node, spec));
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
         if (size.of[kind] > 0 && (size_t)(usable.of[kind] / size.of[kind]) < most)
             most = (size_t)(usable.of[kind] / size.of[kind]);
@@ -53,7 +57,7 @@ static bool has_room(const struct node *node, const struct instance *i)
     if (tenancy_shared_gpus(m, node->id) != NULL)
         lent.of[ROOM_GPUS] = 0;
     struct amounts unused = amounts_sum(node_unused(node, spec->role), lent);
-    return amounts_are_zero(amounts_rest(size, vacancy_find_accepted(node, spec))) &&
+    return amounts_are_zero(amounts_rest(size, find_accepted(node, spec))) &&
            amounts_are_zero(amounts_rest(amounts_rest(size, i->held), unused));
 }
 

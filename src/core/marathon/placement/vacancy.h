@@ -16,5 +16,5 @@ bool vacancy_is_known(struct app *app);
 bool vacancy_follows(const struct instance *i);
 // Returns how many more instances of the spec fit into what seems free on the node, up to `most`.
 size_t vacancy_count(const struct node *node, const struct spec *spec, size_t most);
-// Returns what the node could give to the spec if it were empty.
-struct amounts vacancy_find_accepted(const struct node *node, const struct spec *spec);
+// Returns what the node could give to the spec if no job ran there.
+struct amounts vacancy_find_room(const struct node *node, const struct spec *spec);

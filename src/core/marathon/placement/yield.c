@@ -70,12 +70,6 @@ struct look {
 
 // ---- amounts ----
 
-static void add(struct amounts *to, const struct amounts *from, int sign)
-{
-    for (size_t i = 0; i < ROOM_KINDS; i++)
-        to->of[i] += sign * from->of[i];
-}
-
 static bool contains(const struct amounts *whole, const struct amounts *part)
 {
     for (size_t i = 0; i < ROOM_KINDS; i++)
@@ -121,7 +115,7 @@ static void find_owed(struct look *l)
             struct amounts lack = room_lack(role);
             for (size_t at = 0; at < room->role_count; at++)
                 if (at != i && room_is_in(room->roles[at].name, role->name))
-                    add(&lack, &l->owed[at], -1);
+                    amounts_change(&lack, &l->owed[at], -1);
             for (size_t kind = 0; kind < ROOM_KINDS; kind++)
                 l->owed[i].of[kind] = lack.of[kind] > 0 ? lack.of[kind] : 0;
         }
@@ -131,14 +125,14 @@ static void find_owed(struct look *l)
 static void count_free(struct elastic *e, const struct amounts *free, int sign)
 {
     if (contains(free, &e->size))
-        add(&e->room, free, sign);
+        amounts_change(&e->room, free, sign);
 }
 
 static void add_free(struct look *l, struct room_agent *agent, const struct amounts *more)
 {
     for (size_t i = 0; i < l->elastic_count; i++)
         count_free(&l->elastics[i], &agent->free, -1);
-    add(&agent->free, more, 1);
+    amounts_change(&agent->free, more, 1);
     for (size_t i = 0; i < l->elastic_count; i++)
         count_free(&l->elastics[i], &agent->free, 1);
 }
@@ -161,7 +155,7 @@ void yield_consider(struct look *l, struct app *app, size_t least)
         const char *role = l->room->roles[i].name;
         if (room_is_in(spec->role, role) || contains(&nothing, &l->owed[i]))
             continue;
-        add(&e->need, &l->owed[i], 1);
+        amounts_change(&e->need, &l->owed[i], 1);
         e->claimant = role;
     }
     for (size_t i = 0; i < l->room->agent_count; i++)
@@ -190,7 +184,7 @@ static void add_candidates(struct look *l, struct elastic *e)
         struct room_share *share = c.agent != NULL ? share_of(&c) : NULL;
         if (share == NULL || !contains(&share->amounts, &e->size))
             continue;
-        add(&share->amounts, &e->size, -1);
+        amounts_change(&share->amounts, &e->size, -1);
         c.load = e->yielder->load_of != NULL ? e->yielder->load_of(i) : 0;
         c.is_scavenger = instance_is_scavenger(i);
         if (e->yielder->is_leaving(i))
@@ -274,7 +268,7 @@ static void count_given(struct look *l, const struct elastic *e, const struct in
     struct room_agent *agent = map_get(&l->agents, i->agent_id);
     for (size_t at = 0; at < l->room->role_count; at++)
         if (room_is_in(e->app->current.spec.role, l->room->roles[at].name))
-            add(&l->room->roles[at].held, &e->size, -1);
+            amounts_change(&l->room->roles[at].held, &e->size, -1);
     if (agent != NULL)
         add_free(l, agent, &e->size);
     l->given++;
@@ -309,7 +303,7 @@ static void give_back(struct look *l)
         const struct candidate *c = &l->candidates[i];
         if (!is_lacking(c->elastic) || !may_go(l, c))
             continue;
-        add(&c->agent->most, &c->elastic->size, 1);
+        amounts_change(&c->agent->most, &c->elastic->size, 1);
         if (c->load < c->agent->least_load)
             c->agent->least_load = c->load;
     }

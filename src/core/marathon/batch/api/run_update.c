@@ -160,6 +160,9 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
                            "contradicts the label " NO_REQUEUE_LABEL ". For a job of sbatch, "
                            "`scontrol update JobId=%llu Requeue=1` changes both",
                            (unsigned long long)run->number);
+    if (run_asks_for_exclusive(given) != run->is_exclusive)
+        problem_add_member(&p, NULL, "labels",
+                           "must not change " EXCLUSIVE_LABEL ". Submit the job again");
     if (p.details == NULL)
         queue_check_names(c->marathon, &p, run->user, doc_filled(update->account),
                           doc_filled(update->reservation));

@@ -190,7 +190,7 @@ struct run {
     struct list in_commands; // likewise, if it may be the command of a service
     uint32_t claimed;        // ready elements for which room is being freed (batch/queue/reclaim.h)
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
-    int64_t counted_idle_cpus;      // likewise: what an exclusive run keeps from other jobs
+    struct amounts counted_idle;    // likewise: what an exclusive run keeps from other jobs
     int64_t absent_since;           // monotonic: it has not been queued since; 0: it is
     int64_t rejoined_at;            // ms: when it was last queued after a long absence; or 0
     uint64_t ahead, ahead_forecast; // waiting elements before its own, by that forecast
@@ -325,6 +325,7 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
 void run_check_names(struct problems *p, const Marathon__Submission *given);
 void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given);
 bool run_forbids_requeue(const Marathon__Submission *given);
+bool run_asks_for_exclusive(const Marathon__Submission *given);
 // Replaces what an update can change. The run must be neither linked nor counted in a backlog.
 void run_redefine(struct run *run, const char *record);
 // Makes a run from its stored record. Returns NULL if that is invalid.

@@ -330,6 +330,12 @@ static int64_t find_overtime_s(const Marathon__Run *work)
     return 0;
 }
 
+bool run_asks_for_exclusive(const Marathon__Submission *given)
+{
+    return doc_filled(definition_find_text(given->labels, given->n_labels, EXCLUSIVE_LABEL)) !=
+           NULL;
+}
+
 // A constraint that counts the run's own tasks gives the run a kind of its own.
 static void set_kind(struct run *run, const Marathon__Submission *given)
 {
@@ -517,8 +523,7 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
         .fresh = {.flags = given->hold ? ELEMENT_IS_HELD : 0},
         .submitted_at = json_tree_integer(json, "submitted"),
     };
-    run->is_exclusive =
-        doc_filled(definition_find_text(given->labels, given->n_labels, EXCLUSIVE_LABEL)) != NULL;
+    run->is_exclusive = run_asks_for_exclusive(given);
     list_init(&run->in_commands);
     list_init(&run->touched);
     list_init(&run->followers);

@@ -23,7 +23,7 @@
 #include "model/value.h"
 
 #define STALL_NS (15 * NS_PER_S)
-#define SCAN_NS (5 * NS_PER_S)      // between two searches of a large cluster for one app
+#define SCAN_NS_PER_NODE (NS_PER_MS / 2) // between two searches of a large cluster for one app
 #define BACK_OFF_NS (60 * NS_PER_S) // In a longer back-off, an app keeps the room of one instance.
 
 enum {
@@ -90,9 +90,7 @@ static void consider(struct search *s, const struct node *node, bool was_held)
     s->pass->ledger.looks--;
     if (node == NULL)
         return;
-    const struct amounts room = amounts_least(
-        vacancy_find_accepted(node, need->spec),
-        amounts_rest(node_most(node, need->spec->role), node_others(node, need->spec->role)));
+    const struct amounts room = vacancy_find_room(node, need->spec);
     if (!amounts_hold(&room, &need->size) || map_put(&s->by_id, node->id, s) != NULL)
         return;
     s->pass->ledger.looks -= LOOKS_PER_CANDIDATE;
@@ -110,20 +108,21 @@ static void consider(struct search *s, const struct node *node, bool was_held)
 }
 
 // The nodes of its holds and of this round's offers are always looked at. Of a large cluster, the
-// others are looked at only from time to time, unless scavengers could make room.
+// others are looked at only from time to time. Without scavengers, a few of them will do.
 static void list_candidates(struct search *s, size_t wanted)
 {
     struct marathon *m = s->pass->marathon;
     struct app *app = s->app;
-    bool takes_all = nodes_all(m)->count <= CANDIDATES_MAX || m->runs->scavenger_count > 0;
+    size_t count = nodes_all(m)->count;
     LIST_FOREACH (&app->holds, struct room_hold, in_app, hold)
         consider(s, hold->parts[0].entry->node, true);
     LIST_FOREACH (offers_of_round(m), struct offer, link, o)
         consider(s, o->node->entry->node, false);
-    if (!takes_all && app->scanned_at != 0 && m->now.mono < app->scanned_at + SCAN_NS)
+    if (count > CANDIDATES_MAX && app->scanned_at != 0 &&
+        m->now.mono < app->scanned_at + (int64_t)count * SCAN_NS_PER_NODE)
         return;
     app->scanned_at = m->now.mono;
-    size_t most = takes_all ? SIZE_MAX : s->count + CANDIDATES_MAX + wanted;
+    size_t most = m->runs->scavenger_count > 0 ? SIZE_MAX : s->count + CANDIDATES_MAX + wanted;
     MAP_FOREACH (nodes_all(m), entry) {
         if (s->count == most)
             break;
@@ -243,24 +242,15 @@ static void find_growth(struct search *s, const char *agent_id, struct amounts l
 
 // ---- the room of jobs ----
 
-// Returns what the node's offers have for the app's role.
-static struct amounts find_offered(const struct search *s, const struct node_entry *entry)
-{
-    struct amounts sum = {0};
-    LIST_FOREACH ((struct list *)&entry->offers, struct offer, on_node, o)
-        if (offer_is_for(o, s->claimant.need.spec->role))
-            sum = amounts_sum(sum, offer_left(o));
-    return sum;
-}
-
 static void judge_wait(struct search *s, struct candidate *c)
 {
     struct ledger *l = &s->pass->ledger;
     const struct need *need = &s->claimant.need;
     struct amounts free = ledger_room(c->lot, need->spec->role);
-    s->has_free_room |= amounts_hold(&free, &need->size);
+    s->has_free_room |= amounts_hold(&free, &need->size) && !c->is_quarantined && may_add(s, c) &&
+                        ledger_find_wait(l, c->lot, need, free, &c->wait);
     if (s->is_stalled) {
-        const struct amounts offered = find_offered(s, c->lot->node->entry);
+        const struct amounts offered = node_offered(c->lot->node->entry, need->spec->role);
         free = amounts_rest(offered, c->lot->promised);
         c->may_collect = false;
         if (amounts_are_zero(offered) || amounts_hold(&free, &need->size))

@@ -89,7 +89,7 @@ bool ledger_caps_allow(const struct ledger *l, const char *role, const struct am
     return caps_hold(l, role, size, 1);
 }
 
-static struct cap find_headroom(const struct ledger *l, const struct quotas *q)
+static struct cap find_guarantee_cap(const struct ledger *l, const struct quotas *q)
 {
     struct cap cap = {0};
     for (size_t i = 0; i < q->owed_count; i++) {
@@ -124,7 +124,7 @@ static void add_caps(struct ledger *l)
     }
     map_free(&own);
     if (q->owed_count > 0)
-        l->caps[l->cap_count++] = find_headroom(l, q);
+        l->caps[l->cap_count++] = find_guarantee_cap(l, q);
 }
 
 // ---- occupants ----
@@ -253,7 +253,7 @@ static bool is_apart(const struct occupant *o, const char *role)
 static struct amounts find_unused(const struct lot *lot, const char *role)
 {
     const struct node *node = lot->node;
-    struct amounts unused = amounts_rest(node_most(node, role), node_others(node, role));
+    struct amounts unused = node_room(node, role);
     const struct amounts taken = amounts_sum(node_by_runs(node), lot->promised);
     amounts_change(&unused, &taken, -1);
     for (const struct occupant *o = lot->occupants; node->pool_count > 1 && o != NULL; o = o->next)

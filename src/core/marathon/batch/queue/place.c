@@ -242,7 +242,6 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
         *ret_has_refused = true;
         return 0;
     }
-    run->app->takes_headroom = r->serves_claims || run->line->kind->takes_headroom;
     begin_placing(&p, run);
     run->meets_rest = false;
     if (!placing_has_volumes(&p)) {

@@ -209,6 +209,7 @@ struct order {
     bool is_sweeping;       // the last round ran out of looks
     size_t verdict_looks;   // nodes that may still be looked at, for the verdicts of kinds
     uint64_t round, sweep, nodes_version;
+    uint64_t list_count; // of nodes, when exclusive runs were last charged
     struct timer wake_timer;
     // forecast.c
     struct forecast *forecast; // NULL: none
@@ -261,6 +262,8 @@ struct terms share_terms(const struct order *order, const struct share *share); 
 // Returns a bit for each limit that one more element would exceed, beside those that run.
 unsigned terms_find_excess(const struct terms *terms, const struct amounts *running,
                            int64_t running_count, const struct want *want);
+// Returns false if the run is exclusive, and its user's limits allow no such whole nodes.
+bool share_allows_node(const struct run *run, const struct node *node);
 unsigned share_find_excess(const struct share *share, const struct want *want);
 // The same for the line's head. It leaves room for her earlier run that waits in this round.
 unsigned line_find_excess(const struct line *line);

@@ -13,16 +13,10 @@
 
 enum { ITEMS_MAX = 100000 }; // or the quotas would be outdated by the next pass
 
-static void on_timer(struct timer *timer, struct instant now)
-{
-    (void)timer;
-    (void)now;
-}
-
 void reclaim_begin(struct marathon *m)
 {
     m->reclaim = arena_zalloc(m->arena, sizeof(*m->reclaim));
-    m->reclaim->timer.run = on_timer;
+    m->reclaim->timer.run = timer_only_wakes;
 }
 
 void reclaim_free(struct marathon *m)

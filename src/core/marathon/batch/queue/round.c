@@ -154,6 +154,8 @@ static bool is_open(const struct round *r, const struct line *line, const struct
     if ((s->has_closures || line->want.names_reservation) &&
         site_open_at(s, site, line, s->now, NULL) != s->now)
         return false;
+    if (line->want.is_exclusive && !share_allows_node(line_head(line), site->node))
+        return false;
     if (!r->serves_claims && (strands_gpus(line, site) || !leaves_headroom(r, line, site)))
         return false;
     return plans_allow(r, line, site, toll);

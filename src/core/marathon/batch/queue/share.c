@@ -20,7 +20,6 @@
 #include "marathon/batch/queue/queue_parts.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/shared_gpus.h"
-#include "marathon/placement/holds.h"
 #include "marathon/volumes/volume.h"
 #include "model/gpu_share.h"
 #include "model/value.h"
@@ -281,17 +280,40 @@ void share_count_ended(struct order *order, struct share *share, const struct am
     find_now(order, share);
 }
 
-// Returns the CPUs that an exclusive run leaves idle on its nodes. Its user is charged for them.
-static int64_t sum_idle_cpus(const struct run *run)
+// Returns the whole CPUs and GPUs that an exclusive run keeps from other jobs there, beyond its
+// size.
+static struct amounts find_idle(const struct run *run, const struct node *node)
 {
-    int64_t sum = 0;
-    if (!run->is_exclusive || run->app == NULL)
-        return 0;
-    LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
-        if (i->entry != NULL && i->entry->node != NULL)
-            sum += amounts_rest(node_unused(i->entry->node, run->role), i->entry->headroom)
-                       .of[ROOM_CPUS];
-    return sum;
+    struct amounts idle = amounts_rest(node_room(node, run->role), node->entry->headroom);
+    idle = amounts_rest(idle, run_want(run).size);
+    return (struct amounts){.of = {[ROOM_CPUS] = idle.of[ROOM_CPUS] / 1000 * 1000,
+                                   [ROOM_GPUS] = idle.of[ROOM_GPUS] / GPU_WHOLE * GPU_WHOLE}};
+}
+
+bool share_allows_node(const struct run *run, const struct node *node)
+{
+    if (!run->is_exclusive || run->share == NULL || !run->share->has_limits)
+        return true;
+    struct want want = run_want(run);
+    want.size = amounts_sum(want.size, find_idle(run, node));
+    return terms_find_excess(&run->share->in_force, &(struct amounts){0}, 0, &want) == 0;
+}
+
+// Charges the user of an exclusive run for what it leaves idle. Its last task stands for all.
+static void count_idle(struct run *run, int64_t elements)
+{
+    struct amounts idle = {0};
+    if (elements > 0 && run->app != NULL && run->app->instance_count > 0) {
+        const struct instance *i =
+            LIST_ENTRY(run->app->instances.previous, struct instance, in_app);
+        if (i->entry == NULL || i->entry->node == NULL)
+            return;
+        const struct amounts each = find_idle(run, i->entry->node);
+        amounts_change(&idle, &each, elements * run->nodes);
+    }
+    amounts_change(&run->share->running, &run->counted_idle, -1);
+    amounts_change(&run->share->running, &idle, 1);
+    run->counted_idle = idle;
 }
 
 static void count_running(struct run *run, int64_t more)
@@ -304,9 +326,8 @@ static void count_running(struct run *run, int64_t more)
     note_fullness(share, m);
     amounts_change(&share->running, &want.size, more * run->nodes);
     share->running_count += more;
-    int64_t idle_cpus = run->counted_running + more > 0 ? sum_idle_cpus(run) : 0;
-    share->running.of[ROOM_CPUS] += idle_cpus - run->counted_idle_cpus;
-    run->counted_idle_cpus = idle_cpus;
+    if (run->is_exclusive)
+        count_idle(run, run->counted_running + more);
     order->frameworks.is_stale = true;
     find_now(order, share);
     review_activity(order, share);
@@ -627,10 +648,24 @@ static void find_total(struct marathon *m)
     amounts_raise(&order->total, &running);
 }
 
+// The sizes of the nodes may have changed, or were not known when the state was loaded.
+static void recount_exclusive_runs(struct marathon *m)
+{
+    if (order_of(m)->list_count == nodes_count_lists(m))
+        return;
+    order_of(m)->list_count = nodes_count_lists(m);
+    TREE_FOREACH (&m->runs->active, node) {
+        struct run *run = CONTAINER_OF(node, struct run, in_active);
+        if (run->is_exclusive && !run->is_scavenger && run->counted_running > 0)
+            count_running(run, 0);
+    }
+}
+
 void shares_review(struct marathon *m)
 {
     struct order *order = order_of(m);
     double sum = 0;
+    recount_exclusive_runs(m);
     find_total(m);
     if (order->has_stale_dues)
         find_dues(order);

@@ -245,8 +245,7 @@ struct amounts site_left_at(const struct site *site, const char *role, struct am
 
 static struct amounts find_room_for_runs(const struct node *node, const char *role)
 {
-    struct amounts others = amounts_sum(node_others(node, role), node_held_for_apps(node->entry));
-    return amounts_rest(node_most(node, role), others);
+    return amounts_rest(node_room(node, role), node_held_for_apps(node->entry));
 }
 
 struct amounts site_need(const struct site *site, const struct line *line)
@@ -480,7 +479,7 @@ bool picker_suits(const struct picker *p, const struct node *node)
     if (!p->run->has_constraints && !run_partition_has(p->run, node)) // its spec is not read
         return false;
     const struct applicant applicant = {m, p->spec, .is_job = true, .ignores_closing = true};
-    return node_eligible(&applicant, node) == WHY_NOT;
+    return node_eligible(&applicant, node) == WHY_NOT && share_allows_node(p->run, node);
 }
 
 // GROUP_BY is left out: whether it refuses a node depends on the order in which they come.
