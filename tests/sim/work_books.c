@@ -292,6 +292,8 @@ void work_books_update(struct services *s, const Mesos__V1__TaskStatus *status)
         return;
     int64_t since =
         status->unreachable_time != NULL ? status->unreachable_time->nanoseconds : s->sim->now.wall;
+    if (since > s->sim->now.wall) // the clock was set back after the master had noted that time
+        since = s->sim->now.wall;
     if (task->away_since == 0 || since < task->away_since)
         task->away_since = since;
 }
