@@ -7,7 +7,7 @@ import re
 import time
 
 import team_cluster
-from lab import VERSION_1_TREES, has_version_1, wait_for
+from lab import VERSION_1_TREES, has_version_1
 
 STACK = """name: shop
 services:
@@ -73,12 +73,12 @@ def test_services_stay_up_on_a_full_cluster(lab, tmp_path):
     jobs = {job: node for job, node in jobs.items() if node != lost.name}
 
     lost.start()
-    wait_for(lambda: lost.name in list_jobs(login).values(), "jobs on the node that is back")
+    login.wait(f"sinfo -h -n {lost.name} -o %T | grep -Ex 'idle|mixed|allocated'", "ann")
     login.wait("mesos app exec shop/db psql -U postgres -c 'select * from orders'", "ann")
     release(login, 3)
     assert jobs.items() <= list_jobs(login).items()
 
     # An app that needs more than the headroom learns when it starts, and which jobs are in its way.
-    cpus = json.loads(login.check("mesos node list -o json", "ann"))[0]["total"]["cpus"]
+    cpus = int(login.check("sinfo -h -n m1 -o %c", "ann"))
     login.check(f"echo '{json.dumps({'id': 'large', 'cmd': 'sleep 8h', 'cpus': cpus - 0.5})}' | mesos app deploy -", "ann")
     login.wait(r"mesos app info large | grep -E 'jobs.*end.*[0-9]+ on m[1-4]'", "ann")
