@@ -81,4 +81,4 @@ def test_services_stay_up_on_a_full_cluster(lab, tmp_path):
     # An app that needs more than the headroom learns when it starts, and which jobs are in its way.
     cpus = int(login.check("sinfo -h -n m1 -o %c", "ann"))
     login.check(f"echo '{json.dumps({'id': 'large', 'cmd': 'sleep 8h', 'cpus': cpus - 0.5})}' | mesos app deploy -", "ann")
-    login.wait(r"mesos app info large | grep -E 'jobs.*end.*[0-9]+ on m[1-4]'", "ann")
+    login.wait(r"mesos app info large | grep -E 'until they end: job [0-9]+.* on m[1-4], by '", "ann")

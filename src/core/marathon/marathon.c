@@ -148,13 +148,13 @@ struct marathon *marathon_free(struct marathon *m)
     m->is_recovered = false; // so that freeing is not recorded as history
     reclaim_free(m);
     holds_free(m);
-    headroom_free(m);
     quotas_free(m);
     offers_drop(m);
     ingress_free(m);
     apps_free(m);
     runs_free(m);
     jobs_free(m);
+    headroom_free(m);
     order_free(m);
     instances_free(m);
     inherit_free(m);

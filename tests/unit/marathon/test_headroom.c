@@ -140,6 +140,40 @@ static void an_apps_command_takes_it_back_from_scavengers(void **state)
     world_close(&w);
 }
 
+static void a_slow_scavenger_may_not_borrow_it(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'1','cpus':1", 201);
+    fill_with_jobs(&w);
+    job(&w, "sam", 1, 0, ",'qos':'scavenger','yieldSeconds':31");
+    world_pass(&w, 10);
+    assert_int_equal(count_of(&w, "sam"), 0);
+    world_close(&w);
+}
+
+static void a_cron_job_finds_room_on_its_node(void **state)
+{
+    struct world w;
+    open_with_headroom(&w, state);
+    deploy(&w, "web", "'cmd':'x','cpus':0.5,'constraints':[['hostname','IS','a0']]", 201);
+    expect_answer(&w, "POST", "/v1/jobs",
+                  "{'id':'dump','schedules':[{'id':'s','cron':'0 3 1 1 *'}],"
+                  "'run':{'cmd':'x','user':'eve','placement':{'constraints':"
+                  "[{'attribute':'hostname','operator':'IS','value':'a3'}]}}}",
+                  201, "");
+    world_pass(&w, 1);
+    world_crash(&w);
+    fill_with_jobs(&w);
+    expect_answer(&w, "POST", "/v1/jobs/dump/runs", "", 201, "");
+    world_pass(&w, 5);
+    assert_int_equal(count_of(&w, "eve"), 1);
+    expect_answer(&w, "POST", "/v1/jobs/dump/runs", "", 201, "");
+    world_pass(&w, 10);
+    expect_answer(&w, "GET", "/v1/jobs/dump/runs", "", 200, "until they end: job ");
+    world_close(&w);
+}
+
 static void a_job_that_never_fits_beside_it_takes_it(void **state)
 {
     struct world w;
@@ -161,7 +195,8 @@ static void a_larger_app_starts_by_the_limits_of_the_jobs(void **state)
     world_pass(&w, 2);
     deploy(&w, "large", "'cmd':'x','cpus':4", 201);
     expect_answer(&w, "GET", "/v2/queue", "", 200, "expectedStart");
-    expect_answer(&w, "GET", "/v2/queue", "", 200, FORMAT(&w, "end: %u, %u on", first, first + 1));
+    expect_answer(&w, "GET", "/v2/queue", "", 200,
+                  FORMAT(&w, "end: job %u, job %u on", first, first + 1));
     world_pass(&w, 700); // beyond the time of its extra nodes
     end_oldest(&w, "eve");
     assert_int_equal(count_of(&w, "eve"), 1);
@@ -322,6 +357,8 @@ int main(void)
         cmocka_unit_test(only_the_apps_own_command_may_use_it),
         cmocka_unit_test(scavengers_borrow_it),
         cmocka_unit_test(an_apps_command_takes_it_back_from_scavengers),
+        cmocka_unit_test(a_slow_scavenger_may_not_borrow_it),
+        cmocka_unit_test(a_cron_job_finds_room_on_its_node),
         cmocka_unit_test(a_job_that_never_fits_beside_it_takes_it),
         cmocka_unit_test(a_larger_app_starts_by_the_limits_of_the_jobs),
         cmocka_unit_test(a_waiting_app_leaves_the_room_of_a_crash_without_any_job),

@@ -280,7 +280,7 @@ static void test_a_round_launches_only_so_many(void **state)
     open_world(&w, 8, state);
     submit(&w, ",'cpus':0.001,'mem':0.1", ",'array':'1-1000','nodes':8");
     world_turn(&w, 1);
-    assert_int_equal(w.task_count, 2000);
+    assert_int_equal(w.task_count, 1000);
     world_close(&w);
 }
 

@@ -28,7 +28,6 @@ static void free_deployed(struct app *app)
     once_clear(&own->once);
     mem_free(own->unknown);
     mem_free(own->undone);
-    mem_free(own->jobs_in_way);
     mem_free(own);
 }
 

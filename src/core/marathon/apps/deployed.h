@@ -35,7 +35,6 @@ struct deployed {
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
     int64_t unpulled;      // the `configured_at` for whose pull no node had room (prepull.h); or 0
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
-    char *jobs_in_way;     // the last text that names them (watch.c); NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
     struct once once;

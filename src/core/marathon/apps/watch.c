@@ -278,22 +278,6 @@ static bool awaits_runs(const struct app *app)
     return holds_find_next(app) != NULL && !volumes_hinder(app->marathon, &app->current);
 }
 
-// The text is valid until the next call for that app.
-static const char *tell_jobs(const struct app *app)
-{
-    const struct room_hold *hold = holds_find_next(app);
-    AUTO_BUF struct buf text = BUF_INIT;
-    char time[TIME_TEXT_SIZE];
-    buf_puts(&text, "batch jobs hold the room until they end: ");
-    hold_put_jobs(hold, &text);
-    if (hold->ready_at != INT64_MAX)
-        buf_printf(&text, ", by %s", marathon_time(hold->ready_at, time));
-    buf_puts(&text, ". An admin can free it with `mesos job requeue`, and limit them with `mesos "
-                    "queue user --max-cpus`");
-    mem_free(deployed(app)->jobs_in_way);
-    return deployed(app)->jobs_in_way = buf_take(&text);
-}
-
 static const char *tell_lack(const struct app *app)
 {
     static const char *const texts[WHY_COUNT] = {
@@ -318,7 +302,7 @@ static const char *tell_lack(const struct app *app)
     if (tell_lacking_runtime(app) != NULL)
         return tell_lacking_runtime(app);
     if (awaits_runs(app))
-        return tell_jobs(app);
+        return holds_tell_wait(app);
     if (app->current.spec.mount_count > 0 && !app->lacks_part) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "marathon/cron/jobs.h"
 #include "marathon/definition/maker.h"
+#include "marathon/placement/headroom.h"
 #include "marathon/state/asker.h"
 
 enum {
@@ -48,6 +49,8 @@ void job_free(struct job *job)
     LIST_FOREACH (&job->ended, struct job_run, in_job, ended)
         job_run_free(ended);
     timer_cancel(&m->timers, &job->timer);
+    if (m->options.headroom > 0)
+        headroom_set_cron_job(m, job->id, NULL);
     map_remove(&m->jobs->by_id, job->id);
     marathon_keep(m, &stored_job, job->id);
     map_free(&job->done);
@@ -250,6 +253,18 @@ static void begin_schedule(struct job *job)
     set_due(job, has_begun ? now : job_next(job, now));
 }
 
+void job_ask_for_headroom(const struct job *job)
+{
+    struct marathon *m = job->marathon;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct problems problems = {.arena = arena};
+    if (m->options.headroom > 0)
+        headroom_set_cron_job(m, job->id,
+                              job->schedule.is_enabled
+                                  ? job_app_read(m, &problems, job->definition, "/job", NULL)
+                                  : NULL);
+}
+
 struct job *job_define(struct marathon *m, const Marathon__Job *definition)
 {
     const char *id = definition->id;
@@ -267,6 +282,7 @@ struct job *job_define(struct marathon *m, const Marathon__Job *definition)
     arena_free(former);
     job->parent_count = copy->n_dependencies;
     schedule_read(m, copy, &job->schedule);
+    job_ask_for_headroom(job);
     if (!job->schedule.is_enabled && job->parent_count == 0)
         job_forget_misses(job);
     if (!is_same)

@@ -99,6 +99,7 @@ struct jobs {
 struct job *job_find(const struct marathon *m, const char *id); // NULL for a removed job, too
 // Creates the job, or replaces its definition. `definition` is normalized.
 struct job *job_define(struct marathon *m, const Marathon__Job *definition);
+void job_ask_for_headroom(const struct job *job); // for the runs of its schedule
 // The job has got the other one's schedule, and goes on where that one was.
 void job_continue_schedule(struct job *job, const struct job *former);
 void job_remove(struct job *job); // and stops its runs

@@ -197,6 +197,7 @@ void jobs_resume(struct marathon *m)
         struct job *job = entry->value;
         LIST_FOREACH (&job->active, struct job_run, in_job, run)
             job_run_set_timer(run);
+        job_ask_for_headroom(job);
         if (job->is_removed && job->active_count == 0)
             job_free(job);
     }

@@ -8,6 +8,7 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/placement/eligible.h"
+#include "marathon/placement/holds.h"
 #include "marathon/state/rest.h"
 #include "marathon/volumes/volume.h"
 
@@ -100,6 +101,8 @@ const char *job_run_tell(struct job_run *run, size_t *looks)
         return misfit;
     if (app_is_delayed(run->app))
         return "it waits to be tried again";
+    if (holds_find_next(run->app) != NULL)
+        return holds_tell_wait(run->app);
     return job_run_lacks_room(run) ? "no agent has offered room for it yet" : NULL;
 }
 

@@ -63,6 +63,7 @@ struct app {
     bool is_removed;      // its owner frees it with its last instance
     bool is_exclusive;    // a job that shares its nodes with no other job
     bool is_command;      // a job that is being placed as a service's command, so like an app
+    char *wait_text;      // the last result of holds_tell_wait
     uint64_t command_run; // the number of the last run that has started as its command
     bool has_published;   // one of its definitions has published ports
     size_t version_count;

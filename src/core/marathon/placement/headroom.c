@@ -22,7 +22,9 @@
 #define PAUSE_NS_PER_LOOK INT64_C(20000)
 
 enum {
-    STEP_LOOKS = 20000,   // at nodes and instances
+    STEP_LOOKS = 20000, // at nodes and instances
+    CRON_CPUS_MAX = 1,
+    CRON_MEM_MB_MAX = 2048,
     CANDIDATES_MAX = 200, // nodes among which a new part is chosen
 };
 
@@ -54,6 +56,7 @@ struct draft {
 struct headroom {
     struct draft *draft;                 // NULL: none is under way
     struct map nodes;                    // the ids of those with a part
+    struct map cron_jobs;                // id -> struct cron_job: those with a schedule
     uint64_t nodes_version, app_changes; // when the last draft began
     bool is_short;                       // jobs were in the way of some part
     bool is_known;                       // a draft was made from the master's list of nodes
@@ -74,7 +77,8 @@ struct amounts headroom_find_command_size(struct amounts size)
 
 // A task that some case must be able to start.
 struct need {
-    const struct app *app;
+    const char *id; // of its app or cron job
+    struct applicant applicant;
     struct amounts size;
     const struct node_entry *failed; // NULL: all nodes work
     struct node_entry *only;         // NULL: it may run on any eligible node
@@ -93,15 +97,14 @@ static bool needs_own_node(const struct spec *spec)
 
 static bool may_use(struct draft *d, const struct need *need, struct node_entry *entry)
 {
-    const struct applicant applicant = applicant_of(need->app);
     d->looks++;
     bool is_away = !list_is_empty(&entry->absent) && list_is_empty(&entry->offers);
     if (entry == need->failed || is_away || !node_takes_tasks(d->marathon, entry->node) ||
-        node_eligible(&applicant, entry->node) != WHY_NOT)
+        node_eligible(&need->applicant, entry->node) != WHY_NOT)
         return false;
-    if (need->failed != NULL && needs_own_node(applicant.spec))
+    if (need->failed != NULL && needs_own_node(need->applicant.spec))
         LIST_FOREACH (&entry->tasks, struct instance, on_node, i)
-            if (i->app == need->app)
+            if (i->app->id == need->id)
                 return false;
     return true;
 }
@@ -158,7 +161,7 @@ static bool is_better(const struct choice *a, const struct choice *b)
 static bool consider(struct draft *d, const struct need *need, struct node_entry *entry,
                      struct choice *best)
 {
-    const struct spec *spec = &need->app->current.spec;
+    const struct spec *spec = need->applicant.spec;
     const struct part *part = map_get(&d->parts, entry->id);
     const struct amounts growth = find_growth(d, part, need);
     const struct amounts whole = part != NULL ? amounts_sum(part->size, growth) : growth;
@@ -198,7 +201,7 @@ static struct node_entry *choose_node(struct draft *d, const struct need *need)
             break;
     }
     // A large cluster is searched only once for an app that few nodes suit.
-    if (map_has(&d->searched, need->app->id))
+    if (map_has(&d->searched, need->id))
         return best.entry;
     count = 0;
     for (size_t at = 0; at < d->count; at++) {
@@ -209,7 +212,7 @@ static struct node_entry *choose_node(struct draft *d, const struct need *need)
             break;
     }
     if (count < CANDIDATES_MAX && d->count > 10 * (size_t)CANDIDATES_MAX)
-        map_put(&d->searched, need->app->id, d);
+        map_put(&d->searched, need->id, d);
     return best.entry;
 }
 
@@ -254,11 +257,11 @@ static void draft_instance(struct draft *d, struct node_entry *entry, enum stage
     if (spec->volume_count > 0)
         size.of[ROOM_DISK] = 0;
     if (stage == STAGE_FAILURES && spec->volume_count == 0)
-        make_room(d, &(struct need){app, size, .failed = entry});
+        make_room(d, &(struct need){app->id, applicant_of(app), size, .failed = entry});
     if (stage == STAGE_FAILURES || !is_last)
         return;
     d->case_number++;
-    make_room(d, &(struct need){app, headroom_find_command_size(size),
+    make_room(d, &(struct need){app->id, applicant_of(app), headroom_find_command_size(size),
                                 .only = stage == STAGE_BOUND_APPS ? entry : NULL});
 }
 
@@ -277,6 +280,49 @@ static void draft_node(struct draft *d, struct node_entry *entry, enum stage sta
     LIST_FOREACH (&entry->holds, struct hold_part, on_node, part)
         if (part->hold->app != NULL && (part->hold->ready_at == 0 || part->hold->is_firm))
             draft_instance(d, entry, stage, part->hold->app, part->hold->size, true);
+}
+
+// ---- cron jobs ----
+
+struct cron_job {
+    struct arena *arena;
+    struct spec spec;
+};
+
+static void free_cron_job(struct cron_job *job)
+{
+    if (job == NULL)
+        return;
+    spec_free(&job->spec);
+    arena_free(job->arena);
+}
+
+void headroom_set_cron_job(struct marathon *m, const char *id, const Marathon__App *definition)
+{
+    free_cron_job(map_remove(&m->headroom->cron_jobs, id));
+    m->fleet->app_changes++;
+    if (definition == NULL)
+        return;
+    struct arena *arena = arena_new(1024, 0);
+    struct cron_job *job = arena_zalloc(arena, sizeof(*job));
+    job->arena = arena;
+    spec_read(arena, WIRE_COPY(arena, Marathon__App, definition), &job->spec);
+    map_put(&m->headroom->cron_jobs, id, job);
+}
+
+// A cron job holds nothing between its runs, so only small ones count, and only beside apps.
+static void draft_cron_jobs(struct draft *d)
+{
+    int64_t most = d->looks + STEP_LOOKS;
+    MAP_FOREACH (&d->marathon->headroom->cron_jobs, at) {
+        const struct spec *spec = &((struct cron_job *)at->value)->spec;
+        if (d->parts.count == 0 || d->looks >= most)
+            break;
+        d->case_number++;
+        if (spec->cpus <= CRON_CPUS_MAX && spec->mem <= CRON_MEM_MB_MAX && spec->gpus == 0)
+            make_room(d, &(struct need){
+                             at->key, {d->marathon, .spec = spec}, .size = amounts_of_spec(spec)});
+    }
 }
 
 // ---- drafts ----
@@ -392,6 +438,7 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
         }
         draft_node(d, d->entries[d->next % d->count], (enum stage)(d->next / d->count));
     }
+    draft_cron_jobs(d);
     adopt(m, d);
     all->draft = draft_free(d);
     if (all->shrink_at != 0)
@@ -462,4 +509,5 @@ void headroom_free(struct marathon *m)
 {
     draft_free(m->headroom->draft);
     map_free(&m->headroom->nodes);
+    map_free(&m->headroom->cron_jobs);
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Headroom is room that ordinary jobs leave free for apps (--headroom). It is large enough for the
-// stateless instances of any one node, and for one more instance or command of any one app. These
-// cases share the same room, since only one is assumed at a time. Scavengers may borrow it.
+// stateless instances of any one node, and for one more instance or command of any one app, or one
+// small cron job. These cases share the same room, since only one is assumed at a time. Scavengers
+// may borrow it.
 //
 // Each entry of the node table has its part. The parts are drafted anew when apps or nodes change,
 // and while jobs are in their way. A large cluster takes several steps for that.
@@ -21,6 +22,8 @@ bool headroom_lets_jobs_start(struct marathon *m);
 // Sorts the waiting apps that replace instances, the largest first. A small instance could
 // otherwise take the only room that a large instance fits into.
 void headroom_order_replacements(struct marathon *m);
+// Tells what the runs of a cron job with a schedule will need. NULL: nothing. It copies both.
+void headroom_set_cron_job(struct marathon *m, const char *id, const Marathon__App *definition);
 bool headroom_exists(const struct marathon *m);
 // Returns the largest command that the headroom is meant for (`mesos app run`), by the size of an
 // instance.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "marathon/agents/nodes.h"
+#include "marathon/definition/times.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
@@ -91,6 +92,7 @@ void holds_drop_app(struct app *app)
 {
     LIST_FOREACH (&app->holds, struct room_hold, in_app, hold)
         hold_remove(app->marathon, hold);
+    mem_free(TAKE_PTR(app->wait_text));
 }
 
 // Returns the work's hold on the node, or NULL. A firm hold goes first.
@@ -124,7 +126,7 @@ const struct room_hold *holds_find_next(const struct app *app)
     return next;
 }
 
-void hold_put_jobs(const struct room_hold *hold, struct buf *out)
+static void put_jobs(const struct room_hold *hold, struct buf *out)
 {
     enum { NAMED_MAX = 5, MARGIN_MS = 10000 }; // The end of a scavenger moves with the time.
     struct node_entry *entry = hold->parts[0].entry;
@@ -133,12 +135,33 @@ void hold_put_jobs(const struct room_hold *hold, struct buf *out)
         const struct owner *owner = i->app->owner;
         if (owner->find_end != NULL && owner->find_end(i) - MARGIN_MS <= hold->ready_at &&
             count++ < NAMED_MAX)
-            buf_printf(out, "%s%llu", count > 1 ? ", " : "",
+            buf_printf(out, "%sjob %llu", count > 1 ? ", " : "",
                        (unsigned long long)owner->find_number(i));
     }
     if (count > NAMED_MAX)
         buf_printf(out, " and %zu more", count - NAMED_MAX);
     buf_printf(out, " on %s", entry->node != NULL ? entry->node->name : entry->id);
+}
+
+const char *holds_tell_wait(const struct app *app)
+{
+    const struct room_hold *hold = holds_find_next(app);
+    AUTO_BUF struct buf text = BUF_INIT;
+    char time[TIME_TEXT_SIZE];
+    if (hold->is_firm) {
+        buf_puts(&text, "scavengers are being preempted for it");
+    } else {
+        buf_puts(&text, "batch jobs hold the room until they end: ");
+        put_jobs(hold, &text);
+    }
+    if (hold->ready_at != INT64_MAX)
+        buf_printf(&text, ", by %s", marathon_time(hold->ready_at, time));
+    if (!hold->is_firm)
+        buf_puts(&text,
+                 ". It may start sooner with a smaller size. An admin can free the room with "
+                 "`mesos job requeue`, and limit users with `mesos queue user --max-cpus`");
+    mem_free(hold->app->wait_text);
+    return hold->app->wait_text = buf_take(&text);
 }
 
 enum hold_class hold_class_of(struct app *app)

@@ -63,7 +63,8 @@ void holds_note_launch(const struct instance *i); // uses up one of its app's ho
 
 // Returns the app's hold whose room jobs free first, or NULL if no job is in its way.
 const struct room_hold *holds_find_next(const struct app *app);
-void hold_put_jobs(const struct room_hold *hold, struct buf *out); // a few, like "12, 13 on m1"
+// Says what that hold waits for. The text is valid until the next call for the app.
+const char *holds_tell_wait(const struct app *app);
 
 enum hold_class hold_class_of(struct app *app);
 

@@ -19,9 +19,9 @@
 #include "marathon/volumes/volume.h"
 
 enum {
-    LAUNCHES_MAX = 2000,      // per round, because the end of a round blocks the loop
+    LAUNCHES_MAX = 1000,      // per round, because the end of a round blocks the loop
     BATCH_SIZE = 1000,        // offers of a round that follows a busy round
-    ROUND_LOOKS_MAX = 500000, // at offers, by the jobs that a round launches
+    ROUND_LOOKS_MAX = 250000, // at offers, by the jobs that a round launches
     LOOKS_MAX = 10000,        // offers examined per step; a single app may exceed it
 };
 

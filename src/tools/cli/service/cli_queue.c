@@ -273,6 +273,12 @@ static int run_nodes(struct cli *cli, struct error *err)
         cli_table_add(table, text_of(cli, one, rests ? "rest" : "reason"));
     }
     cli_table_print_or(table, "The cluster has no agents");
+    JSON_TREE_FOREACH (json_tree_get(json, "nodes"), one)
+        if (json_tree_has(one, "headroom"))
+            fprintf(
+                stderr, "On %s, new jobs must leave %s CPUs and %s MB free as headroom for apps\n",
+                text_of(cli, one, "name"), amount_of(cli, json_tree_get(one, "headroom"), "cpus"),
+                amount_of(cli, json_tree_get(one, "headroom"), "mem"));
     return 0;
 }
 

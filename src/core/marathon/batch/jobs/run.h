@@ -149,8 +149,9 @@ struct run {
     bool is_picky;     // it has several nodes, or constraints that count its own tasks
     bool requeues;     // an element starts again after NODE_FAIL
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
-    bool is_exclusive; // no other job may run on its nodes
-    bool is_scavenger; // it may be preempted (run_preempt.h), and also `yields`
+    bool is_exclusive;        // no other job may run on its nodes
+    bool may_borrow_headroom; // it is a scavenger with a short grace period
+    bool is_scavenger;        // it may be preempted (run_preempt.h), and also `yields`
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`
     size_t each_count;

@@ -339,6 +339,7 @@ bool run_asks_for_exclusive(const Marathon__Submission *given)
 // A constraint that counts the run's own tasks gives the run a kind of its own.
 static void set_kind(struct run *run, const Marathon__Submission *given)
 {
+    enum { BORROWER_GRACE_MAX_S = 30 }; // the default
     const Marathon__Run *work = given->run;
     AUTO_BUF struct buf kind = BUF_INIT;
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
@@ -346,6 +347,9 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
                (long long)given->ports, run->nodes, run->yields);
     if (run->is_exclusive)
         buf_puts(&kind, " exclusive");
+    run->may_borrow_headroom = run->is_scavenger && given->yield_seconds <= BORROWER_GRACE_MAX_S;
+    if (run->may_borrow_headroom)
+        buf_puts(&kind, " borrows");
     if (run->reservation != NULL)
         buf_printf(&kind, " r%zu:%s", strlen(run->reservation), run->reservation);
     if (run->partition != NULL)

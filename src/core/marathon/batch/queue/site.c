@@ -251,7 +251,8 @@ static struct amounts find_room_for_runs(const struct node *node, const char *ro
 struct amounts site_need(const struct site *site, const struct line *line)
 {
     struct amounts need = line->want.size;
-    if (!line->kind->takes_headroom && !line->share->is_shadow)
+    if (!line->kind->takes_headroom &&
+        !(line->share->is_shadow && line_head(line)->may_borrow_headroom))
         for (size_t kind = 0; kind < ROOM_KINDS; kind++)
             need.of[kind] += need.of[kind] > 0 ? site->node->entry->headroom.of[kind] : 0;
     if (line->want.is_exclusive) {
