@@ -82,7 +82,7 @@ def test_every_kind_of_trouble_has_its_words():
 
 
 def test_page_and_commands_have_words_for_each_reason_of_the_queue():
-    source = read_c(os.path.join(ROOT, "src", "core", "marathon", "queue", "forecast.c"))
+    source = read_c(os.path.join(ROOT, "src", "core", "marathon", "batch", "queue", "forecast.c"))
     of_queue = set(re.findall(r'"([A-Z][a-z]\w+)"', source))
     source = read_c(os.path.join(ROOT, "src", "tools", "cli", "service", "cli_run_words.c"))
     of_commands = dict(re.findall(r'^    \{"(\w+)", "(.*)"\},$', source, re.M))

@@ -6,7 +6,7 @@ import pathlib
 import signal
 
 import cli
-from harness import find_task_ports, wait_for
+from harness import find_task_ports, make_task, wait_for
 from marathon_service import Marathon
 
 
@@ -33,17 +33,20 @@ def test_successors_stay_on_the_agent(cluster, master):
         return b"waits for room on" in result.stdout + result.stderr
 
     def crowd_out():
-        """Another app takes the room during the back-off, which lasts until it is reset."""
+        """Another framework takes the room during the back-off, which lasts until it is reset. No other app could."""
         service.change("PUT", "/v2/apps/cache?restart=false", {"backoffSeconds": 300})
         crash()
         wait_for(lambda: not service.tasks("cache"), what="the crash")
-        other = {"cmd": "exec sleep 1000", "cpus": 0.6, "mem": 32, "constraints": [["name", "IS", name]]}
-        service.change("PUT", "/v2/apps/other", other, 201)
+        other, task = cluster.scheduler(master, failover_timeout=600), make_task("exec sleep 1000", cpus=0.6)
+        other.launch(other.take_offer(lambda offer: offer["agent_id"]["value"] == home and any(
+            one["name"] == "cpus" and one["scalar"]["value"] == 1 for one in offer["resources"])), [task])
+        other.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+        other.close()
         assert service.ask("DELETE", "/v2/queue/cache/delay").status == 204
         wait_for(tells_why, what="the reason")
+        return other.framework_id
 
     home = await_start(1)
-    [name] = [one["attributes"]["name"] for one in master.state()["slaves"] if one["id"] == home]
     service.change("PUT", "/v2/apps/cache", {"cpus": 0.7})
     assert await_start(2) == home
     service.change("POST", "/v2/apps/cache/restart")
@@ -51,10 +54,10 @@ def test_successors_stay_on_the_agent(cluster, master):
     crash()
     assert await_start(4) == home
 
-    crowd_out()
+    framework = crowd_out()
     service.kill()
     service.start()
-    service.change("DELETE", "/v2/apps/other")
+    assert master.post("/teardown", "frameworkId=" + framework).status == 200
     assert await_start(5) == home
 
     crowd_out()
