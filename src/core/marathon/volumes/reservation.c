@@ -196,7 +196,8 @@ void reservation_leave(struct instance *i)
     i->reservation = NULL;
     r->holder = NULL;
     r->left_in = i->app->current.time;
-    r->was_live |= r->is_doubted && i->state >= INSTANCE_UNREACHABLE; // its task may still run
+    // Its task may still run, or an update has ended it. Neither says anything about its data.
+    r->was_live |= r->is_doubted && (i->state >= INSTANCE_UNREACHABLE || instance_is_outdated(i));
     list_remove(&r->in_app);
     list_prepend(&i->app->reservations, &r->in_app);
     if (r->is_used)
