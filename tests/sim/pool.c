@@ -316,8 +316,10 @@ void pool_play(struct sim *sim)
     pass(&p, DEADLINE_S);
     deploy_apps(&p);
     submit_backlog(&p);
-    for (int scene = 0; scene < 6; scene++)
-        scenes[draw(sim, ARRAY_COUNT(scenes))](&p);
+    for (int count = 0; count < 6; count++) {
+        size_t scene = (size_t)draw(sim, ARRAY_COUNT(scenes));
+        scenes[scene](&p);
+    }
     if (p.has_scavengers) {
         pass(&p, PAUSE_S);
         expect_no_idle_cpu(&p, "scavengers");

@@ -286,13 +286,14 @@ static const char *lacks_ends(struct service_host *host)
 {
     struct services *s = host->all;
     struct arena *arena = s->sim->scratch;
-    const struct json_tree *run = list_runs(host, "state=active")->first;
+    const struct json_tree *run = list_runs(host, "state=active&embed=elements")->first;
     if (work_has_bad_agent(s->sim) && !s->has_calm_array && !s->is_draining)
         return "the array for the bad agent is not submitted yet";
     if (run != NULL)
-        return arena_printf(arena, "run %s on %s nodes is still %s",
+        return arena_printf(arena, "run %s on %s nodes is still %s (%s)",
                             json_tree_get(run, "number")->text, json_tree_get(run, "nodes")->text,
-                            json_tree_text(run, "state"));
+                            json_tree_text(run, "state"),
+                            json_tree_text(json_tree_get(run, "elements")->first, "reason"));
     run = list_job_runs(host)->first;
     if (run != NULL)
         return arena_printf(arena, "the job's run %s has not ended", json_tree_text(run, "id"));

@@ -129,12 +129,15 @@ static double find_fraction(struct amounts some, struct amounts whole)
     return most;
 }
 
+// After a reboot, a node's offer comes before the ends of its tasks are reported.
 static struct amounts find_free(const struct node_entry *entry, const char *role)
 {
-    if (entry->node == NULL)
-        return (struct amounts){0};
-    return amounts_rest(amounts_sum(node_unused(entry->node, role), entry->lent),
-                        node_held_for_apps(entry));
+    struct amounts free = amounts_rest(node_offered(entry, NULL), entry->untold);
+    if (entry->node != NULL) {
+        const struct amounts unused = amounts_sum(node_unused(entry->node, role), entry->lent);
+        amounts_raise(&free, &unused);
+    }
+    return amounts_rest(free, node_held_for_apps(entry));
 }
 
 struct choice {

@@ -26,6 +26,7 @@ struct pass {
     struct ledger ledger;
     bool lacks_facts;            // it waits for an answer of the master
     bool has_promises;           // some work has a place
+    const char *gathering_role;  // of a scavenger that waits for the offers of several nodes
     struct map unclaimed_users;  // who have an element that has found free room
     struct map promised_to_apps; // user -> struct amounts, during pass_serve_apps
 };

@@ -60,6 +60,11 @@ static bool find_bids(struct round *r, struct run *run, const struct need *need,
         // Offers would be refused for the sake of free GPUs or of headroom that scavengers hold.
         const struct amounts whole = site_need(at->site, run->line);
         const struct amounts free = ledger_room(bids[count].lot, run->role);
+        // The spot does not count the elements that have found free room in this pass.
+        const struct amounts most = amounts_sum(free, bids[count].lot->lent);
+        if (!r->serves_claims && !amounts_are_zero(node->entry->headroom) &&
+            !amounts_hold(&most, &whole))
+            continue;
         bids[count++].price.must_wait |= !site_holds(at->site, run->role, &free, &whole);
     }
     qsort(bids, count, sizeof(*bids), compare_bids);

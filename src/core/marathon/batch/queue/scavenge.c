@@ -3,7 +3,10 @@
 // Starts scavengers on what all other work has left of the offers. The user whose scavengers hold
 // the least goes first. They need no plans and heed none, because a planned run preempts them.
 
+#include <string.h>
+
 #include "marathon/batch/queue/reclaim.h"
+#include "marathon/placement/headroom.h"
 #include "marathon/placement/pack.h"
 
 #define ASK_AGAIN_NS NS_PER_S // for offers that were kept from scavengers
@@ -76,17 +79,23 @@ static bool try_line(struct round *r, struct pass *pass, struct line *line, size
     r->looks--;
     if (!round_has_room(r, &line->want.size) || round_bars(r, line))
         return false;
+    if (!run->may_borrow_headroom && headroom_exists(r->marathon))
+        line_find_fit(line); // it may take the headroom if it could never start beside it
     amounts_change(&all, &line->want.size, run->nodes);
     if (pass->has_promises && !ledger_caps_allow(&pass->ledger, run->role, &all)) {
         order_wake(r->order, r->marathon->now.mono + ASK_AGAIN_NS);
         return false;
     }
-    if (run->nodes > 1 && !has_idle_nodes(r, pass, line))
+    // Offers that are kept for one role are of no use to another, so each would block the other.
+    bool is_rival = pass->gathering_role != NULL && strcmp(pass->gathering_role, run->role) != 0;
+    if (run->nodes > 1 && (is_rival || !has_idle_nodes(r, pass, line)))
         return false;
     for (struct spot *at = r->spots; at < r->spots + r->spot_count; at++)
         at->is_claimed = !amounts_hold(&at->left, &line->want.size);
     size_t count = run_place(r, run, most, &has_refused);
     if (count == 0) {
+        if (run->nodes > 1 && !has_refused)
+            pass->gathering_role = run->role;
         r->looks -= (int64_t)r->spot_count + LOOKS_PER_TRY;
         if (has_refused)
             run_let_others_pass(r, run, most);
