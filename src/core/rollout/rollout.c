@@ -188,7 +188,7 @@ void rollout_take_report(struct rollout *r, struct rollout_peer *peer, enum sett
     take_note(peer, report, target->values);
     kind->peer_count++;
     AUTO_FREE struct turn *turn = map_remove(&kind->turns, peer->node);
-    peer->lacks_turn = false;
+    peer->lacks_turn = peer->owes_report = false;
     enum rollout_state state = find_state(kind, peer);
     // A master or service needs no turn: it has a master's key, and its turn may end the leader.
     if (daemon == SETTINGS_AGENT && target->has_trial && (turn == NULL || !turn->has_trial) &&
@@ -240,6 +240,7 @@ static void begin_turn(struct kind *kind, struct rollout_peer *peer, struct inst
     values.has_is_confirmed = values.is_confirmed = !target->has_trial;
     if (text_is_equal(kind->forced_node, peer->node) && kind->forced_revision == values.revision)
         values.has_is_forced = values.is_forced = true;
+    peer->owes_report = true;
     peer->send(peer, &values);
 }
 
@@ -274,7 +275,7 @@ static bool begin_turns(struct kind *kind, size_t batch_size, int rank, struct i
 {
     bool is_trying = has_trial_turn(kind), is_left = false;
     LIST_FOREACH (&kind->open, struct rollout_peer, link, peer) {
-        if (rank_of(peer) != rank || find_state(kind, peer) != ROLLOUT_PENDING)
+        if (peer->owes_report || rank_of(peer) != rank || find_state(kind, peer) != ROLLOUT_PENDING)
             continue;
         if (kind->turns.count >= batch_size)
             return true;

@@ -32,7 +32,8 @@ struct rollout_peer {
     struct rollout_note *note; // NULL: there is none
     enum settings_daemon daemon;
     bool leads;
-    bool lacks_turn; // it has told the outcome of a trial without having the turn
+    bool lacks_turn;  // it has told the outcome of a trial without having the turn
+    bool owes_report; // it was sent values. Its link may be dead, and its daemon back on another.
 };
 
 struct rollout;

@@ -305,6 +305,26 @@ static void test_force_holds_for_one_node_and_one_change(void **state)
     assert_false(forced->sent->is_forced);
 }
 
+static void lose_message(struct rollout_peer *peer, const Meseta__Settings__Values *values)
+{
+    (void)peer;
+    (void)values;
+}
+
+static void test_a_dead_link_gets_no_second_turn(void **state)
+{
+    (void)state;
+    struct daemon *dead = add(SETTINGS_AGENT, false);
+    dead->peer.send = lose_message;
+    set(SETTINGS_AGENT, "gc_delay", "1days", NULL);
+    struct daemon *again = &w.daemons[w.count++];
+    *again = (struct daemon){.peer = {.node = dead->node, .send = on_sent},
+                             .kind = SETTINGS_AGENT,
+                             .report = dead->report};
+    report(again);
+    assert_non_null(again->sent);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -321,6 +341,7 @@ int main(void)
         TEST(test_a_trial_ends_although_the_leader_has_changed),
         TEST(test_a_masters_agent_gets_the_trial),
         TEST(test_force_holds_for_one_node_and_one_change),
+        TEST(test_a_dead_link_gets_no_second_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
