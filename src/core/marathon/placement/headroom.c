@@ -372,7 +372,8 @@ static bool shrink(struct marathon *m, const struct draft *d, struct node_entry 
     }
     if (entry->headroom_until == 0)
         entry->headroom_until = m->now.mono + KEEP_NS;
-    if (m->now.mono < entry->headroom_until && d->parts.count > 0) {
+    bool has_apps = d->parts.count > 0 || !list_is_empty(queue_apps(m));
+    if (m->now.mono < entry->headroom_until && has_apps) {
         if (entry->headroom_until > all->shrink_at)
             all->shrink_at = entry->headroom_until;
         return true;
