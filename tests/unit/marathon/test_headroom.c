@@ -329,6 +329,10 @@ static void an_exclusive_job_gets_no_nodes_beyond_its_users_limit(void **state)
     job(&w, "eve", 1, 2 * HOUR, ",'array':'1-16'");
     world_pass(&w, 10);
     assert_int_equal(count_of(&w, "eve"), 16);
+    IS(&w, wide, "UserLimit");
+    unsigned others = job(&w, "ann", 0.1, HOUR, ",'nodes':4" EXCLUSIVE);
+    world_pass(&w, 2);
+    IS(&w, others, "Resources");
     expect_answer(&w, "POST", FORMAT(&w, "/v1/runs/%u/actions/update", wide),
                   "{'labels':{'slurm.exclusive':''}}", 422, "must not change");
     world_close(&w);

@@ -345,8 +345,8 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
                (long long)run->mem, (long long)run->gpus, (long long)scalar_from_double(work->disk),
                (long long)given->ports, run->nodes, run->yields);
-    if (run->is_exclusive)
-        buf_puts(&kind, " exclusive");
+    if (run->is_exclusive) // its user's limits decide which nodes it may have
+        buf_printf(&kind, " x%zu:%s", strlen(run->user), run->user);
     run->may_borrow_headroom = run->is_scavenger && given->yield_seconds <= BORROWER_GRACE_MAX_S;
     if (run->may_borrow_headroom)
         buf_puts(&kind, " borrows");

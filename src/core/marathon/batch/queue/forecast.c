@@ -599,6 +599,8 @@ static const char *find_queued_reason(const struct run *run)
     if (run->app != NULL && volumes_hinder(run->marathon, &run->app->current))
         return "Volume";
     enum fit fit = line_find_fit(run->line);
+    if (fit != FIT_IN_TIME && share_forbids_nodes(run))
+        return "UserLimit";
     if (fit == FIT_NEVER)
         return "NeverFits";
     if (waits_for_limit(run))

@@ -264,6 +264,7 @@ unsigned terms_find_excess(const struct terms *terms, const struct amounts *runn
                            int64_t running_count, const struct want *want);
 // Returns false if the run is exclusive, and its user's limits allow no such whole nodes.
 bool share_allows_node(const struct run *run, const struct node *node);
+bool share_forbids_nodes(const struct run *run); // that holds for some node
 unsigned share_find_excess(const struct share *share, const struct want *want);
 // The same for the line's head. It leaves room for her earlier run that waits in this round.
 unsigned line_find_excess(const struct line *line);

@@ -724,6 +724,9 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
     if (booking != NULL && run_is_stranded(run))
         return "The run cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
+    if (share_forbids_nodes(run) && run_find_fit(run) != FIT_IN_TIME)
+        return "The run cannot start: an exclusive job counts as all CPUs and GPUs that jobs can "
+               "have on its nodes, and those exceed its user's limit";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
         return booking != NULL ? tell_later_booking(run, booking, arena) : NULL;
     if (booking != NULL)

@@ -299,6 +299,15 @@ bool share_allows_node(const struct run *run, const struct node *node)
     return terms_find_excess(&run->share->in_force, &(struct amounts){0}, 0, &want) == 0;
 }
 
+bool share_forbids_nodes(const struct run *run)
+{
+    if (run->is_exclusive)
+        MAP_FOREACH (nodes_all(run->marathon), entry)
+            if (!share_allows_node(run, entry->value))
+                return true;
+    return false;
+}
+
 // Charges the user of an exclusive run for what it leaves idle. Its last task stands for all.
 static void count_idle(struct run *run, int64_t elements)
 {
