@@ -228,7 +228,7 @@ static void check_element(struct restores *r, const struct launch *launch)
             continue;
         if (one->has_begun)
             last = one;
-        else if (one->is_known)
+        else if (one->is_known || one->has_failed_since_restore)
             last = NULL; // that launch was allowed, and this one only tries it again
     }
     if (last == NULL)
@@ -376,6 +376,7 @@ void restore_books_update(struct restores *r, const Mesos__V1__TaskStatus *statu
     for (struct launch *one = map_get(&r->by_task_id, status->task_id->value); one != NULL;
          one = one->namesake) {
         one->is_told_away |= is_away;
+        one->has_failed_since_restore |= state == TASK(FAILED) && status->has_uuid;
         one->is_told_finished |= state == TASK(FINISHED) && one->namesake == NULL;
     }
 }

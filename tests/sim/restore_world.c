@@ -113,8 +113,10 @@ static void put_copy_back(struct restores *r, size_t slot, bool is_sealed)
     r->is_copy_of_takeover = !is_sealed && has_record(copy, "inheritance", "\"tasks\":true");
     r->has_had_plain_copy |= !is_sealed;
     r->is_lost = false;
-    LIST_FOREACH (&r->launches, struct launch, link, launch)
+    LIST_FOREACH (&r->launches, struct launch, link, launch) {
         launch->is_known = (launch->copies >> slot) & 1u;
+        launch->has_failed_since_restore = false;
+    }
     for (size_t app = 0; app < RESTORE_APPS; app++) {
         // The resize of an app's volume goes on, and restarts whichever task has the volume.
         const char *volumes = arena_printf(r->sim->scratch, "volume%s#", restore_app_id(app));
@@ -138,7 +140,7 @@ static void lose_state(struct restores *r)
     r->is_copy_of_takeover = false;
     r->is_lost = true;
     LIST_FOREACH (&r->launches, struct launch, link, launch)
-        launch->is_known = false;
+        launch->is_known = launch->has_failed_since_restore = false;
     for (size_t app = 0; app < RESTORE_APPS; app++) {
         r->apps[app].changed_at = 0;
         r->apps[app].is_shrinking = r->apps[app].was_deploying = false;

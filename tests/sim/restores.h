@@ -42,7 +42,8 @@ struct launch {
     size_t volume_count;
     uint64_t called_at, sent_at, begun_at; // 0: it was never sent
     bool is_known;                         // the present state has made it
-    unsigned copies;                       // a bit for each copy that has made it
+    bool has_failed_since_restore;
+    unsigned copies; // a bit for each copy that has made it
     bool has_begun, is_killed;
     bool is_from_plain_copy; // or from a state that may descend from such a copy
     bool is_told_away;       // unreachable, lost or unknown, so the service may give it up

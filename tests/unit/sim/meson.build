@@ -12,7 +12,7 @@ test('sim-restores', program_targets['mesos-sim'], suite: 'unit', timeout: 600, 
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 # Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
 foreach seed : [516, 552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1634, 1658, 1790, 1791, 2559, 4873,
-  6306, 7391, 29293, 71483, 90171, 93291, 205812, 213028, 310422, 307389135, 336485039, 385476004]
+  6306, 7391, 16900, 29293, 71483, 90171, 93291, 205812, 213028, 310422, 307389135, 336485039, 385476004]
   test('sim-seed-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--seed=@0@'.format(seed)])
 endforeach
 foreach seed : [159, 1093, 2827, 3811]
