@@ -132,9 +132,9 @@ static void serve_put(struct agent_daemon *d, struct http_request *r, const char
 static void serve_upload(void *ctx, struct http_request *r)
 {
     const char *owner = pass_person(ctx, r, http_query(r, "owner"));
-    const char *id = http_query(r, "id"), *copy = http_query(r, "copy");
     if (owner == NULL)
         return;
+    const char *id = http_query(r, "id"), *copy = http_query(r, "copy");
     if (strcmp(http_method(r), "PUT") == 0)
         serve_put(ctx, r, owner);
     else if (strcmp(http_method(r), "DELETE") == 0)
