@@ -157,6 +157,13 @@ static void tell_log(struct transport *t, const struct error *err)
     count = 0;
 }
 
+// Keeps the first reason. A broken connection may be read until the turn ends, and fail again.
+static void note_why(struct transport_tls *s, const char *why)
+{
+    if (s->why == NULL)
+        s->why = mem_strdup(why);
+}
+
 static void fail(struct transport *t, const struct error *err)
 {
     struct transport_tls *s = t->tls;
@@ -170,7 +177,7 @@ static void fail(struct transport *t, const struct error *err)
         uv_buf_t buffer = {.base = s->out.data, .len = s->out.size};
         uv_try_write((uv_stream_t *)&t->tcp, &buffer, 1);
     }
-    s->why = mem_strdup(err->text);
+    note_why(s, err->text);
     transport_break(t, UV_EPROTO);
 }
 
@@ -416,7 +423,7 @@ static void open_records(struct transport *t, const char *data, size_t size, cha
         transport_tell_end(t, 0);
         return;
     }
-    s->why = mem_strdup(err.text);
+    note_why(s, err.text);
     transport_tell_end(t, UV_EPROTO);
 }
 
@@ -463,7 +470,7 @@ void transport_tls_ended(struct transport *t, int code)
         transport_tell_end(t, code);
     } else if (s->phase == OPEN) {
         // Without a close_notify, a third party may have truncated the stream.
-        s->why = mem_strdup(code == 0 ? "the connection was cut" : NULL);
+        note_why(s, code == 0 ? "the connection was cut" : NULL);
         transport_tell_end(t, code != 0 ? code : UV_ECONNRESET);
     } else {
         error_set(&err, code != 0 ? code : -ECONNRESET,
