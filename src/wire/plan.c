@@ -154,6 +154,18 @@ struct wire_plan *wire_plan_search(const ProtobufCMessageDescriptor *descriptor,
     return *found;
 }
 
+void wire_plans_free(void)
+{
+    struct wire_plans *plans = TAKE_PTR(wire_plans);
+    for (size_t slot = 0; plans != NULL && slot < PLAN_SLOTS; slot++) {
+        struct wire_plan *plan = plans->slots[slot];
+        for (unsigned i = 0; plan != NULL && i < plan->field_count; i++)
+            mem_free(plan->fields[i].json_key);
+        mem_free(plan);
+    }
+    mem_free(plans);
+}
+
 int wire_plan_find(const struct wire_plan *plan, uint32_t id)
 {
     const ProtobufCFieldDescriptor *f =

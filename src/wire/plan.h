@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A plan caches the facts about a message type that encoders and decoders need. It is built from
-// protobuf-c's descriptor on first use, and never freed. Each thread has its own plans, so no lock
-// is needed. The number of message types bounds their memory.
+// protobuf-c's descriptor on first use, and freed by wire_end_thread. Each thread has its own
+// plans, so no lock is needed. The number of message types bounds their memory.
 
 #pragma once
 
@@ -50,7 +50,7 @@ struct field_plan {
     uint8_t tag_size;
     uint8_t tag[TAG_SIZE_MAX]; // as it is written
     uint8_t json_key_size;
-    const char *json_key;     // `,"name":`, never freed
+    char *json_key;           // `,"name":`
     const void *json_default; // the JSON value while it is unset; NULL: left out
     uint64_t bit;             // its bit in a set of the message's fields
     int quantifier_value; // marks it as set: 1 for has_x, its number in a oneof; 0: it has no mark
@@ -107,6 +107,9 @@ static inline struct wire_plan *wire_plan_child(struct field_plan *f)
         f->child = wire_plan_get(f->field->descriptor);
     return f->child;
 }
+
+// Frees the plans of the calling thread.
+void wire_plans_free(void);
 
 // The index of the field with that number, or -1.
 int wire_plan_find(const struct wire_plan *plan, uint32_t id);

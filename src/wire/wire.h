@@ -81,6 +81,10 @@ void wire_encode(const ProtobufCMessage *message, struct buf *out);
 // The same without a copy. The bytes are valid until this thread encodes another message.
 size_t wire_pack(const ProtobufCMessage *message, const void **ret_data);
 
+// Frees the caches that encoding and decoding have made for the calling thread. A thread calls it
+// before it ends; env_thread_new does that for its threads.
+void wire_end_thread(void);
+
 // Decodes JSON in Mesos' dialect. Unknown keys are ignored, and null means unset. Numbers and
 // booleans may be strings. A single value may stand for a list of one, but not the reverse. Enums
 // go by name (an unknown name leaves an optional field unset), bytes are base64, 64-bit integers

@@ -253,3 +253,10 @@ void wire_encode(const ProtobufCMessage *message, struct buf *out)
     buf_reserve(out, size);
     buf_append(out, data, size);
 }
+
+void wire_end_thread(void)
+{
+    mem_free(scratch.data);
+    scratch = (struct back){0};
+    wire_plans_free();
+}

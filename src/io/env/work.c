@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "env/env_internal.h"
 #include "env/thread.h"
+#include "wire/wire.h"
 
 #define THREAD_RETRY_NS (100 * NS_PER_MS)
 
@@ -119,8 +120,24 @@ static void *run_thread(void *ctx)
     return NULL;
 }
 
+struct thread_start {
+    void *(*run)(void *ctx);
+    void *ctx;
+};
+
+static void *run_and_clean_up(void *ctx)
+{
+    struct thread_start start = *(struct thread_start *)ctx;
+    mem_free(ctx);
+    void *result = start.run(start.ctx);
+    wire_end_thread();
+    return result;
+}
+
 int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx)
 {
+    struct thread_start *start = mem_alloc(sizeof(*start));
+    *start = (struct thread_start){run, ctx};
     sigset_t every, before;
     sigfillset(&every);
     // A fault whose signal is blocked ends the process without running its handler.
@@ -128,8 +145,10 @@ int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx)
     for (size_t i = 0; i < ARRAY_COUNT(faults); i++)
         sigdelset(&every, faults[i]);
     pthread_sigmask(SIG_SETMASK, &every, &before);
-    int r = pthread_create(ret_thread, NULL, run, ctx);
+    int r = pthread_create(ret_thread, NULL, run_and_clean_up, start);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (r != 0)
+        mem_free(start);
     return r;
 }
 

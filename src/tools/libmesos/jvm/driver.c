@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "libmesos/jvm/loop.h"
 #include "libmesos/jvm/vm.h"
+#include "wire/wire.h"
 
 void driver_init(struct driver *d, const struct driver_kind *kind, JNIEnv *env)
 {
@@ -156,6 +157,7 @@ static void *run(void *ctx)
     driver_release(d);
     if (env != NULL)
         vm_detach(vm);
+    wire_end_thread();
     return NULL;
 }
 
