@@ -14,6 +14,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -53,6 +54,7 @@ struct env_pools {
     bool is_ending;      // env_free has begun
     unsigned idle_count; // threads that wait, in all pools
     pthread_cond_t thread_left;
+    struct buf *left; // pthread_t: the threads that env_free will join; set only while it waits
     pthread_cond_t is_run; // for env_work_wait
     unsigned holders;      // threads, and the env
 };
@@ -114,6 +116,11 @@ static void *run_thread(void *ctx)
         uv_async_send(all->async);
         pthread_cond_broadcast(&all->is_run);
     }
+    pthread_t self = pthread_self();
+    if (all->left != NULL)
+        buf_append(all->left, &self, sizeof(self));
+    else
+        pthread_detach(self);
     pool->thread_count--;
     pthread_cond_signal(&all->thread_left);
     release(all);
@@ -170,7 +177,6 @@ static bool add_thread(struct pool *pool)
     pthread_t thread;
     if (env_thread_new(&thread, run_thread, pool) != 0)
         return pool->thread_count > 0;
-    pthread_detach(thread);
     pool->thread_count++;
     pool->all->holders++;
     return true;
@@ -312,13 +318,26 @@ static void move_all(struct list *from, struct list *to)
     }
 }
 
+// Waits until the threads have ended. Only at their end do OpenSSL and the resolver free what they
+// keep for each thread, and that must not overlap with the program's exit.
+static void join_all(const struct buf *threads)
+{
+    pthread_t thread;
+    for (size_t at = 0; at < threads->size; at += sizeof(thread)) {
+        memcpy(&thread, threads->data + at, sizeof(thread));
+        pthread_join(thread, NULL);
+    }
+}
+
 void env_work_close(struct env *env)
 {
     struct env_pools *all = TAKE_PTR(env->pools);
     struct list dropped = LIST_INIT(dropped);
+    struct buf left AUTO_BUF = BUF_INIT;
     env_timer_cancel(env, &env->thread_retry);
     pthread_mutex_lock(&all->lock);
     all->is_ending = true;
+    all->left = &left;
     move_all(&all->done, &dropped);
     for (int i = 0; i < ENV_POOL_COUNT; i++) {
         move_all(&all->pools[i].waiting, &dropped);
@@ -328,7 +347,9 @@ void env_work_close(struct env *env)
     while (all->idle_count > 0 || all->pools[ENV_POOL_PACKING].thread_count > 0 ||
            all->pools[ENV_POOL_HANDSHAKES].thread_count > 0)
         pthread_cond_wait(&all->thread_left, &all->lock);
+    all->left = NULL;
     release(all);
+    join_all(&left);
     LIST_FOREACH (&dropped, struct env_work, link, work) {
         list_remove(&work->link);
         work->drop(work);
