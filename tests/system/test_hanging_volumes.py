@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 
 import test_operations as operations
 from harness import make_task, scalar, wait_for
@@ -34,6 +35,8 @@ def test_messages_pass_a_create_that_waits(cluster, master):
         assert scheduler.states_of(waiting["task_id"]["value"]) == []
         scheduler.teardown()
         wait_for(lambda: agent.state()["frameworks"] == [], 20, "the framework to end on the agent")
+    # The CREATE ends now. If it fails, the agent registers again, which rescinds its offers.
+    wait_for(lambda: re.search(r"Applied operation \S+ \(CREATE\)|Reregistered with master", agent.read_log()), 20, "the CREATE to end")
     other = cluster.scheduler(master)
     assert other.run("true")[1]["state"] == "TASK_FINISHED"
     wait_for(lambda: agent.state()["frameworks"] == [], 20, "all tasks to end")
