@@ -17,6 +17,7 @@ import pods
 import registry as registries
 from cli import Cli
 from harness import make_task, scalar, wait_for
+from imaged import find_programs
 from test_image_tasks import image, make_base
 
 PLUGINS = "/usr/lib/cni"
@@ -258,7 +259,8 @@ def test_in_an_image(cluster, master):
     try:
         registry.push("plain", "latest", [make_base()])
         agent = start_agent(cluster, master, image_providers="docker", docker_registry="http://" + registry.address,
-                            docker_store_dir=cluster.path("store"), isolation="filesystem/linux", launcher="linux")
+                            docker_store_dir=cluster.path("store"), isolation="filesystem/linux", launcher="linux",
+                            launcher_dir=find_programs(cluster))
         scheduler = cluster.scheduler(master)
         task, end = launch(scheduler, "cat /etc/hosts /etc/hostname /proc/sys/kernel/hostname; ls /sys/class/net",
                            image("plain", hostname="box", network_infos=[{"name": "net"}]), "TASK_FINISHED")
