@@ -29,6 +29,9 @@ BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 BIN = os.path.join(BUILD, "bin")
 # Sanitizer builds and busy machines are slow: every patience is multiplied by this. Soak tests make any machine busy.
 PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) or os.environ.get("MESETA_SOAK") else "1"))
+# The environment of a daemon that must end while a disk holds one of its threads.
+# The sanitizer's search for leaks would wait for that thread.
+NO_LEAK_SEARCH = {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"}
 GIVES_UP_ROOT = "MESETA_USER" in os.environ  # all masters and services inherit it
 
 TERMINAL = {"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED", "TASK_ERROR", "TASK_LOST", "TASK_DROPPED",

@@ -18,7 +18,7 @@ import imaged
 import pods
 import registry as registries
 import test_operations as operations
-from harness import PATIENCE, scalar, wait_for
+from harness import NO_LEAK_SEARCH, PATIENCE, scalar, wait_for
 from harness import make_task
 from lib.files import output
 from pods import id_of
@@ -71,10 +71,14 @@ def disk(cluster):
     subprocess.run(["umount", "-l", place], check=True)
 
 
+def start_agent(cluster, master, **more):
+    return cluster.start_agent(master, isolation="posix/cpu,posix/mem,filesystem/linux",
+                               executor_registration_timeout="10secs", **more)
+
+
 @pytest.fixture
 def agent(cluster, master):
-    return cluster.start_agent(master, isolation="posix/cpu,posix/mem,filesystem/linux",
-                               executor_registration_timeout="10secs")
+    return start_agent(cluster, master)
 
 
 @pytest.mark.parametrize("where", ["source", "mount point"])
@@ -99,8 +103,9 @@ def test_a_volume_that_does_not_answer(cluster, master, agent, dead, where):
 
 
 @pytest.mark.parametrize("places", ["the same place", "a place each"])
-def test_many_of_them(cluster, master, agent, dead, places):
+def test_many_of_them(cluster, master, dead, places):
     """All who name the same place wait for one answer."""
+    agent = start_agent(cluster, master, environment=NO_LEAK_SEARCH)
     scheduler = cluster.scheduler(master)
     stuck = [make_task("true", cpus=0.01, mem=8, container=mesos(volumes=[
         volume("here", **host("%s/%d" % (dead, i if places == "a place each" else 0)))])) for i in range(40)]
@@ -209,7 +214,7 @@ def status_of(pid):
 
 def test_an_agent_with_many_terminals_ends_there(cluster, master, disk):
     """It does not wait for the output of each."""
-    agent = cluster.start_agent(master, work_dir=disk + "/work")
+    agent = cluster.start_agent(master, work_dir=disk + "/work", environment=NO_LEAK_SEARCH)
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=600)
     go = cluster.path("go")
     tasks = [make_task("until test -e %s; do sleep 0.1; done; echo something; exec sleep 1000" % go, cpus=0.01, mem=8,
@@ -231,7 +236,7 @@ def test_an_agent_with_many_terminals_ends_there(cluster, master, disk):
 
 
 def test_an_unwritten_acknowledgement_does_not_fail_the_exit(cluster, master, disk):
-    agent = cluster.start_agent(master, work_dir=disk + "/work")
+    agent = cluster.start_agent(master, work_dir=disk + "/work", environment=NO_LEAK_SEARCH)
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=600)
     scheduler.acknowledges = False
     task = make_task("exec sleep 1000")
@@ -493,7 +498,7 @@ def test_a_whitelist_that_does_not_answer(cluster, dead):
         file.write("here\n")
     os.symlink(cluster.path("hosts"), path)
     os.symlink(dead + "/hosts", late)
-    master = cluster.start_master(whitelist=path)
+    master = cluster.start_master(whitelist=path, environment=NO_LEAK_SEARCH)
     cluster.start_agent(master, hostname="here")
     cluster.start_agent(master, hostname="there")
     os.replace(late, path)

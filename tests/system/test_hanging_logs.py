@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 import hanging_disks
-from harness import BIN, PATIENCE, Daemon, find_port, wait_for
+from harness import BIN, NO_LEAK_SEARCH, PATIENCE, Daemon, find_port, wait_for
 
 
 @pytest.fixture
@@ -78,6 +78,6 @@ def test_the_last_lines_arrive(cluster, disks, number):
 
 def test_a_daemon_starts_and_ends_without_its_log_directory(cluster, disks):
     with disks.hanging("logs"):
-        master = cluster.start_master(log_dir=disks.path("logs"), external_log_file=os.devnull)
+        master = cluster.start_master(log_dir=disks.path("logs"), external_log_file=os.devnull, environment=NO_LEAK_SEARCH)
         assert "does not answer: its files begin when it does" in master.read_log()
         assert master.stop() == 0
