@@ -477,6 +477,7 @@ def test_many_tasks_of_a_large_framework(cluster):
         assert scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
 
 
+@pytest.mark.skipif("asan" in BIN, reason="the sanitizer does not start under a limit of the address space")
 def test_long_lists_that_are_refused(cluster):
     """As long as a request may be: neither time nor memory goes with their square."""
     master = cluster.start_master(prefix=["prlimit", "--as=%d" % (2000 * MB)])

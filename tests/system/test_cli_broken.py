@@ -119,6 +119,7 @@ def test_a_signal_while_nobody_reads(cluster, cli):
     assert process.wait(20 * harness.PATIENCE) == 128 + signal.SIGTERM
 
 
+@pytest.mark.skipif("asan" in harness.BIN, reason="the sanitizer does not start under a limit of the data segment")
 def test_a_log_larger_than_the_memory(cluster, cli):
     process = cli.popen(cluster, "task logs --file=big t",
                         preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (32 << 20,) * 2))

@@ -13,16 +13,15 @@ import pytest
 
 import harness
 import leftovers
-from lib.uml import run_in_uml
+from lib.uml import run_in_uml, runs_our_programs_in_uml
 
 
 @pytest.mark.root
 @pytest.mark.parametrize("cgroups", ["1", "2"])
 @pytest.mark.parametrize("name, least", [("test_containerizer", 15), ("test_containerizer_limits", 6),
                                          ("test_nested", 10), ("test_recovery", 9)])
+@runs_our_programs_in_uml
 def test_containers_in_uml(cgroups, name, least):
-    if "asan" in os.path.basename(harness.BUILD):
-        pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
     program = os.path.join(harness.BUILD, "tests", "unit", "container", name)
     # What runs without cgroups runs on the host, too; here it would only take time.
     done = run_in_uml(program, "*(linux)*", cgroups=cgroups)
@@ -38,6 +37,7 @@ OWN_MOUNT = "umount /sys/fs/cgroup; mount -t cgroup2 cgroup /sys/fs/cgroup"
 
 
 @pytest.mark.root
+@runs_our_programs_in_uml
 def test_cgroups_of_a_container_in_uml():
     """The processes there make room, so that containers can have limits."""
     program = os.path.join(harness.BUILD, "tests", "unit", "container", "test_containerizer_limits")
@@ -47,10 +47,9 @@ def test_cgroups_of_a_container_in_uml():
 
 
 @pytest.mark.root
+@runs_our_programs_in_uml
 def test_a_container_without_limits_of_memory_in_uml():
     """For the controller `cpu` alone, the kernel does not ask the processes to make room."""
-    if "asan" in os.path.basename(harness.BUILD):
-        pytest.skip("user-mode Linux gives a process less address space than the address sanitizer needs")
     script = """%s; cd /dev/shm; %s/mesos-agent --master=127.0.0.1:1 --ip=127.0.0.1 --hostname=localhost --work_dir=w --runtime_dir=r \
         --isolation=cgroups/cpu & until curl -sf 127.0.0.1:5051/health; do kill -0 $! || exit 1; sleep 0.5; done
         cat /sys/fs/cgroup/mesos/cgroup.type""" % (OWN_MOUNT, harness.BIN)
@@ -63,6 +62,7 @@ def test_a_container_without_limits_of_memory_in_uml():
     ("", "--cgroupns=host"),
     (OWN_MOUNT + "; mount -o remount,bind,ro /sys/fs/cgroup", "--privileged"),
     (OWN_MOUNT + "; mkdir /sys/fs/cgroup/mesos; mount -o remount,bind,ro /sys/fs/cgroup", "--privileged")])
+@runs_our_programs_in_uml
 def test_cgroups_that_cannot_be_used_in_uml(before, text):
     """The agent does not start, and says what to do."""
     agent = "%s/mesos-agent --master=127.0.0.1:1 --work_dir=/dev/shm/w --runtime_dir=/dev/shm/r --launcher=linux"
@@ -73,6 +73,7 @@ def test_cgroups_that_cannot_be_used_in_uml(before, text):
 
 @pytest.mark.root
 @pytest.mark.skipif(shutil.which("mkfs.xfs") is None, reason="xfsprogs is not installed")
+@runs_our_programs_in_uml
 def test_disk_quotas_in_uml(tmp_path):
     """On a disk with XFS, which this machine's kernel may not have."""
     disk = tmp_path / "disk"
@@ -87,6 +88,7 @@ def test_disk_quotas_in_uml(tmp_path):
 
 
 @pytest.mark.root
+@runs_our_programs_in_uml
 def test_devices_in_uml():
     """On version 2 a program in the kernel decides, where it takes one."""
     done = run_in_uml(os.path.join(harness.BUILD, "tests", "unit", "container", "test_isolators"), "*(linux)*")

@@ -8,7 +8,7 @@ import resource
 import pytest
 
 from cli import FAILED, NOT_FOUND, Cli
-from harness import PATIENCE, find_port, wait_for
+from harness import BIN, PATIENCE, find_port, wait_for
 from lib.cron_jobs import make_job, post
 from lib.files import lines
 from marathon_service import FakeService, Marathon
@@ -163,6 +163,7 @@ def test_output_outlives_a_teardown(cluster, marathon, master):
     assert marathon.ask("GET", target % (old + "0")).status == 403
 
 
+@pytest.mark.skipif("asan" in BIN, reason="the sanitizer does not start under a limit of the data segment")
 def test_a_long_wait(cluster):
     """It outlives a service that is away for a moment, and needs no more memory the longer it takes."""
     rounds = 12

@@ -12,7 +12,9 @@ import threading
 import urllib.request
 from types import SimpleNamespace
 
-from harness import get, post, read_memory, wait_for
+import pytest
+
+from harness import BIN, get, post, read_memory, wait_for
 from test_flood import Flood
 
 MEGABYTE = 1 << 20
@@ -74,6 +76,7 @@ def test_a_framework_that_does_not_read_is_disconnected(cluster):
     other.wait("UPDATE")
 
 
+@pytest.mark.skipif("asan" in BIN, reason="the sanitizer has an allocator of its own")
 def test_questions_that_wait_take_little_memory(cluster):
     """A framework asks about one task after the other, and reads no answer: as many wait as a master keeps."""
     master = cluster.start_master()

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from harness import BIN, ROOT
+from lib.uml import runs_our_programs_in_uml
 
 STORY = """
 export PATH=%s:$PATH
@@ -36,6 +37,7 @@ grep -c 'under mesos-tasks-' /run/agent.log
 
 
 @pytest.mark.root
+@runs_our_programs_in_uml
 def test_limits_hold_under_a_unit_with_defaults(tmp_path):
     if not os.path.exists("/lib/systemd/systemd"):
         pytest.skip("systemd is not installed")

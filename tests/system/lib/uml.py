@@ -10,6 +10,9 @@ import harness
 
 UML_RUN = os.path.join(harness.ROOT, "tests", "system", "uml_run")
 
+runs_our_programs_in_uml = pytest.mark.skipif("asan" in os.path.basename(harness.BUILD),
+                                              reason="user-mode Linux gives a process less address space than the address sanitizer needs")
+
 
 def run_in_uml(*command, cgroups="2", disk="", timeout=600):
     """The finished process; skips the test where there is no user-mode Linux."""
