@@ -162,8 +162,11 @@ while time.process_time() < 0.3: pass
 open("up%d" % rank, "w").write(os.environ["SLURMD_NODENAME"])
 while not os.path.exists("go"): time.sleep(0.05)
 """
+measures_the_largest_process = pytest.mark.skipif("asan" in harness.BIN,
+                                                  reason="with the sanitizer, our own programs are the largest processes of a job")
 
 
+@measures_the_largest_process
 @pytest.mark.parametrize(("nodes", "count"), [(1, 1), (2, 2), (1, 2)])
 def test_used_memory_and_processor_time(slurm, nodes, count):
     running, ended, report, early, host = slurm.shell("""
@@ -195,6 +198,7 @@ def test_used_memory_and_processor_time(slurm, nodes, count):
     assert "Memory Efficiency" in early and early.endswith("may be misleading for RUNNING jobs.")
 
 
+@measures_the_largest_process
 def test_seff_does_not_count_one_process_for_each_task_beyond_the_jobs_memory(slurm):
     used = slurm.shell("""touch go; id=$(submit -n4 --mem=150M -o out --wrap='python3 -c "$WORK"'); ended $id
         seff $id | grep 'Memory Utilized'""", WORK=WORK)
