@@ -570,8 +570,8 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
     tls->serves_only = !tls->enabled;
     tls->enabled = true;
     tls->load_keystore = tls_load_keystore;
-    tls->keystore = mem_strdup(f->ssl_keystore_path);
-    tls->keystore_password = mem_strdup(f->ssl_keystore_password);
+    tls->keystore = f->ssl_keystore_path;
+    tls->keystore_password = f->ssl_keystore_password;
     return 0;
 }
 

@@ -43,7 +43,7 @@ struct tls_settings {
     // key_file. It is a pointer so that other programs don't link that code.
     int (*load_keystore)(const struct tls_settings *settings, struct ssl_ctx_st *context,
                          struct error *err);
-    char *keystore;
+    char *keystore;          // borrowed, like its password
     char *keystore_password; // NULL: it has none
     bool serves_only;        // outgoing connections are plain
     bool serves_plain_too;   // incoming ones may be plain, even without support_downgrade

@@ -207,8 +207,6 @@ void tls_settings_free(struct tls_settings *settings)
 {
     flags_free(&table, 1, settings);
     mem_free(TAKE_PTR(settings->server_name));
-    mem_free(TAKE_PTR(settings->keystore));
-    mem_free(TAKE_PTR(settings->keystore_password));
 }
 
 // ---- programs without flags of their own ----
