@@ -50,7 +50,8 @@ struct images {
     struct list askers;
     struct list next_askers;
     bool is_looking;
-    uint64_t look_count; // reads of the store's mark so far
+    struct list commands; // asker.link: each list or prune that runs
+    uint64_t look_count;  // reads of the store's mark so far
     struct list copyings;
 };
 
@@ -64,6 +65,7 @@ struct asker {
     struct list link;
     images_answer_fn *on_done;
     void *ctx;
+    struct program *program; // only in `commands`
 };
 
 // The lines that a mesos-image has printed as errors.
@@ -151,6 +153,7 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     list_init(&images->queue);
     list_init(&images->askers);
     list_init(&images->next_askers);
+    list_init(&images->commands);
     // If this fails, the containers that need the directory report it.
     // Copies of images may hold setuid programs that other users must not reach.
     (void)path_make_private_directory(places, NULL);
@@ -194,8 +197,10 @@ struct images *images_free(struct images *images)
     }
     map_free(&images->pulls);
     map_free(&images->known);
-    take_askers(images);
-    LIST_FOREACH (&images->askers, struct asker, link, asker) {
+    take_askers(images); // so the answer of the list that runs reaches all, and starts no other
+    LIST_FOREACH (&images->commands, struct asker, link, asker) {
+        program_detach(asker->program);
+        asker->on_done(asker->ctx, "", &(struct error){.text = "The agent ends"});
         mem_free(asker);
     }
     LIST_FOREACH (&images->copyings, struct copying, link, copying) {
@@ -589,6 +594,7 @@ void image_wait_cancel(struct image_wait *wait)
 static void on_answered(void *ctx, struct program_result *result)
 {
     AUTO_FREE struct asker *asker = ctx;
+    list_remove(&asker->link);
     struct progress progress = {0};
     struct error err = {.code = -EIO, .text = "mesos-image has ended"};
     bool is_done = take_end(&progress, result, &err);
@@ -616,12 +622,13 @@ static void ask(struct images *images, const char *command, const char *const *n
         .arguments = words,
     };
     struct asker *asker = mem_dup(&(struct asker){.on_done = on_done, .ctx = ctx}, sizeof(*asker));
-    struct program *program;
     struct error err = {0};
-    if (program_start(images->env, &order, on_answered, asker, &program, &err) < 0) {
+    if (program_start(images->env, &order, on_answered, asker, &asker->program, &err) < 0) {
         mem_free(asker);
         on_done(ctx, "", &err);
+        return;
     }
+    list_append(&images->commands, &asker->link);
 }
 
 void images_prune(struct images *images, const char *const *kept, size_t count,
