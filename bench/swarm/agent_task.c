@@ -92,6 +92,11 @@ static void note_taken(struct swarm_agent *a, int64_t now)
 static struct swarm_task *find(const struct swarm_agent *a, const char *framework_id,
                                const char *task_id)
 {
+    struct swarm_task *first = map_get(&a->by_id, task_id);
+    if (first != NULL && strcmp(first->framework->info->id->value, framework_id) == 0)
+        return first;
+    if (a->by_id.count == a->task_count)
+        return NULL;
     LIST_FOREACH (&a->tasks, struct swarm_task, link, t) {
         if (strcmp(t->id, task_id) == 0 && strcmp(t->framework->info->id->value, framework_id) == 0)
             return t;
@@ -101,6 +106,10 @@ static struct swarm_task *find(const struct swarm_agent *a, const char *framewor
 
 static void task_free(struct swarm_task *t)
 {
+    if (map_get(&t->agent->by_id, t->id) == t)
+        map_remove(&t->agent->by_id, t->id);
+    if (t->agent->by_id.count == 0)
+        map_free(&t->agent->by_id);
     env_timer_cancel(t->agent->swarm->env, &t->end);
     list_remove(&t->link);
     list_remove(&t->unacked);
@@ -307,6 +316,8 @@ void swarm_task_run(struct swarm_agent *a, const Meseta__Link__ToAgent__RunTask 
     t->end.run = on_end_due;
     list_init(&t->unacked);
     list_append(&a->tasks, &t->link);
+    if (!map_has(&a->by_id, t->id))
+        map_add_borrowed(&a->by_id, t->id, t);
     a->task_count++;
     s->started++;
     resources_complete_messages(info->resources, info->n_resources, run->role, s->scratch);

@@ -71,6 +71,7 @@ struct swarm_agent {
     bool restarts;           // the outage is a restart
     struct prng prng;
     struct list tasks;
+    struct map by_id; // the same, but of several tasks with one id only the first
     size_t task_count;
     int64_t *freed; // when slots became free that nobody has taken since; a ring
     uint32_t freed_first, freed_count, freed_capacity;
