@@ -268,6 +268,8 @@ static void answer(struct marathon *m, bool is_early)
     if (body.n_offer_ids > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
     drop(&m->offers->current);
+    if (is_early && count <= BATCH_SIZE)
+        queue_want_offers(m); // or the master would wait a second before it offers the rest
     m->offers->was_busy = is_early || 2 * used >= count;
 }
 

@@ -191,6 +191,7 @@ struct run {
     struct list in_commands; // likewise, if it may be the command of a service
     uint32_t claimed;        // ready elements for which room is being freed (batch/queue/reclaim.h)
     uint32_t counted_running, counted_pending, counted_ready; // what its share knows of
+    struct list in_exclusive;
     struct amounts counted_idle;    // likewise: what an exclusive run keeps from other jobs
     int64_t absent_since;           // monotonic: it has not been queued since; 0: it is
     int64_t rejoined_at;            // ms: when it was last queued after a long absence; or 0

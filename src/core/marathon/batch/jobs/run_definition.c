@@ -529,6 +529,7 @@ struct run *run_new(struct marathon *m, uint64_t number, const char *stored, siz
     };
     run->is_exclusive = run_asks_for_exclusive(given);
     list_init(&run->in_commands);
+    list_init(&run->in_exclusive);
     list_init(&run->touched);
     list_init(&run->followers);
     list_init(&run->element_followers);

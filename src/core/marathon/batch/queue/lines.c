@@ -328,6 +328,7 @@ void order_begin(struct marathon *m)
     m->runs->heads = TREE_INIT(compare_heads);
     order->line_slab = SLAB_INIT(struct line);
     list_init(&order->commands);
+    list_init(&order->exclusive_runs);
     order->wake_timer.run = on_wake_timer;
     shares_begin(order);
 }

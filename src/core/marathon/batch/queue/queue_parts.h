@@ -209,7 +209,8 @@ struct order {
     bool is_sweeping;       // the last round ran out of looks
     size_t verdict_looks;   // nodes that may still be looked at, for the verdicts of kinds
     uint64_t round, sweep, nodes_version;
-    uint64_t list_count; // of nodes, when exclusive runs were last charged
+    struct list exclusive_runs; // struct run: those that count as running
+    uint64_t list_count;        // of nodes, when exclusive runs were last charged
     struct timer wake_timer;
     // forecast.c
     struct forecast *forecast; // NULL: none

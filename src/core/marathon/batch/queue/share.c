@@ -312,6 +312,10 @@ bool share_forbids_nodes(const struct run *run)
 static void count_idle(struct run *run, int64_t elements)
 {
     struct amounts idle = {0};
+    if (elements == 0)
+        list_remove(&run->in_exclusive);
+    else if (list_is_empty(&run->in_exclusive))
+        list_append(&order_of(run->marathon)->exclusive_runs, &run->in_exclusive);
     if (elements > 0 && run->app != NULL && run->app->instance_count > 0) {
         const struct instance *i =
             LIST_ENTRY(run->app->instances.previous, struct instance, in_app);
@@ -663,11 +667,8 @@ static void recount_exclusive_runs(struct marathon *m)
     if (order_of(m)->list_count == nodes_count_lists(m))
         return;
     order_of(m)->list_count = nodes_count_lists(m);
-    TREE_FOREACH (&m->runs->active, node) {
-        struct run *run = CONTAINER_OF(node, struct run, in_active);
-        if (run->is_exclusive && !run->is_scavenger && run->counted_running > 0)
-            count_running(run, 0);
-    }
+    LIST_FOREACH (&order_of(m)->exclusive_runs, struct run, in_exclusive, run)
+        count_running(run, 0);
 }
 
 void shares_review(struct marathon *m)
