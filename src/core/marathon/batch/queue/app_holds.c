@@ -133,9 +133,9 @@ static void list_candidates(struct search *s, size_t wanted)
 static struct candidate *find_candidate(struct search *s, const char *agent_id)
 {
     consider(s, nodes_find(s->pass->marathon, agent_id), false);
-    for (struct candidate *c = s->candidates; c < s->candidates + s->count; c++)
-        if (strcmp(c->lot->node->id, agent_id) == 0)
-            return c;
+    for (size_t at = 0; at < s->count; at++)
+        if (strcmp(s->candidates[at].lot->node->id, agent_id) == 0)
+            return &s->candidates[at];
     return NULL;
 }
 
@@ -327,6 +327,8 @@ static void collect(struct search *s, struct candidate *first, size_t count, siz
 
 static void find_places(struct search *s, struct candidate *first, size_t count, size_t wanted)
 {
+    if (count == 0)
+        return;
     while (wanted > 0 && s->pass->ledger.looks > 0 && find_room(s, first, count))
         wanted--;
     collect(s, first, count, wanted);
