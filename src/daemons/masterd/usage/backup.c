@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /usage/backup: a consistent copy of this master's file of ended tasks. A thread makes it.
+// GET /usage/backup: a consistent copy of this master's file of ended tasks. A thread makes it,
+// once the file has the tasks that ended before the request.
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -11,9 +12,15 @@
 #include "masterd/usage/ended.h"
 #include "store/ended.h"
 
+#define POLL_NS (100 * NS_PER_MS)
+
 struct copying {
     struct env_work work;
+    struct master_server *server; // not for the thread
     struct http_request *request; // not for the thread
+    struct timer timer;           // runs until the thread starts
+    uint64_t added;               // master_ended_count_added at the request
+    bool has_started;
     char *path;
     int fd, result;
     struct stat file;
@@ -51,8 +58,25 @@ static void on_copied(struct env_work *work)
 
 static void on_abort(void *ctx, struct http_request *r)
 {
+    struct copying *c = ctx;
     (void)r;
-    env_work_forget(&((struct copying *)ctx)->work);
+    if (c->has_started) {
+        env_work_forget(&c->work);
+        return;
+    }
+    env_timer_cancel(c->server->env, &c->timer);
+    drop(&c->work);
+}
+
+static void start_copy(struct timer *timer, struct instant now)
+{
+    struct copying *c = CONTAINER_OF(timer, struct copying, timer);
+    (void)now;
+    c->has_started = !master_ended_is_writing(c->server, c->added);
+    if (c->has_started)
+        env_work_start(c->server->env, ENV_POOL_FILES, &c->work);
+    else
+        env_timer_set(c->server->env, timer, POLL_NS);
 }
 
 static void send_backup(void *ctx, struct http_request *r)
@@ -66,11 +90,14 @@ static void send_backup(void *ctx, struct http_request *r)
     }
     struct copying *c = mem_alloc(sizeof(*c));
     *c = (struct copying){.work = {.run = copy, .done = on_copied, .drop = drop},
+                          .server = server,
                           .request = r,
+                          .timer.run = start_copy,
+                          .added = master_ended_count_added(server),
                           .path = mem_strdup(master_ended_path(server)),
                           .fd = -1};
     http_on_abort(r, on_abort, c);
-    env_work_start(server->env, ENV_POOL_FILES, &c->work);
+    env_timer_set(server->env, &c->timer, 0);
 }
 
 const struct api_route master_usage_backup_routes[] = {

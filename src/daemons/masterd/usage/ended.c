@@ -322,6 +322,12 @@ static const struct ended_task *find_waiting(const struct master_ended *e, uint6
     return &b->tasks[number - (first - b->count)];
 }
 
+bool master_ended_is_writing(const struct master_server *server, uint64_t added)
+{
+    const struct master_ended *e = server->ended;
+    return added > 0 && !e->is_held_up && find_waiting(e, added - 1) != NULL;
+}
+
 // The newest row of a task counts: it may have been taken for lost before.
 bool master_ended_copy_waiting(const struct master_server *server, uint64_t *until,
                                size_t count_max, struct ended_slice *slice)

@@ -25,6 +25,9 @@ uint64_t master_ended_count_kept(const struct master_server *server);
 // Adds the tasks of an agent that is registered or unreachable. Returns how many it has.
 size_t master_ended_copy_agent(struct master_server *server, const char *agent_id,
                                struct ended_slice *slice);
+// Whether one of the first `added` rows is still on its way to the file. False while a reader
+// blocks the file, since that may last for ever.
+bool master_ended_is_writing(const struct master_server *server, uint64_t added);
 // Adds up to `count_max` rows that wait for the file, the newest first. `*until` begins as
 // master_ended_count_added, and goes down. Returns whether no earlier row waits.
 bool master_ended_copy_waiting(const struct master_server *server, uint64_t *until,

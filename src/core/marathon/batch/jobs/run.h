@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of submitted runs, and what this room, queue/ and runs_api/ call on them.
+// The records of submitted runs, and the functions on them for jobs/, queue/ and api/.
 //
 // A run is one definition, a bitmap of the elements that may start, and pages of small records
 // for those that have. Only a running element has instances, one per node, in an app of the run. So
