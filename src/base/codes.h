@@ -66,7 +66,8 @@
     X(93, MAY_HAVE_RUN, "may_have_run") /* after the backup that was restored */                   \
     X(94, HAS_RUN, "has_run")           /* likewise */                                             \
     X(95, STOPPED_BY_USER, "stopped_by_user")                                                      \
-    X(96, EXITED, "exited") /* how its command has ended, then ": " and the cause */
+    X(96, EXITED, "exited")             /* how its command has ended, then ": " and the cause */   \
+    X(97, HELD_BY_APPS, "held_by_apps") /* or by other frameworks, so no job's end helps */
 
 enum code {
     CODE_NONE = 0, // the sender has given no code

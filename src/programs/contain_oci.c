@@ -19,7 +19,10 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#include "container/gpu_driver.h"
 
 enum { NOBODY = 65534, TTY_GROUP = 5, ACCOUNTS_SIZE_MAX = 8 << 20 };
 
@@ -79,6 +82,7 @@ static void take_numbers(const struct order_record *record)
     c->shm_size = read_number(record, ORDER_OCI_SHM_SIZE);
     c->ids.has_bounding = true;
     c->ids.bounding = (uint64_t)read_number(record, ORDER_OCI_CAPABILITIES);
+    c->has_gpu_driver = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_GPU_DRIVER) != 0;
     c->user = "";
     c->directory = "/";
     contain_oci_set_variable("PATH=" ORDER_PATH_DEFAULT);
@@ -358,6 +362,27 @@ static void open_streams(void)
         (void)!fchown(STDIN_FILENO, contain_oci.root_uid, contain_host_gid(TTY_GROUP));
 }
 
+// The image's ldconfig runs as the container's root, without capabilities.
+static void register_gpu_driver(void)
+{
+    const char *list = *find_variable("LD_LIBRARY_PATH=");
+    char *longer;
+    if (list != NULL && gpu_driver_wants_compat() &&
+        asprintf(&longer, "LD_LIBRARY_PATH=" GPU_COMPAT_DIRECTORY ":%s", strchr(list, '=') + 1) > 0)
+        contain_oci_set_variable(longer);
+    pid_t pid = contain_oci.is_session ? -1 : fork();
+    if (pid > 0)
+        (void)waitpid(pid, NULL, 0);
+    if (pid != 0)
+        return;
+    if (contain_oci.account != NULL)
+        contain_owner_become();
+    else
+        contain_become_user(&(struct contain_user){.has_bounding = true});
+    close(ORDER_REPLY_FD);
+    gpu_driver_become_ldconfig();
+}
+
 void contain_oci_become_user(void)
 {
     struct contain_oci *c = &contain_oci;
@@ -381,6 +406,8 @@ void contain_oci_become_user(void)
         set_default("TERM", "xterm");
     if (c->filter.data != NULL)
         contain_filter_calls(c->filter.data, c->filter.size);
+    if (c->has_gpu_driver)
+        register_gpu_driver();
     if (c->account != NULL) {
         contain_owner_become();
         enter_directory();

@@ -16,7 +16,7 @@ struct contain_oci {
     bool is_on;      // all other members are set only then
     bool is_outside; // of the user namespace, so ids are the host's
     bool is_session; // it joins a running container, and has that container's settings
-    bool has_executor, has_terminal, has_checks, has_init, is_read_only;
+    bool has_executor, has_terminal, has_checks, has_init, is_read_only, has_gpu_driver;
     uint32_t first_id;
     uid_t root_uid, owner; // on the host
     gid_t root_gid;

@@ -71,7 +71,7 @@ static void check_gpu(struct probe *p, struct driver_device *device)
     struct driver_memory memory;
     struct driver_rates rates;
     unsigned long long errors;
-    unsigned corrected, uncorrected, is_pending, has_failed;
+    unsigned corrected, uncorrected, is_pending, has_failed, mig_mode, next_mig_mode;
     if (nvml.name == NULL || !note(p, nvml.name(device, p->model, sizeof(p->model) - 1)))
         p->model[0] = '\0';
     if (nvml.memory != NULL && note(p, nvml.memory(device, &memory))) {
@@ -89,6 +89,10 @@ static void check_gpu(struct probe *p, struct driver_device *device)
         note(p, nvml.remapped_rows(device, &corrected, &uncorrected, &is_pending, &has_failed)) &&
         has_failed != 0)
         p->failure = "Row remapping has failed";
+    if (nvml.mig_mode != NULL && note(p, nvml.mig_mode(device, &mig_mode, &next_mig_mode)) &&
+        mig_mode == DRIVER_DEVICE_MIG_ENABLE)
+        p->failure =
+            "It is in MIG mode, which is not supported. Turn that off with `nvidia-smi -mig 0`";
 }
 
 static void *probe_gpu(void *ctx)
@@ -150,6 +154,24 @@ static void print_file(const char *folder, const char *directory, const char *na
         printf("file %s/%s %s\n", folder, name, real);
 }
 
+// By these files, the image's EGL, Vulkan, OpenCL and OptiX find the driver. They keep their paths.
+static void list_vendor_files(void)
+{
+    static const char *const files[][2] = {
+        {"/usr/share/glvnd/egl_vendor.d", "10_nvidia.json"},
+        {"/usr/share/egl/egl_external_platform.d", "10_nvidia_wayland.json"},
+        {"/usr/share/egl/egl_external_platform.d", "15_nvidia_gbm.json"},
+        {"/usr/share/vulkan/icd.d", "nvidia_icd.json"},
+        {"/usr/share/vulkan/implicit_layer.d", "nvidia_layers.json"},
+        {"/etc/vulkan/icd.d", "nvidia_icd.json"},
+        {"/etc/vulkan/implicit_layer.d", "nvidia_layers.json"},
+        {"/etc/OpenCL/vendors", "nvidia.icd"},
+        {"/usr/share/nvidia", "nvoptix.bin"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++)
+        print_file(files[i][0], files[i][0], files[i][1]);
+}
+
 // The driver's other libraries are in the same directory as this one.
 static void list_files(const char *library)
 {
@@ -172,6 +194,7 @@ static void list_files(const char *library)
         closedir(stream);
     for (size_t i = 0; i < ARRAY_COUNT(programs); i++)
         print_file("bin", "/usr/bin", programs[i]);
+    list_vendor_files();
 }
 
 int main(int argc, char **argv)

@@ -31,6 +31,7 @@ struct options {
     char *user_stores;
     int64_t stall_timeout;
     bool cached;
+    bool or_stored;
     bool for_member;
     bool show;
 };
@@ -55,6 +56,8 @@ static const struct flag rows[] = {
     FLAG_ROW(struct options, cached, "cached", NULL, FLAG_BOOL, "false", 0,
              "Pull only what is not there; else a name is asked for anew, and what is there of it "
              "kept."),
+    FLAG_ROW(struct options, or_stored, "or_stored", NULL, FLAG_BOOL, "false", 0,
+             "If the registry is unreachable or busy, take the image that is there."),
     FLAG_ROW(struct options, for_member, "for_member", NULL, FLAG_BOOL, "false", 0,
              "Take nothing of a private image from the store, unless the registry agrees."),
     FLAG_ROW(struct options, show, "show", NULL, FLAG_BOOL, "false", 0,
@@ -104,6 +107,7 @@ static struct image_pull make_pull(const struct options *options, const char *na
         .name = name,
         .registry = options->docker_registry,
         .configs = {options->image_config, options->docker_config},
+        .takes_stored = options->or_stored,
         .is_for_member = options->for_member,
         .stall_timeout_s = options->stall_timeout / 1000000000,
         .say = say,

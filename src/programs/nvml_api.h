@@ -14,6 +14,7 @@
     ROW(ERROR_RESET_REQUIRED, 16)                                                                  \
     ROW(MEMORY_ERROR_TYPE_UNCORRECTED, 1)                                                          \
     ROW(VOLATILE_ECC, 0)                                                                           \
+    ROW(DEVICE_MIG_ENABLE, 1)                                                                      \
     ROW(DEVICE_NAME_V2_BUFFER_SIZE, 96)
 
 #define DRIVER_CONSTANT(name, value) DRIVER_##name = (value),
@@ -43,5 +44,7 @@ struct driver_rates {
         struct driver_rates *)                                                                     \
     ROW(ecc_errors, 0, nvmlDeviceGetTotalEccErrors, unsigned, struct driver_device *, unsigned,    \
         unsigned, unsigned long long *)                                                            \
+    ROW(mig_mode, 0, nvmlDeviceGetMigMode, unsigned, struct driver_device *, unsigned *,           \
+        unsigned *)                                                                                \
     ROW(remapped_rows, 0, nvmlDeviceGetRemappedRows, unsigned, struct driver_device *, unsigned *, \
         unsigned *, unsigned *, unsigned *)

@@ -232,12 +232,14 @@ static void answer_flush(void)
     (void)send(handover_socket, &response, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-// Anything else could make the supervisor wait, or end it by SIGPIPE.
+// Anything else could make the supervisor wait, or end it by SIGPIPE. A user's own FUSE mount shows
+// its files only to processes that have no other ids than hers, but takes the writes.
 static bool is_pipe_and_file(const int fds[2])
 {
-    struct stat from, to;
-    return fstat(fds[0], &from) == 0 && S_ISFIFO(from.st_mode) && fstat(fds[1], &to) == 0 &&
-           S_ISREG(to.st_mode);
+    struct stat to;
+    if (fcntl(fds[0], F_GETPIPE_SZ) < 0 || fcntl(fds[1], F_GETPIPE_SZ) >= 0)
+        return false;
+    return fstat(fds[1], &to) == 0 ? S_ISREG(to.st_mode) : errno == EACCES;
 }
 
 // The kernel puts the credentials first, and closes descriptors for which there is no room.
@@ -269,7 +271,7 @@ static void take_request(void)
     if (request == OUTPUT_ASK_STDOUT || request == OUTPUT_ASK_STDERR) {
         struct stream *s = &streams[OUTPUT_PIPE_COUNT + request - OUTPUT_ASK_STDOUT];
         close_stream(s);
-        if (is_pipe_and_file(fds) && write_as_sender(&sender) &&
+        if (write_as_sender(&sender) && is_pipe_and_file(fds) &&
             fcntl(fds[0], F_SETFL, O_NONBLOCK) == 0) {
             s->ends[0] = fds[0];
             s->file = fds[1];

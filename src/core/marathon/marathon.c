@@ -193,6 +193,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     epochs_resume(m);
     apps_resume(m);
     ingress_follow_apps(m);
+    order_resume(m);
     runs_resume(m);
     m->may_have_other_roles = true;
     roles_tell(m); // records the initial roles

@@ -54,6 +54,7 @@ struct marathon_agent_request {
 };
 
 // No effect may call back into the core.
+struct map;
 struct marathon_effects {
     // Stores the items atomically. Is called at most once, at the end of a step. The calls, events
     // and answers since the previous step must wait for this write.
@@ -78,6 +79,9 @@ struct marathon_effects {
     // Asks the master for all agents (agents/node_list.h). The shell must call
     // marathon_take_nodes. If this is NULL, the core knows only the agents that were offered.
     void (*list_nodes)(void *ctx);
+    // Looks up Unix groups. The keys are groups, as "@NAME", and users. The shell must call
+    // marathon_take_groups. If this is NULL, no group exists.
+    void (*look_up_groups)(void *ctx, const struct map *names);
     // Asks an agent to seal or copy a volume. The shell must call marathon_take_agent_answer, even
     // if there is no response. It need not wait for writes. If this is NULL, no move ends.
     void (*ask_agent)(void *ctx, const struct marathon_agent_request *request);
@@ -111,6 +115,9 @@ struct marathon_options {
     bool keeps_members_to_queue; // --members_queue_only
     bool has_personal_groups;    // --personal_groups
     double headroom;             // --headroom: the largest fraction of the cluster; 0: none
+    bool lets_jobs_use_queue;    // --job_access=queue
+    bool requeues_sbatch_jobs;   // --job_requeue
+    bool names_slurm_nodes;      // --job_node_names
     bool has_owned_domains;      // --owned_domains
     const char *owner_limits;    // --owner_limits, which must be valid; NULL: not given
     uint64_t app_log_size;       // --app_log_size
@@ -177,6 +184,10 @@ void marathon_take_agents(struct marathon *m, const struct room *room, struct in
 // Takes the result of `list_nodes`, or NULL if that failed. The core frees the list.
 struct node_list;
 void marathon_take_nodes(struct marathon *m, struct node_list *list, struct instant now);
+// Takes the result of `look_up_groups`, or NULL if the name service has failed. It has a member for
+// each name: a group's users, null for a group that does not exist, and true for a user.
+struct json_tree;
+void marathon_take_groups(struct marathon *m, const struct json_tree *found, struct instant now);
 // After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.
 void marathon_repeat_demand(struct marathon *m);
 void marathon_repeat_reconciliation(struct marathon *m, struct instant now);
@@ -203,7 +214,6 @@ int marathon_begin_names(struct marathon *m, const char *domain, const char *fra
 // ---- subscribers to events ----
 // The map's keys are the URLs. A value is the name of the subscription's maker, or "". Both stay
 // valid until a subscription changes.
-struct map;
 const struct map *marathon_subscribers(const struct marathon *m);
 // `maker` is a user's name, or NULL. Subscribing again replaces the maker, if there is one. Returns
 // -EINVAL if the URL is too long, and -ENOSPC if there are too many.
@@ -224,6 +234,13 @@ enum marathon_rights {
     MARATHON_VIEWER,
 };
 
+// The running job that sends a request (model/job_access.h).
+struct marathon_job {
+    uint64_t number;  // of its element; 0: no job sends the request
+    bool is_confined; // it may only read and requeue itself
+    bool is_of_admin;
+};
+
 struct marathon_request {
     const char *method; // "GET"
     const char *path;   // decoded, from "/v2" on
@@ -233,7 +250,8 @@ struct marathon_request {
     const char *client; // its address, for events
     const char *login;  // its user; NULL: none
     enum marathon_rights rights;
-    const char *user;    // a member's Unix account
+    const char *user; // a member's Unix account
+    struct marathon_job job;
     bool wants_text;     // the client prefers plain text, which /v2/tasks can give
     bool is_from_python; // by its User-Agent
     bool confirms_runs;  // a run that it submits waits for marathon_confirm_run
@@ -262,6 +280,11 @@ struct marathon_answer {
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.
 void marathon_request(struct marathon *m, const struct marathon_request *request,
                       struct marathon_answer *answer, struct instant now);
+// Admits a request that `node` sends for a job, with `header` as its JOB_HEADER. Reads the method
+// and the path, and sets who asks, with texts in the arena. Returns -EACCES with the reason.
+int marathon_admit_job(const struct marathon *m, const char *node, const char *header,
+                       struct marathon_request *request, struct arena *arena, struct instant now,
+                       struct error *err);
 // Returns whether a request should first wait for marathon_take_nodes, and asks for that if need
 // be. Only its method and path are read.
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,

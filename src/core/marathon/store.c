@@ -156,6 +156,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_digests,     // digests/ID: the images of an app or a job's run
     &stored_last_number, // batches: the last number of a submitted run
     &stored_account,     // queue-account/NAME
+    &stored_unix_group,  // queue-group/@NAME: the members of a Unix group
     &stored_booking,     // queue-reservation/NAME: a named reservation of nodes
     &stored_run,         // batch/NUMBER
     &stored_page,        // batch-page/NUMBER/PAGE: 64 of its elements

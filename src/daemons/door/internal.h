@@ -168,6 +168,8 @@ struct passes *passes_new(struct door *door);
 void passes_free(struct passes *passes); // no waiter is left
 // May call back before it returns.
 void passes_get(struct passes *passes, uid_t uid, struct pass_waiter *waiter);
+// The name that the last request for a pass has found, also if that was refused; or NULL.
+const char *passes_find_name(struct passes *passes, uid_t uid);
 void passes_on_roster(struct passes *passes);
 
 // ---- socket.c: door.sock ----
@@ -180,4 +182,5 @@ void door_socket_close(struct door *door);
 struct relay_ports *relay_ports_new(struct door *door);
 void relay_ports_free(struct relay_ports *ports);
 void relay_ports_on_leader(struct relay_ports *ports);
+struct relay *relay_ports_make_relay(struct relay_ports *ports); // to the service
 const char *relay_ports_trouble(const struct relay_ports *ports);

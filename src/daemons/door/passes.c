@@ -31,6 +31,7 @@ struct preparing {
 struct user {
     struct passes *passes;
     uid_t uid;
+    char *name;       // by the last lookup; NULL: it has found no person
     struct pass pass; // its key is NULL while there is none
     // These two are on the wall clock, which also counts while the machine sleeps.
     int64_t got_at, life_ns;
@@ -186,6 +187,8 @@ static void on_prepared(struct env_work *work)
     struct user *user = p->user;
     user->preparing = NULL;
     env_timer_cancel(user->passes->door->env, &user->lookup_limit);
+    mem_free(user->name);
+    user->name = mem_strdup(p->name);
     if (p->result < 0) {
         end_attempt(user, p->result == -EPERM ? 403 : 503, p->err.text);
     } else {
@@ -263,6 +266,11 @@ void passes_get(struct passes *passes, uid_t uid, struct pass_waiter *waiter)
         list_append(&user->waiters, &waiter->link);
 }
 
+const char *passes_find_name(struct passes *passes, uid_t uid)
+{
+    return uid == 0 ? "root" : find_user(passes, uid)->name;
+}
+
 // Accounts, masters or authorities may have changed.
 void passes_on_roster(struct passes *passes)
 {
@@ -279,6 +287,7 @@ static void user_free(struct user *user)
     errand_cancel(user->errand);
     drop_pass(user);
     mem_free(user->next_key);
+    mem_free(user->name);
     mem_free(user);
 }
 

@@ -284,6 +284,11 @@ static void on_listen_due(struct timer *timer, struct instant now)
     listen_all(CONTAINER_OF(timer, struct relay_ports, listen));
 }
 
+struct relay *relay_ports_make_relay(struct relay_ports *ports)
+{
+    return member_relay_new(&ports->map, RELAY_SERVICE);
+}
+
 const char *relay_ports_trouble(const struct relay_ports *ports)
 {
     return ports->trouble.code != 0 ? ports->trouble.text : NULL;

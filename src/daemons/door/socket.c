@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// door.sock, where a client of ours gets a pass. The kernel says who has connected.
+// door.sock, where a client of ours gets a pass, and where a job without a pass reaches the queue
+// (model/job_access.h). The kernel says who has connected.
 
 #include <errno.h>
 #include <string.h>
@@ -11,16 +12,22 @@
 
 #include "base/fd.h"
 #include "door/internal.h"
+#include "model/job_access.h"
 #include "net/http_origin.h"
 #include "net/link.h"
+#include "net/member_relay.h"
 #include "net/membership.h"
 #include "net/restored.h"
 #include "wire/json.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
 
+enum { HEAD_SIZE_MAX = 16 * 1024, BODY_SIZE_MAX = 1024 * 1024 }; // a submission fits
+
 struct visitor {
+    struct door *door;
     uid_t uid;
+    struct relay *relay; // NULL until it asks for a job
     struct pass_waiter waiter;
     struct http_request *request;
 };
@@ -34,6 +41,7 @@ static void *on_open(void *ctx, int fd)
     if (!door_count_connection(ctx, peer.uid))
         return NULL;
     struct visitor *visitor = mem_zalloc(sizeof(*visitor));
+    visitor->door = ctx;
     visitor->uid = peer.uid;
     list_init(&visitor->waiter.link);
     return visitor;
@@ -43,6 +51,8 @@ static void on_closed(void *ctx, void *tag)
 {
     struct visitor *visitor = tag;
     door_uncount_connection(ctx, visitor->uid);
+    if (visitor->relay != NULL)
+        member_relay_free(visitor->relay);
     mem_free(visitor);
 }
 
@@ -72,10 +82,58 @@ static void on_pass(struct pass_waiter *waiter, const struct pass *pass, int sta
     http_respond_buf(r, 200, "application/json", &body, NULL, 0);
 }
 
+// Returns false if the caller's name is not known.
+static bool relay_for_job(struct visitor *visitor)
+{
+    struct door *door = visitor->door;
+    struct http_request *r = visitor->request;
+    const char *user = passes_find_name(door->passes, visitor->uid);
+    if (user == NULL)
+        return false;
+    const struct http_header job = {
+        JOB_HEADER, arena_printf(http_arena(r), "%s %s", http_get_header(r, JOB_HEADER), user)};
+    if (visitor->relay == NULL)
+        visitor->relay = relay_ports_make_relay(door->ports);
+    member_relay_send_for(visitor->relay, r, door->own_trust, http_raw_target(r), job);
+    return true;
+}
+
+static void on_name(struct pass_waiter *waiter, const struct pass *pass, int status,
+                    const char *why)
+{
+    (void)pass;
+    struct visitor *visitor = CONTAINER_OF(waiter, struct visitor, waiter);
+    if (!relay_for_job(visitor))
+        http_respond_text(visitor->request, why != NULL ? status : 503, "%s\n",
+                          why != NULL ? why : "The door cannot tell who you are");
+}
+
+// A master's key is an admin's, so the door of a master relays for no job.
+static void serve_job(struct visitor *visitor, struct http_request *r)
+{
+    struct door *door = visitor->door;
+    if (door->is_removed) {
+        http_respond_text(r, 403, MEMBERSHIP_REMOVED_TEXT "\n");
+    } else if (door->machine.kind != MEMBER_KIND_AGENT) {
+        http_respond_text(r, 403, "On a master, a job uses its user's pass\n");
+    } else if (strchr(http_get_header(r, JOB_HEADER), ' ') != NULL) {
+        http_respond_text(r, 400, JOB_HEADER " must be the id of a task\n");
+    } else if (!relay_for_job(visitor)) {
+        visitor->waiter.on_pass = on_name;
+        http_on_abort(r, on_abort, visitor);
+        passes_get(door->passes, visitor->uid, &visitor->waiter);
+    }
+}
+
 static void on_request(void *ctx, struct http_request *r)
 {
     struct door *door = ctx;
     struct visitor *visitor = http_origin_tag(r);
+    visitor->request = r;
+    if (http_get_header(r, JOB_HEADER) != NULL) {
+        serve_job(visitor, r);
+        return;
+    }
     if (strcmp(http_path(r), LINK_PATH) == 0) {
         agent_feed_accept(door, r, visitor->uid);
         return;
@@ -88,7 +146,6 @@ static void on_request(void *ctx, struct http_request *r)
         http_respond_text(r, 404, "The door's socket serves only GET /pass\n");
         return;
     }
-    visitor->request = r;
     visitor->waiter.on_pass = on_pass;
     http_on_abort(r, on_abort, visitor);
     passes_get(door->passes, visitor->uid, &visitor->waiter);
@@ -105,8 +162,8 @@ int door_socket_open(struct door *door, struct error *err)
                            door->options->membership);
     const struct http_options options = {.on_open = on_open,
                                          .on_closed = on_closed,
-                                         .head_size_max = 4096,
-                                         .body_size_max = RESTORED_BODY_SIZE_MAX,
+                                         .head_size_max = HEAD_SIZE_MAX,
+                                         .body_size_max = BODY_SIZE_MAX,
                                          .idle_timeout_ns = TIMEOUT_NS,
                                          .head_timeout_ns = TIMEOUT_NS,
                                          .body_timeout_ns = TIMEOUT_NS};

@@ -16,6 +16,7 @@
 #include "marathond/pieces.h"
 #include "model/cluster_id.h"
 #include "model/compatibility.h"
+#include "model/job_access.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
 #include "net/locking.h"
@@ -106,6 +107,16 @@ static const struct flag rows[] = {
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "
         "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
+    ROW(job_access, FLAG_TEXT, JOB_ACCESS_SELF, FLAG_CLUSTER,
+        "Not in Marathon. What a job may do on a node that does not vouch for its users: 'self' "
+        "to read and requeue itself, or 'queue' to also list, submit and change jobs as its user. "
+        "`mesos cluster init` sets queue."),
+    ROW(job_requeue, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. A new job of sbatch starts again when its node fails, unless it has "
+        "--no-requeue. `mesos cluster init` sets it."),
+    ROW(job_node_names, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. $SLURM_JOB_NODELIST and the like have the nodes' names where those "
+        "resolve, and not their host names or addresses. `mesos cluster init` sets it."),
     ROW(headroom, FLAG_DOUBLE, "0", FLAG_CLUSTER,
         "Not in Marathon. Batch jobs leave room for the stateless instances of one node, for a "
         "rolling update and for `mesos app run`, up to this fraction of the cluster. "
@@ -382,6 +393,9 @@ static int check(struct marathon_flags *f, struct error *err)
                          "Flag 'compatibility_level' must be '" COMPATIBILITY_0_4
                          "' or '" COMPATIBILITY_0_5 "', not '%s'",
                          f->compatibility_level);
+    if (strcmp(f->job_access, JOB_ACCESS_SELF) != 0 && strcmp(f->job_access, JOB_ACCESS_QUEUE) != 0)
+        return error_set(err, -EINVAL, "Flag 'job_access' must be 'self' or 'queue', not '%s'",
+                         f->job_access);
     if (strcmp(f->run_order, "fair") != 0 && strcmp(f->run_order, "arrival") != 0)
         return error_set(err, -EINVAL, "Flag 'run_order' must be 'fair' or 'arrival', not '%s'",
                          f->run_order);

@@ -83,6 +83,9 @@ struct marathon_flags {
     bool personal_groups;
     char *compatibility_level;
     bool owned_domains;
+    const char *job_access;
+    bool job_requeue;
+    bool job_node_names;
     char *owner_limits;
     double headroom;
     char *default_runtime;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathond/internal.h"
+#include "model/job_access.h"
 #include "net/http_client.h"
 #include "net/transport.h"
 
@@ -122,8 +123,8 @@ struct http_client *forward_connect(const struct marathon_server *server)
 
 void forward_request(struct marathon_server *server, struct http_request *r)
 {
-    static const char *const passed[] = {"Accept", "Authorization", "Content-Type",
-                                         "Idempotency-Key", "User-Agent"};
+    static const char *const passed[] = {"Accept",          "Authorization", "Content-Type",
+                                         "Idempotency-Key", "User-Agent",    JOB_HEADER};
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     struct http_header headers[ARRAY_COUNT(passed) + 2];
     struct http_call_options options = {.method = http_method(r), .target = http_raw_target(r)};

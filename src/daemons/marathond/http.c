@@ -258,7 +258,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         respond(server, r, 200, JSON_TYPE, &nothing);
         return;
     }
-    if (!http_is_ready(server, r))
+    if (!http_is_ready(server, r) || !ranks_check_job(server, r)) // the request may have waited
         return;
     if ((is_looking || is_preview(r, query)) && has_too_many_answers(server)) {
         http_refuse_more(server, r);
@@ -297,6 +297,8 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         return;
     }
     marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    if (request.job.number != 0 && held->answer.status == 403)
+        ranks_note_refused_job(r, held->answer.body.data);
     if (held->answer.secrets_owner != NULL) {
         secret_names_ask(server, r, held->answer.secrets_owner);
         free_answer(held);

@@ -53,37 +53,38 @@ struct marathon_server {
     struct membership_follower roster_follower;             // steps the core
     struct timer timer;                                     // the core's next deadline
     struct timer late;                                      // looks for writes that take too long
-    struct list effects;            // struct effect: collected since the core's last write
-    struct list batches;            // struct batch: writes in flight, in order
-    size_t unconfirmed_count;       // users' changes among them
-    size_t held_size;               // bytes of the reads that wait for those
-    struct repeats *repeats;        // repeats.c; NULL: none yet
-    struct pieces pieces;           // splits large writes for ZooKeeper
-    struct list streams;            // struct event_listener
-    struct timer beat;              // keeps the streams alive
-    struct timer abdicate;          // ends the program, as DELETE /v2/leader asks
-    struct timer logging;           // ends a temporary level set by POST /logging
-    enum log_level log_level;       // the level to restore then
-    struct list forwards;           // struct forward: requests proxied to the leader
-    struct asker *prober;           // probes tasks; NULL until first used
-    struct asker *patient;          // probes the tasks whose last probe timed out
-    struct map agent_requests;      // by their ids (agents.c)
-    struct map silent;              // the ids of those probes
-    struct asker *caller;           // POSTs events to subscribers; NULL until first used
-    struct map subscribers;         // URL -> struct subscriber, with its queue
-    struct list shells;             // struct shell: the open ones
-    struct list secret_queries;     // of secret_names.c
-    struct relays relays;           // sandbox requests that are relayed to the master
-    struct look *look;              // the query about guarantees, while it is in flight
-    struct task_list *task_list;    // the query about tasks, while it is in flight
-    bool lacks_task_list;           // that query fails, which has been logged
-    struct look *listing;           // likewise, the query about agents
-    struct node_query *node_query;  // likewise, the query about all nodes
-    struct node_holds *node_holds;  // the requests that wait for it; NULL until first used
-    bool lacks_nodes;               // that query fails, which has been logged
-    struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
-    struct search *search;          // for the framework of a lost state; NULL: it is over
-    struct name_server *names;      // NULL: DNS is off
+    struct list effects;               // struct effect: collected since the core's last write
+    struct list batches;               // struct batch: writes in flight, in order
+    size_t unconfirmed_count;          // users' changes among them
+    size_t held_size;                  // bytes of the reads that wait for those
+    struct repeats *repeats;           // repeats.c; NULL: none yet
+    struct pieces pieces;              // splits large writes for ZooKeeper
+    struct list streams;               // struct event_listener
+    struct timer beat;                 // keeps the streams alive
+    struct timer abdicate;             // ends the program, as DELETE /v2/leader asks
+    struct timer logging;              // ends a temporary level set by POST /logging
+    enum log_level log_level;          // the level to restore then
+    struct list forwards;              // struct forward: requests proxied to the leader
+    struct asker *prober;              // probes tasks; NULL until first used
+    struct asker *patient;             // probes the tasks whose last probe timed out
+    struct map agent_requests;         // by their ids (agents.c)
+    struct map silent;                 // the ids of those probes
+    struct asker *caller;              // POSTs events to subscribers; NULL until first used
+    struct map subscribers;            // URL -> struct subscriber, with its queue
+    struct list shells;                // struct shell: the open ones
+    struct group_lookup *group_lookup; // of unix_groups.c; NULL: none is under way
+    struct list secret_queries;        // of secret_names.c
+    struct relays relays;              // sandbox requests that are relayed to the master
+    struct look *look;                 // the query about guarantees, while it is in flight
+    struct task_list *task_list;       // the query about tasks, while it is in flight
+    bool lacks_task_list;              // that query fails, which has been logged
+    struct look *listing;              // likewise, the query about agents
+    struct node_query *node_query;     // likewise, the query about all nodes
+    struct node_holds *node_holds;     // the requests that wait for it; NULL until first used
+    bool lacks_nodes;                  // that query fails, which has been logged
+    struct former_marathon *former;    // --from_marathon, until the state is loaded; or NULL
+    struct search *search;             // for the framework of a lost state; NULL: it is over
+    struct name_server *names;         // NULL: DNS is off
     struct service_troubles *troubles;
     bool lacks_listing;         // the query about agents fails, which has been logged
     bool is_blind;              // the query about guarantees fails, which has been logged
@@ -263,10 +264,15 @@ struct standing ranks_find(const struct marathon_server *server, const char *pri
 // Whether the principal, which may be NULL, has a rank in the roster that is not the admins'.
 bool ranks_is_limited(const struct marathon_server *server, const char *principal);
 // Fills in who asks.
-void ranks_describe(const struct marathon_server *server, const struct http_request *r,
+void ranks_describe(const struct marathon_server *server, struct http_request *r,
                     struct marathon_request *request);
 // Returns false after it has answered 403. Leaves the logins of files to users_check.
 bool ranks_check(struct marathon_server *server, struct http_request *r);
+// Returns false unless a job sends the request (model/job_access.h). Otherwise it takes it over.
+bool ranks_serve_job(struct marathon_server *server, struct http_request *r);
+// Responds with 403 and returns false if a job may not send it. Any other request passes.
+bool ranks_check_job(struct marathon_server *server, struct http_request *r);
+void ranks_note_refused_job(struct http_request *r, const char *why);
 
 // ---- users.c ----
 bool users_may_write(const struct marathon_server *server, const struct http_request *r);

@@ -5,7 +5,11 @@
 
 #include <string.h>
 
+#include "base/check.h"
+#include "base/log.h"
+#include "base/text.h"
 #include "marathond/internal.h"
+#include "model/job_access.h"
 
 struct standing ranks_find(const struct marathon_server *server, const char *principal)
 {
@@ -18,7 +22,59 @@ bool ranks_is_limited(const struct marathon_server *server, const char *principa
     return rank != RANK_UNLISTED && rank != RANK_ADMIN;
 }
 
-void ranks_describe(const struct marathon_server *server, const struct http_request *r,
+// Returns the node that sends the request for a job, or NULL.
+static const char *find_jobs_node(const struct marathon_server *server,
+                                  const struct http_request *r)
+{
+    const char *name = api_principal(r)->name;
+    if (http_get_header(r, JOB_HEADER) == NULL || ranks_find(server, name).rank != RANK_AGENT)
+        return NULL;
+    return name + strlen(PRINCIPAL_AGENT_PREFIX);
+}
+
+static int admit_job(const struct marathon_server *server, struct http_request *r,
+                     struct marathon_request *request, struct error *err)
+{
+    return marathon_admit_job(server->core, find_jobs_node(server, r),
+                              http_get_header(r, JOB_HEADER), request, http_arena(r),
+                              env_now(server->env), err);
+}
+
+bool ranks_check_job(struct marathon_server *server, struct http_request *r)
+{
+    struct marathon_request request = {.method = http_method(r), .path = http_own_path(r)};
+    struct error err;
+    if (find_jobs_node(server, r) == NULL)
+        return true;
+    if (admit_job(server, r, &request, &err) == 0)
+        return true;
+    ranks_note_refused_job(r, err.text);
+    http_respond_error(server, r, 403, err.text);
+    return false;
+}
+
+// The gate lets a node's key do nothing here, so this takes its place. Only the leader knows the
+// tasks, so a standby forwards the request before any handler sees it.
+bool ranks_serve_job(struct marathon_server *server, struct http_request *r)
+{
+    if (find_jobs_node(server, r) == NULL)
+        return false;
+    api_let(r, ACTION_ANY_PRINCIPAL, http_get_header(r, JOB_HEADER));
+    if (http_is_ready(server, r) && ranks_check_job(server, r))
+        api_route_of(r)->handler(server, r);
+    return true;
+}
+
+void ranks_note_refused_job(struct http_request *r, const char *why)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    text_put_visible(&text,
+                     arena_printf(http_arena(r), "Refused the job '%.200s' of %s: %s",
+                                  http_get_header(r, JOB_HEADER), api_principal(r)->name, why));
+    log_warning("%s", text.data);
+}
+
+void ranks_describe(const struct marathon_server *server, struct http_request *r,
                     struct marathon_request *request)
 {
     struct standing standing = ranks_find(server, api_principal(r)->name);
@@ -30,6 +86,8 @@ void ranks_describe(const struct marathon_server *server, const struct http_requ
         request->rights = MARATHON_ADMIN;
     else
         request->rights = standing.rank == RANK_MEMBER ? MARATHON_MEMBER : MARATHON_VIEWER;
+    if (find_jobs_node(server, r) != NULL)
+        CHECK(admit_job(server, r, request, NULL) == 0); // ranks_check_job has just admitted it
 }
 
 static enum rank find_least(const struct http_request *r)
@@ -56,6 +114,8 @@ bool ranks_check(struct marathon_server *server, struct http_request *r)
     enum rank rank = ranks_find(server, name).rank;
     if (rank == RANK_UNLISTED)
         return users_check(server, r);
+    if (find_jobs_node(server, r) != NULL)
+        return true; // ranks_serve_job follows
     if (rank >= find_least(r))
         return true;
     const char *text =

@@ -22,6 +22,8 @@
 #include "marathond/mailer.h"
 #include "marathond/secret_names.h"
 #include "marathond/troubles.h"
+#include "marathond/unix_groups.h"
+#include "model/job_access.h"
 #include "net/http_origin.h"
 #include "wire/wire.h"
 
@@ -545,7 +547,8 @@ static void touch(void *ctx)
 static bool check_request(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
-    return ranks_check(server, r) && api_members_admit(server->members, r);
+    return ranks_check(server, r) && api_members_admit(server->members, r) &&
+           !ranks_serve_job(server, r);
 }
 
 static int listen_for_requests(struct marathon_server *server, struct error *err)
@@ -615,6 +618,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .list_tasks = task_list_ask,
                                                     .list_agents = look_list_agents,
                                                     .list_nodes = node_query_ask,
+                                                    .look_up_groups = unix_groups_look_up,
                                                     .look = look_ask};
     const struct marathon_flags *flags = server->flags;
     struct marathon_options options;
@@ -644,6 +648,9 @@ static struct marathon *make_core(struct marathon_server *server)
                                     ? COMPATIBILITY_AS_0_4
                                     : COMPATIBILITY_AS_0_5;
     options.has_owned_domains = flags->owned_domains;
+    options.lets_jobs_use_queue = strcmp(flags->job_access, JOB_ACCESS_QUEUE) == 0;
+    options.requeues_sbatch_jobs = flags->job_requeue;
+    options.names_slurm_nodes = flags->job_node_names;
     options.headroom = flags->headroom;
     options.owner_limits = flags->owner_limits;
     options.auto_mem_limit = flags->auto_mem_limit;
@@ -737,6 +744,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     look_free(server);
     node_query_free(server);
     secret_names_free(server);
+    unix_groups_free(server);
     task_list_free(server);
     predecessor_free(server);
     former_free(server);

@@ -109,7 +109,7 @@ container_dep = declare_dependency(link_with: container_lib, include_directories
 
 # The helper programs' own parts. mesos-containerizer compiles them anew, for its own C library.
 port_hold_source = files('network/port_hold.c')
-order_source = files('oci/accounts.c', 'order.c', 'user_namespace.c')
+order_source = files('gpu_driver.c', 'oci/accounts.c', 'order.c', 'user_namespace.c')
 order_write_source = files('order_write.c') # the command executor writes orders too
 order_lib = static_library('meseta-order', order_source, include_directories: inc)
 order_dep = declare_dependency(link_with: order_lib, include_directories: inc)

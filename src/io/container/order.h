@@ -131,6 +131,7 @@ enum order_oci_option {
     ORDER_OCI_LACKS_CHECKS = 4, // that executor will run no command check
     ORDER_OCI_HAS_INIT = 8,     // that executor's program is process 2
     ORDER_OCI_READ_ONLY = 16,   // the image's files
+    ORDER_OCI_HAS_GPU_DRIVER = 32,
 };
 // The supervisor of such a container keeps its order here. Sessions take their settings from it.
 enum { ORDER_KEPT_FD = 41 };

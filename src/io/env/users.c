@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/arena.h"
+#include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
 
@@ -104,22 +106,34 @@ static int refuse_lookup(int code, const char *name, struct error *err)
                      name, strerror(code));
 }
 
+// Returns 0 or an errno code. *found stays NULL without such a group. The caller frees *text.
+static int find_group(const char *name, struct group *entry, char **text, struct group **found)
+{
+    int code = ERANGE;
+    // The text holds the names of all the group's users.
+    for (size_t size = PASSWD_TEXT_SIZE; code == ERANGE && size <= GROUP_TEXT_SIZE_MAX; size *= 4) {
+        mem_free(*text);
+        *text = mem_alloc(size);
+        code = getgrnam_r(name, entry, *text, size, found);
+    }
+    return code;
+}
+
+static bool has_id(const gid_t *ids, int count, gid_t id)
+{
+    for (int i = 0; i < count; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
 // Returns 1 if the group is among the `ids`, and 0 if it is not, or does not exist.
 static int has_group(const gid_t *ids, int count, const char *name, struct error *err)
 {
     struct group entry, *found = NULL;
-    int code = ERANGE;
-    // The text holds the names of all the group's users.
-    for (size_t size = PASSWD_TEXT_SIZE; code == ERANGE && size <= GROUP_TEXT_SIZE_MAX; size *= 4) {
-        AUTO_FREE char *text = mem_alloc(size);
-        code = getgrnam_r(name, &entry, text, size, &found);
-    }
-    if (found == NULL)
-        return refuse_lookup(code, name, err);
-    for (int i = 0; i < count; i++)
-        if (ids[i] == entry.gr_gid)
-            return 1;
-    return 0;
+    AUTO_FREE char *text = NULL;
+    int code = find_group(name, &entry, &text, &found);
+    return found != NULL ? has_id(ids, count, entry.gr_gid) : refuse_lookup(code, name, err);
 }
 
 int users_keep_groups(const char *user, const char **groups, size_t *count, struct error *err)
@@ -145,5 +159,50 @@ int users_keep_groups(const char *user, const char **groups, size_t *count, stru
         if (r > 0)
             groups[(*count)++] = groups[i];
     }
+    return 0;
+}
+
+// An array that ends with a NULL name.
+struct user_groups {
+    const char *name;
+    const gid_t *ids;
+    int count;
+};
+
+struct user_groups *users_find_groups(struct arena *arena, const char *const *users, size_t count)
+{
+    struct user_groups *all = arena_calloc(arena, count + 1, sizeof(*all)), *next = all;
+    AUTO_FREE gid_t *ids = mem_calloc(GROUPS_MAX, sizeof(*ids));
+    for (size_t i = 0; i < count; i++) {
+        char text[PASSWD_TEXT_SIZE];
+        struct passwd entry, *found = NULL;
+        int id_count = GROUPS_MAX;
+        if (getpwnam_r(users[i], &entry, text, sizeof(text), &found) != 0 || found == NULL)
+            continue;
+        if (getgrouplist(users[i], entry.pw_gid, ids, &id_count) < 0)
+            id_count = GROUPS_MAX;
+        *next++ = (struct user_groups){
+            users[i], arena_dup(arena, ids, (size_t)id_count * sizeof(*ids)), id_count};
+    }
+    return all;
+}
+
+int users_list_group(const char *group, const struct user_groups *known, struct arena *arena,
+                     const char ***ret_users, struct error *err)
+{
+    struct group entry, *found = NULL;
+    AUTO_FREE char *text = NULL;
+    AUTO_BUF struct buf list = BUF_INIT;
+    int code = find_group(group, &entry, &text, &found);
+    *ret_users = NULL;
+    if (found == NULL)
+        return refuse_lookup(code, group, err);
+    for (; known->name != NULL; known++)
+        if (has_id(known->ids, known->count, entry.gr_gid))
+            buf_append(&list, &known->name, sizeof(char *));
+    for (char **at = entry.gr_mem; *at != NULL; at++)
+        buf_append(&list, &(const char *){arena_strdup(arena, *at)}, sizeof(char *));
+    buf_append(&list, &(const char *){NULL}, sizeof(char *));
+    *ret_users = arena_dup(arena, list.data, list.size);
     return 0;
 }

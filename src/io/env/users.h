@@ -20,3 +20,13 @@ int users_find_person(uid_t uid, char **ret_name, struct error *err);
 // Keeps those of the `*count` group names that have the person `user`, also as her primary group.
 // A system account is in none. -EAGAIN: the name service fails. It blocks.
 int users_keep_groups(const char *user, const char **groups, size_t *count, struct error *err);
+
+// The groups of these users, for users_list_group. It blocks.
+struct arena;
+struct user_groups;
+struct user_groups *users_find_groups(struct arena *arena, const char *const *users, size_t count);
+// Lists those whom the group's entry names, and those of `known` who are in it. The list ends with
+// NULL, and may repeat a name. It is NULL if there is no such group. -EAGAIN: the name service
+// fails. It blocks.
+int users_list_group(const char *group, const struct user_groups *known, struct arena *arena,
+                     const char ***ret_users, struct error *err);

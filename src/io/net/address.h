@@ -31,6 +31,11 @@ int address_parse(const char *text, uint16_t default_port, struct address *ret_a
 // Makes the address of a Unix domain socket: `host` is its path, and the port is 0.
 int address_of_socket(const char *path, struct address *ret_address, struct error *err);
 
+static inline bool address_is_socket(const struct address *address)
+{
+    return address->host[0] == '/';
+}
+
 // Parses a value of --master: an address, "http://host:port", "https://host:port", or
 // "file:///path" to a file with one of these. Returns -ENOTSUP for zk://, which election.h handles.
 int address_parse_master(const char *text, struct address *ret_address, struct error *err);

@@ -345,12 +345,12 @@ void member_relay_send(struct relay *p, struct http_request *r, struct tls_trust
     begin(p, r, trust);
 }
 
-void member_relay_send_for(struct relay *p, struct http_request *r, const char *target,
-                           struct http_header client)
+void member_relay_send_for(struct relay *p, struct http_request *r, struct tls_trust *trust,
+                           const char *target, struct http_header client)
 {
     p->request_target = target;
     p->spoken_for = client;
-    begin(p, r, NULL);
+    begin(p, r, trust);
 }
 
 bool member_relay_is_busy(const struct relay *p)

@@ -32,10 +32,10 @@ void member_relay_free(struct relay *relay);
 // Takes the request over. The connection to the server shows the certificate of `trust`, or
 // the program's own for NULL.
 void member_relay_send(struct relay *relay, struct http_request *r, struct tls_trust *trust);
-// The same with the program's own certificate, another target, and a header that names the client.
-// The strings must live as long as the request.
-void member_relay_send_for(struct relay *relay, struct http_request *r, const char *target,
-                           struct http_header client);
+// The same with another target, and a header that names the client. The strings must live as long
+// as the request.
+void member_relay_send_for(struct relay *relay, struct http_request *r, struct tls_trust *trust,
+                           const char *target, struct http_header client);
 bool member_relay_is_busy(const struct relay *relay); // It has a request, or sends a response.
 void member_relay_hang_up(struct relay *relay);       // Ends that, as the loss of the server would.
 // Ends what is under way with a master that no longer leads.

@@ -132,6 +132,25 @@ int membership_start_client(char *const environment[], const struct address *add
     return r < 0 ? r : 1;
 }
 
+char *membership_find_laptops_user(char *const environment[], const struct address *addresses,
+                                   size_t count)
+{
+    AUTO_FREE char *folder = membership_find(environment), *certificate = NULL;
+    struct pki_facts facts;
+    struct roster *roster;
+    if (folder == NULL || !membership_has_key(folder, TLS_KIND_PERSON) ||
+        membership_read_pem(folder, MEMBER_KIND_PERSON, MEMBERSHIP_CERTIFICATE, &certificate,
+                            NULL) < 0 ||
+        pki_read_certificate(certificate, &facts, NULL) < 0 ||
+        membership_read_roster(folder, &roster, NULL) < 0)
+        return NULL;
+    char *user = has_address(folder, roster, addresses, count)
+                     ? mem_strdup(roster_find_standing(roster, facts.name).user)
+                     : NULL;
+    roster_free(roster);
+    return user;
+}
+
 bool membership_is_used(void)
 {
     return used_folder != NULL;

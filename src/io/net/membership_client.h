@@ -30,6 +30,10 @@ char *const *membership_make_defaults(struct arena *arena, char *const environme
 int membership_start_client(char *const environment[], const struct address *addresses,
                             size_t count, bool has_login, struct error *err);
 bool membership_is_used(void);
+// The Unix account of the member who has logged in on this laptop, if one of the addresses is her
+// cluster's. The caller frees it. NULL: there is none.
+char *membership_find_laptops_user(char *const environment[], const struct address *addresses,
+                                   size_t count);
 
 // The trust for a new connection; release it. This may wait for a pass for some seconds.
 // -EACCES: this user or laptop is refused. -EAGAIN: nobody answers, or nobody can give a pass now.

@@ -123,19 +123,25 @@ static int close_file(struct file *f, const char *path)
     return f->code < 0 && f->code != -E2BIG ? error_wrap(f->err, f->code, "%s", path) : f->code;
 }
 
-// The column comes with the first measured GPU. Earlier releases still read and write such a file.
-static bool has_gpu_column(struct file *f, const char *database)
+// These columns come with the first task that has a value for them. Earlier releases still read and
+// write such a file.
+#define GPU_COLUMN "gpu_busy_permille"
+#define ACCOUNT_COLUMN "account"
+
+static bool has_column(struct file *f, const char *database, const char *name)
 {
     AUTO_FREE char *sql = mem_printf(
-        "SELECT 1 FROM pragma_table_info('ended', '%s') WHERE name = 'gpu_busy_permille'",
-        database);
+        "SELECT 1 FROM pragma_table_info('ended', '%s') WHERE name = '%s'", database, name);
     return ask(f, sql, 0) != 0;
 }
 
-static void add_gpu_column(struct file *f)
+// A merge goes by the order of the columns, so that of the GPUs comes first.
+static void add_columns(struct file *f, bool adds_account)
 {
-    if (!has_gpu_column(f, "main"))
-        ask(f, "ALTER TABLE main.ended ADD COLUMN gpu_busy_permille INT", 0);
+    if (!has_column(f, "main", GPU_COLUMN))
+        ask(f, "ALTER TABLE main.ended ADD COLUMN " GPU_COLUMN " INT", 0);
+    if (adds_account && !has_column(f, "main", ACCOUNT_COLUMN))
+        ask(f, "ALTER TABLE main.ended ADD COLUMN " ACCOUNT_COLUMN " TEXT", 0);
 }
 
 // ---- adding ----
@@ -190,7 +196,7 @@ static void insert(struct file *f, const struct ended_task *tasks, size_t count)
     for (size_t i = 0; i < count && f->code == 0; i++) {
         const struct ended_task *t = &tasks[i];
         int at = 1;
-        for (size_t k = 0; k < ENDED_TEXT_COUNT; k++) {
+        for (size_t k = 0; k < ENDED_ACCOUNT; k++) {
             if (i == 0 || t->texts[k] != tasks[i - 1].texts[k])
                 ids[k] = intern(f, &in, t->texts[k]);
             sqlite3_bind_int64(add, at++, ids[k]);
@@ -223,7 +229,7 @@ static void add_gpu_use(struct file *f, const struct ended_task *tasks, size_t c
         if (tasks[i].gpu_busy == 0)
             continue;
         if (set == NULL) {
-            add_gpu_column(f);
+            add_columns(f, false);
             set = prepare(f, "UPDATE ended SET gpu_busy_permille = ? WHERE ended_ms = ? AND id = ? "
                              "AND framework_id = (SELECT id FROM texts WHERE text = ?)");
         }
@@ -231,6 +237,24 @@ static void add_gpu_use(struct file *f, const struct ended_task *tasks, size_t c
         sqlite3_bind_int64(set, 2, tasks[i].ended_ms);
         sqlite3_bind_text(set, 3, tasks[i].id, -1, SQLITE_STATIC);
         sqlite3_bind_text(set, 4, tasks[i].texts[ENDED_FRAMEWORK_ID], -1, SQLITE_STATIC);
+        run(f, set);
+    }
+}
+
+static void add_accounts(struct file *f, const struct ended_task *tasks, size_t count)
+{
+    sqlite3_stmt *set = NULL;
+    for (size_t i = 0; i < count && f->code == 0; i++) {
+        if (!ended_has_account(&tasks[i]))
+            continue;
+        if (set == NULL) {
+            add_columns(f, true);
+            set =
+                prepare(f, "UPDATE ended SET " ACCOUNT_COLUMN " = ? WHERE ended_ms = ? AND id = ?");
+        }
+        sqlite3_bind_text(set, 1, tasks[i].texts[ENDED_ACCOUNT], -1, SQLITE_STATIC);
+        sqlite3_bind_int64(set, 2, tasks[i].ended_ms);
+        sqlite3_bind_text(set, 3, tasks[i].id, -1, SQLITE_STATIC);
         run(f, set);
     }
 }
@@ -300,6 +324,7 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
     ask(&f, "BEGIN IMMEDIATE", 0);
     insert(&f, tasks, count);
     add_gpu_use(&f, tasks, count);
+    add_accounts(&f, tasks, count);
     prune(&f, limits, now_ms);
     ask(&f, "COMMIT", 0);
     return close_file(&f, path);
@@ -366,12 +391,15 @@ int ended_merge(const char *path, const char *other, struct error *err)
     sqlite3_stmt *attach = prepare(&f, "ATTACH ? AS other");
     sqlite3_bind_text(attach, 1, other, -1, SQLITE_STATIC);
     run(&f, attach);
-    const char *last = has_gpu_column(&f, "main") ? ", NULL" : "";
-    if (has_gpu_column(&f, "other")) {
-        add_gpu_column(&f);
-        last = ", gpu_busy_permille";
-    }
-    AUTO_FREE char *sql = mem_printf("%s%s FROM other.ended e; COMMIT", merge, last);
+    bool has_gpus = has_column(&f, "other", GPU_COLUMN);
+    bool has_accounts = has_column(&f, "other", ACCOUNT_COLUMN);
+    if (has_gpus)
+        add_columns(&f, has_accounts);
+    const char *gpus = has_column(&f, "main", GPU_COLUMN) ? ", NULL" : "";
+    const char *accounts = has_column(&f, "main", ACCOUNT_COLUMN) ? ", NULL" : "";
+    AUTO_FREE char *sql =
+        mem_printf("%s%s%s FROM other.ended e; COMMIT", merge, has_gpus ? ", " GPU_COLUMN : gpus,
+                   has_accounts ? ", " ACCOUNT_COLUMN : accounts);
     if (f.code == 0)
         note(&f, sqlite3_exec(f.db, sql, NULL, NULL, NULL));
     return close_file(&f, other);
@@ -384,6 +412,12 @@ enum { BUSY, ENDED_AT, TOOK, OUTCOME, CPUS, MEM, GPUS, USED_CPU, USED_MEM, ID, F
 
 // What a key may be beside an `enum ended_text`.
 enum { KEY_NAME = ENDED_TEXT_COUNT, KEY_DAY };
+
+// Whether the table has the key's text, and not its id.
+static bool is_text(int kind)
+{
+    return kind == KEY_NAME || kind == ENDED_ACCOUNT;
+}
 
 enum { CLOCKS_DIFFER_MS = 60 * 1000 }; // the end of a task is in its agent's time
 
@@ -478,9 +512,11 @@ static bool is_seen(struct ended_summing *s, const struct ended_task *t, sqlite3
 static const char *key_text(struct ended_summing *s, size_t i, const struct ended_task *t,
                             sqlite3_value **keys)
 {
+    if (keys == NULL && s->kinds[i] == ENDED_ACCOUNT && !ended_has_account(t))
+        return "";
     if (keys == NULL)
         return s->kinds[i] == KEY_NAME ? t->name : t->texts[s->kinds[i]];
-    if (s->kinds[i] != KEY_NAME)
+    if (!is_text(s->kinds[i]))
         return find_text(s, sqlite3_value_int64(keys[i]));
     const char *name = (const char *)sqlite3_value_text(keys[i]);
     return name != NULL ? name : "";
@@ -515,23 +551,26 @@ static Meseta__Usage__Report__Row *get_row(struct ended_summing *s, const struct
     return row;
 }
 
-// For a task in the file, this needs no text but the name.
+// For a task in the file, this needs no text but the name and the account.
 static Meseta__Usage__Report__Row *find_row(struct ended_summing *s, const struct ended_task *t,
                                             sqlite3_value **keys, int64_t day)
 {
     if (keys == NULL)
         return get_row(s, t, NULL, day);
-    // Each number takes five bytes, none of them NUL. The only text is the name, so no two keys
+    // Each number takes five bytes, none of them NUL, and a text follows its size. So no two keys
     // give the same bytes.
     buf_clear(&s->key);
     buf_puts(&s->key, "=");
     for (size_t i = 0; i < s->by_count; i++) {
-        const unsigned char *name = s->kinds[i] == KEY_NAME ? sqlite3_value_text(keys[i]) : NULL;
-        uint64_t n = (uint64_t)(s->kinds[i] < KEY_NAME ? sqlite3_value_int64(keys[i]) : day);
+        const char *text = is_text(s->kinds[i]) ? key_text(s, i, t, keys) : "";
+        uint64_t n = s->kinds[i] == KEY_DAY ? (uint64_t)day
+                     : is_text(s->kinds[i]) ? strlen(text)
+                                            : (uint64_t)sqlite3_value_int64(keys[i]);
         char bytes[6] = "";
         for (size_t k = 0; k < 5; k++)
             bytes[k] = (char)(n >> (7 * k) | 0x80);
-        buf_puts(&s->key, name != NULL ? (const char *)name : bytes);
+        buf_puts(&s->key, bytes);
+        buf_puts(&s->key, text);
     }
     Meseta__Usage__Report__Row *row = map_get_n(&s->by_ids, s->key.data, s->key.size);
     if (row == NULL) {
@@ -638,9 +677,9 @@ static int put_keys(struct ended_summing *s, struct error *err)
     static const struct {
         const char *word;
         int kind;
-    } choices[] = {{"role", ENDED_ROLE}, {"user", ENDED_USER},   {"framework", ENDED_FRAMEWORK},
-                   {"name", KEY_NAME},   {"state", ENDED_STATE}, {"node", ENDED_NODE},
-                   {"day", KEY_DAY}};
+    } choices[] = {{"role", ENDED_ROLE}, {"user", ENDED_USER},      {"framework", ENDED_FRAMEWORK},
+                   {"name", KEY_NAME},   {"state", ENDED_STATE},    {"node", ENDED_NODE},
+                   {"day", KEY_DAY},     {"account", ENDED_ACCOUNT}};
     const struct ended_query *q = s->query;
     for (size_t i = 0; i < q->by_count + (q->adds_owners ? 2 : 0); i++) {
         const char *word = i < q->by_count ? q->by[i] : i == q->by_count ? "user" : "role";
@@ -669,7 +708,7 @@ int ended_summing_new(const struct ended_query *query, struct arena *arena,
         ended_summing_free(s);
         return r;
     }
-    buf_printf(&s->sql, ")) FROM ended WHERE ended_ms >= ?1%s%s",
+    buf_printf(&s->sql, ")) FROM source WHERE ended_ms >= ?1%s%s",
                query->role != NULL ? " AND role = (SELECT id FROM texts WHERE text = ?2)" : "",
                query->user != NULL ? " AND user = (SELECT id FROM texts WHERE text = ?3)" : "");
     *ret_summing = s;
@@ -698,8 +737,9 @@ static void scan(struct ended_summing *s, Meseta__Usage__Report *report)
     report->has_oldest = report->oldest > 0;
     s->text_of = prepare(f, "SELECT text FROM texts WHERE id = ?");
     AUTO_FREE char *sql =
-        mem_printf("SELECT count(add_task(%s, %s",
-                   has_gpu_column(f, "main") ? "gpu_busy_permille + 1" : "0", s->sql.data);
+        mem_printf("WITH source AS (SELECT *%s FROM ended) SELECT count(add_task(%s, %s",
+                   has_column(f, "main", ACCOUNT_COLUMN) ? "" : ", NULL AS " ACCOUNT_COLUMN,
+                   has_column(f, "main", GPU_COLUMN) ? "gpu_busy_permille + 1" : "0", s->sql.data);
     sqlite3_stmt *all = prepare(f, sql);
     sqlite3_bind_int64(all, 1, s->query->since_ms);
     sqlite3_bind_text(all, 2, s->query->role, -1, SQLITE_STATIC);

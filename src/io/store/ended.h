@@ -25,6 +25,7 @@ enum ended_text {
     ENDED_STATE,
     ENDED_REASON,
     ENDED_MESSAGE,
+    ENDED_ACCOUNT, // rows of earlier releases lack it, and so do most others; may be NULL
     ENDED_TEXT_COUNT,
 };
 
@@ -41,6 +42,11 @@ struct ended_task {
     int64_t used_cpu_ms, used_mem_kib; // negative: not measured
     uint16_t gpu_busy; // 1 + the thousandths of the time that its GPUs were busy; 0: not measured
 };
+
+static inline bool ended_has_account(const struct ended_task *task)
+{
+    return task->texts[ENDED_ACCOUNT] != NULL && task->texts[ENDED_ACCOUNT][0] != '\0';
+}
 
 struct ended_limits {
     uint64_t size_max;
@@ -59,7 +65,7 @@ int ended_copy(const char *path, int *ret_fd, struct error *err);
 int ended_merge(const char *path, const char *other, struct error *err);
 
 enum { ENDED_BY_MAX = 3, ENDED_ROWS_MAX = 50000 };
-#define ENDED_BY_CHOICES "role user framework name node state day"
+#define ENDED_BY_CHOICES "role user account framework name node state day"
 
 struct ended_query {
     const char *by[ENDED_BY_MAX]; // of ENDED_BY_CHOICES

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A row is a head and a body. The body has the numbers, in the machine's byte order, and then the
-// texts, each with a NUL behind it. `gpu_busy` follows, unless it is 0.
+// texts, each with a NUL behind it. `gpu_busy` and the account follow, up to the last one that is
+// set.
 
 #include "store/ended_rows.h"
 
@@ -34,10 +35,12 @@ void ended_row_put(const struct ended_task *task, struct buf *out)
     buf_append(out, numbers, sizeof(numbers));
     put_text(task->id, out);
     put_text(task->name, out);
-    for (size_t i = 0; i < ENDED_TEXT_COUNT; i++)
+    for (size_t i = 0; i < ENDED_ACCOUNT; i++)
         put_text(task->texts[i], out);
-    if (task->gpu_busy != 0)
+    if (task->gpu_busy != 0 || ended_has_account(task))
         buf_append(out, &task->gpu_busy, sizeof(task->gpu_busy));
+    if (ended_has_account(task))
+        put_text(task->texts[ENDED_ACCOUNT], out);
     head.size = (uint32_t)(out->size - start - sizeof(head));
     head.crc = (uint32_t)crc32(0, (const Bytef *)out->data + start + sizeof(head), head.size);
     memcpy(out->data + start, &head, sizeof(head));
@@ -76,13 +79,15 @@ static bool read_body(const char *at, size_t size, struct ended_task *task)
         .used_mem_kib = numbers[USED_MEM],
     };
     bool is_whole = take_text(&at, end, &task->id) && take_text(&at, end, &task->name);
-    for (size_t i = 0; is_whole && i < ENDED_TEXT_COUNT; i++)
+    for (size_t i = 0; is_whole && i < ENDED_ACCOUNT; i++)
         is_whole = take_text(&at, end, &task->texts[i]);
-    if (is_whole && (size_t)(end - at) == sizeof(task->gpu_busy)) {
-        memcpy(&task->gpu_busy, at, sizeof(task->gpu_busy));
+    if (!is_whole || (size_t)(end - at) < sizeof(task->gpu_busy))
+        return is_whole && at == end;
+    memcpy(&task->gpu_busy, at, sizeof(task->gpu_busy));
+    at += sizeof(task->gpu_busy);
+    if (at == end)
         return task->gpu_busy != 0;
-    }
-    return is_whole && at == end;
+    return take_text(&at, end, &task->texts[ENDED_ACCOUNT]) && at == end && ended_has_account(task);
 }
 
 size_t ended_rows_read(const void *data, size_t size, struct ended_task **ret_tasks)

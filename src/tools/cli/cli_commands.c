@@ -59,16 +59,17 @@ static const struct cli_command single_commands[] = {
      .help = "The command sums running and ended tasks. The hours are what tasks asked for, and "
              "USED-CPU is the CPU time in hours that they took. If a master does not answer, "
              "the command names it, and the exit status is 3.",
-     .flags = {{0, "by", "WORDS",
-                "Group by up to three of role, user, framework, name, node, state and day, "
-                "separated by commas. Default: role.",
-                NULL, 0},
-               {0, "since", "TIME", "A date in UTC, or a duration before now. Default: 30days.",
-                NULL, 0},
-               {0, "until", "TIME", "The end of the period, likewise. Default: now.", NULL, 0},
-               {0, "role", "ROLE", "Count only tasks of this role.", NULL, CLI_ROLE},
-               {0, "user", "USER", "Count only tasks of this user.", NULL, 0},
-               {0, "csv", NULL, "Print CSV for a spreadsheet.", NULL, 0}},
+     .flags =
+         {{0, "by", "WORDS",
+           "Group by up to three of role, user, account, framework, name, node, state and day, "
+           "separated by commas. Default: role.",
+           NULL, 0},
+          {0, "since", "TIME", "A date in UTC, or a duration before now. Default: 30days.", NULL,
+           0},
+          {0, "until", "TIME", "The end of the period, likewise. Default: now.", NULL, 0},
+          {0, "role", "ROLE", "Count only tasks of this role.", NULL, CLI_ROLE},
+          {0, "user", "USER", "Count only tasks of this user.", NULL, 0},
+          {0, "csv", NULL, "Print CSV for a spreadsheet.", NULL, 0}},
      .examples = {{"usage --by=role --since=30days", "the last 30 days"},
                   {"usage --by=user,day --since=2026-11-01 --until=2026-12-01 --csv",
                    "November, for a spreadsheet"}},

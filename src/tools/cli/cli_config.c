@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -181,9 +182,10 @@ int cli_config_read_file(struct arena *arena, const char *path, const char **ret
 int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct error *err)
 {
     const char *path = getenv("MESOS_CLI_CONFIG"), *home = getenv("HOME");
+    // Under `sudo -E`, HOME is another user's.
+    bool has_home = home != NULL && home[0] != '\0' && (access(home, X_OK) == 0 || errno != EACCES);
     if (path == NULL || path[0] == '\0')
-        path = home != NULL && home[0] != '\0' ? arena_printf(arena, "%s/.mesos/config.toml", home)
-                                               : NULL;
+        path = has_home ? arena_printf(arena, "%s/.mesos/config.toml", home) : NULL;
     *ret_config = (struct cli_config){.path = path, .agent_timeout_s = AGENT_TIMEOUT_S};
     const char *text;
     bool exists;

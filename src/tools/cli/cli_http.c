@@ -17,6 +17,7 @@
 #include "cli/cli_membership.h"
 #include "cli/cli_progress.h"
 #include "cli/cli_warning_codes.h"
+#include "model/job_access.h"
 #include "model/sentences.h"
 #include "net/libcurl.h"
 #include "net/membership_client.h"
@@ -292,10 +293,18 @@ static struct curl_slist *prepare(struct taking *taking)
     CURL *curl = taking->curl;
     const struct cli_request *request = taking->request;
     curl_easy_reset(curl); // keeps its connections
-    cli_curl_set_url(curl, request->address, request->target);
+    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
+    if (address_is_socket(request->address)) {
+        static const struct address door = {.host = "localhost", .port = 80, .is_plain = true};
+        cli_curl_set_url(curl, &door, request->target);
+        curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, request->address->host);
+        curl_easy_setopt(curl, CURLOPT_PROXY, "");
+        headers = cli_curl_header(headers, JOB_HEADER, cli_membership_task());
+    } else {
+        cli_curl_set_url(curl, request->address, request->target);
+    }
     cli_curl_set_user(curl, request->principal, request->secret);
     set_body(curl, request);
-    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
     if (request->content_type != NULL)
         headers = cli_curl_header(headers, "Content-Type", request->content_type);
     headers = cli_curl_header(headers, "Accept", request->accept != NULL ? request->accept : "*/*");

@@ -6,11 +6,14 @@
 #include "cli/cli_membership.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/cli_race.h"
+#include "env/machine.h"
+#include "net/membership.h"
 #include "net/membership_client.h"
 #include "replica/follow/master_list.h"
 
@@ -71,6 +74,38 @@ bool cli_membership_explain_cut(struct error *err)
     return true;
 }
 
+// Returns false outside a job, on a laptop, and on a master, whose refusal is about the user.
+static bool find_door_of_job(struct address *ret_door)
+{
+    AUTO_FREE char *folder = membership_find(environ);
+    struct member_machine machine;
+    if (cli_membership_task() == NULL || folder == NULL ||
+        membership_read_machine(folder, &machine, NULL) < 0 || machine.kind != MEMBER_KIND_AGENT)
+        return false;
+    static int place = -1; // the directory's path may be too long for a socket's address
+    if (place < 0)
+        place = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO_FREE char *path = mem_printf("/proc/self/fd/%d/" MEMBERSHIP_DOOR, place);
+    return address_of_socket(path, ret_door, NULL) == 0;
+}
+
+const char *cli_membership_task(void)
+{
+    return getenv("MESOS_JOB_ID") != NULL ? getenv("MESOS_TASK_ID") : NULL;
+}
+
+const char *cli_membership_user(struct cli *cli)
+{
+    const char *service = cli_flag_value(cli, "service");
+    struct master_list list;
+    AUTO_FREE char *name = NULL;
+    if (!has_login && master_list_parse(service != NULL ? service : cli->master, &list, NULL) == 0)
+        name = membership_find_laptops_user(environ, list.items, list.count);
+    if (name == NULL)
+        name = machine_user_name();
+    return arena_strdup(cli->arena, name);
+}
+
 int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
     AUTO_FREE char *services = NULL;
@@ -81,6 +116,8 @@ int cli_membership_find_service(struct cli *cli, struct address *ret_service, st
     if (r <= 0)
         return r;
     r = cli_membership_check(err); // a laptop may get a newer roster
+    if (r == CLI_ERROR_DENIED && find_door_of_job(ret_service))
+        return 1;
     if (r < 0)
         return r;
     if (membership_find_services(environ, &services, NULL) < 0 || services == NULL ||

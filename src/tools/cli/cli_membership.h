@@ -23,7 +23,11 @@ int cli_membership_start(const struct address *addresses, size_t count, struct e
 int cli_membership_check(struct error *err);
 // Asks anew for a pass. Returns true if the door or the cluster refuses it.
 bool cli_membership_is_refused(void);
+// The Unix account for new work, and for --me: a laptop's member, or else this process's user.
+const char *cli_membership_user(struct cli *cli);
+const char *cli_membership_task(void); // of the job that runs this command, or NULL
 // Returns 1 with the leading service, or one that answers. 0: the roster has none for this master.
+// A job that gets no pass gets the address of its node's door.sock (model/job_access.h).
 int cli_membership_find_service(struct cli *cli, struct address *ret_service, struct error *err);
 // After a connection has broken: whether this user gets no pass any more. `err` then says why.
 bool cli_membership_explain_cut(struct error *err);

@@ -25,6 +25,7 @@
 #include "model/sentences.h"
 #include "net/launch_ports.h"
 #include "net/membership_client.h"
+#include "replica/follow/master_list.h"
 #include "slurm/submit.h"
 
 enum {
@@ -106,6 +107,9 @@ static int listen_for_job(struct slurm *s, const char **ret_address, struct erro
         r = slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err);
     if (r != 0 || (r = cli_app_service(&s->cli, &service, err)) != 0)
         return r;
+    struct master_list masters;
+    if (address_is_socket(service) && master_list_parse(s->cli.master, &masters, NULL) == 0)
+        service = &masters.items[0]; // the door is between this job and the service
     struct addrinfo *found, hints = {.ai_socktype = SOCK_DGRAM};
     if (getaddrinfo(service->host, "1", &hints, &found) != 0)
         return error_set(err, -ENOENT, "Cannot resolve %s", service->host);

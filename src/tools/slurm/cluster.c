@@ -382,3 +382,15 @@ const char *slurm_text_gres(struct arena *arena, const char *type, int64_t count
         return arena_printf(arena, "gpu:%" PRId64, count);
     return arena_printf(arena, "gpu:%s:%" PRId64, type, count);
 }
+
+struct words slurm_list_users(struct arena *arena, const struct json_tree *settings)
+{
+    struct words users = {.arena = arena};
+    JSON_TREE_FOREACH (json_tree_get(settings, "users"), one)
+        if (one->text != NULL && one->text[0] != '@')
+            words_add(&users, one->text);
+    JSON_TREE_FOREACH (json_tree_get(settings, "groupUsers"), one)
+        if (one->text != NULL && !words_has(&users, one->text))
+            words_add(&users, one->text);
+    return users;
+}

@@ -15,7 +15,8 @@
 #include "slurm/options.h"
 
 #define SLURM_CONTAINER_PROGRAM "mesos-slurm-container"
-#define CONTAINER_DRIVER "/usr/local/nvidia"
+// For the commands in an image: the directory of our programs on the node.
+#define CONTAINER_OUTSIDE "MESOS_SLURM_OUTSIDE"
 
 // ---- options (container_options.c) ----
 
@@ -52,8 +53,10 @@ int container_parse_mount(struct arena *arena, const char *text, struct containe
 // enroot keeps an image's configuration. Either text may be NULL.
 void container_parse_config(const char *environment, const char *rc, struct words *config);
 // Turns enroot's credentials, which are in netrc's format, into Docker's configuration. With
-// `login`, only that user's entries count. Returns NULL if there is no entry.
-const char *container_parse_credentials(struct arena *arena, const char *text, const char *login);
+// `login`, only that user's entries count. A password "$NAME" is that one of `variables`.
+// Returns NULL if there is no entry.
+const char *container_parse_credentials(const struct words *variables, const char *text,
+                                        const char *login);
 // Returns the text of /etc/passwd or /etc/group with `entry` instead of the entries that have its
 // name or its id.
 const char *container_put_account(struct arena *arena, const char *text, const char *entry);
@@ -72,7 +75,7 @@ struct container_build {
     struct container_source source;
     struct words layers; // directories, the top first
     // What the tasks have to know: `image`, `env` (repeats), `workdir`, `entrypoint` (repeats), and
-    // `rc`, `driver` and `root`, which are there or not.
+    // `rc`, `driver`, `compat` and `root`, which are there or not.
     struct words config;
     int place;      // the container's directory in the sandbox
     int store_lock; // keeps the layers from a prune
@@ -89,6 +92,15 @@ int container_image_pin(struct arena *arena, const char *image, const char **ret
 // stay. The second comes after it, with the container's directory as the working directory.
 int container_image_start_fuse(struct container_build *b, struct error *err);
 int container_image_mount_fuse(struct container_build *b, struct error *err);
+
+// container_commands.c. The first call finds what the image needs of the node for Slurm's commands.
+// The second writes them into the image, once that is the root.
+struct container_commands {
+    struct words sources, targets; // read-only mounts
+    const char *script;            // starts the command that its name says
+};
+struct container_commands container_commands_find(struct arena *arena);
+void container_commands_install(const struct container_commands *commands);
 
 // container_root.c. Moves this process into new namespaces, with the image as their root.
 int container_root_enter(struct container_build *b, struct error *err);

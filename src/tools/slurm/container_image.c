@@ -77,7 +77,10 @@ static int find_logins(const struct container_build *b, struct words *args, cons
                                 ? arena_printf(b->arena, "%s/.credentials", directory)
                                 : arena_printf(b->arena, "%s/.config/enroot/.credentials", home);
     const char *text = read_text(b->arena, of_enroot);
-    const char *config = text != NULL ? container_parse_credentials(b->arena, text, login) : NULL;
+    struct words variables = {.arena = b->arena};
+    for (char **at = environ; *at != NULL; at++)
+        words_add(&variables, *at);
+    const char *config = text != NULL ? container_parse_credentials(&variables, text, login) : NULL;
     if (config == NULL && login != NULL)
         return error_set(err, -EACCES,
                          "The image '%s' needs the line 'machine REGISTRY login %s password ...' "
@@ -144,7 +147,7 @@ int container_image_pin(struct arena *arena, const char *image, const char **ret
 static int pull(const struct container_build *b, const char *store, const char *registry,
                 const char **ret_answer, struct error *err)
 {
-    struct words options = words_split(b->arena, "pull --show", ' ');
+    struct words options = words_split(b->arena, "pull --show --or_stored", ' ');
     words_addf(&options, "--docker_store_dir=%s", store);
     if (registry != NULL)
         words_addf(&options, "--docker_registry=%s", registry);
@@ -189,17 +192,34 @@ static bool take_answer(struct container_build *b, const char *store, const char
     return true;
 }
 
+// Jobs that start together pull an image one after the other, so the registry counts one pull.
+// Returns the lock, or -1.
+static int await_turn(const struct container_build *b, const char *directory)
+{
+    enum { LOCK_COUNT = 64 }; // so that their number is bounded
+    unsigned sum = 0;
+    for (const char *at = b->source.reference; *at != '\0'; at++)
+        sum = 31 * sum + (unsigned char)*at;
+    const char *path = arena_printf(b->arena, "%s/pull-%u.lock", directory, sum % LOCK_COUNT);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        (void)flock(fd, LOCK_EX);
+    return fd;
+}
+
 // A job asks the registry once on each node, so its later steps get the same version.
 static int fetch_from_registry(struct container_build *b, struct error *err)
 {
     const char *registry = NULL;
-    const char *store = arena_printf(b->arena, "%s/" USER_STORE, open_store(b, &registry));
+    const char *directory = open_store(b, &registry);
+    const char *store = arena_printf(b->arena, "%s/" USER_STORE, directory);
     AUTO_BUF struct buf note = BUF_INIT;
     buf_printf(&note, "%s/containers/pulled-", b->sandbox);
     text_percent_encode(&note, b->source.reference);
     const char *answer = read_text(b->arena, note.data);
     if (take_answer(b, store, answer))
         return 0;
+    AUTO_CLOSE int turn = await_turn(b, directory);
     int r = pull(b, store, registry, &answer, err);
     if (r < 0)
         return r;
@@ -259,14 +279,16 @@ static _Noreturn void become_squashfuse(const struct container_build *b, int sta
         dup2(b->fuse, FUSE_FD) < 0 || fcntl(FUSE_FD, F_SETFD, 0) < 0)
         _exit(1);
     // The namespace has no other id, so every file is the user's.
+    const char *common = arena_printf(b->arena, "uid=%u,gid=%u", geteuid(), getegid());
     const char *options = arena_printf(
-        b->arena,
-        "uid=%u,gid=%u,kernel_cache,entry_timeout=86400,attr_timeout=86400,negative_timeout=86400",
-        geteuid(), getegid());
+        b->arena, "%s,kernel_cache,entry_timeout=86400,attr_timeout=86400,negative_timeout=86400",
+        common);
     const char *path = getenv("PATH");
     path = arena_printf(b->arena, ORDER_PATH_DEFAULT ":%s", path != NULL ? path : "/bin");
     clearenv();
     setenv("PATH", path, 1);
+    // squashfuse_ll is much faster with several readers.
+    execlp("squashfuse_ll", "squashfuse_ll", "-f", "-o", common, b->source.path, "/dev/fd/3", NULL);
     execlp("squashfuse", "squashfuse", "-f", "-o", options, b->source.path, "/dev/fd/3", NULL);
     dprintf(STDERR_FILENO, "%s. An admin must install the package squashfuse on this node\n",
             errno == ENOENT ? "squashfuse is missing" : strerror(errno));

@@ -21,6 +21,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #ifndef FSOPEN_CLOEXEC // older C libraries lack the new calls' constants
@@ -30,6 +31,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/gpu_driver.h"
 #include "container/user_namespace.h"
 #include "env/program.h"
 #include "slurm/container.h"
@@ -49,6 +51,7 @@ struct root {
     struct tree trees[MOUNTS_MAX];
     size_t count;
     const char *user, *group; // the entries for /etc/passwd and /etc/group, or NULL
+    struct container_commands commands;
 };
 
 static bool is_on(const struct root *root, const char *word, bool is_default)
@@ -100,7 +103,9 @@ static int add_driver(struct root *root, struct error *err)
         struct words parts = words_split(arena, line, ' ');
         if (r < 0 || parts.count != 3)
             continue;
-        const char *target = arena_printf(arena, CONTAINER_DRIVER "/%s", parts.items[1]);
+        const char *name = parts.items[1];
+        const char *target =
+            name[0] == '/' ? name : arena_printf(arena, GPU_DRIVER_DIRECTORY "/%s", name);
         const struct container_mount mount = {parts.items[2], target,
                                               .attributes = MOUNT_ATTR_RDONLY};
         r = add_mount(root, mount, err);
@@ -130,6 +135,19 @@ static int add_account(struct root *root, struct error *err)
     return 0;
 }
 
+static int add_commands(struct root *root, struct error *err)
+{
+    const struct container_commands *c = &root->commands;
+    int r = 0;
+    root->commands = container_commands_find(root->b->arena);
+    for (size_t i = 0; i < c->sources.count && r == 0; i++) {
+        const struct container_mount mount = {c->sources.items[i], c->targets.items[i],
+                                              .attributes = MOUNT_ATTR_RDONLY};
+        r = access(mount.source, X_OK) == 0 ? add_mount(root, mount, err) : 0;
+    }
+    return r;
+}
+
 static int compare_trees(const void *one, const void *other)
 {
     const struct tree *a = one, *b = other;
@@ -156,6 +174,8 @@ static int list_mounts(struct root *root, const char *place, struct error *err)
         r = add_account(root, err);
     if (r == 0)
         r = add_driver(root, err);
+    if (r == 0)
+        r = add_commands(root, err);
     struct words texts = words_split(b->arena, words_get(b->request, "mounts"), ',');
     WORDS_FOREACH (&texts, text) {
         struct container_mount mount = {0};
@@ -299,6 +319,7 @@ static int prepare_image(const struct root *root, struct error *err)
     }
     if (words_get(&b->config, "workdir") != NULL)
         (void)path_make_directories(words_get(&b->config, "workdir"), 0755, NULL);
+    container_commands_install(&root->commands);
     int r = path_make_directories("/etc", 0755, err);
     if (r == 0)
         r = put_account(b->arena, "/etc/passwd", root->user, err);
@@ -355,6 +376,19 @@ static int fill(struct root *root, const char *place, struct error *err)
     return r;
 }
 
+static void register_driver(struct container_build *b)
+{
+    if (words_get(&b->config, "driver") == NULL)
+        return;
+    if (gpu_driver_wants_compat())
+        words_add(&b->config, "compat=1");
+    pid_t pid = fork();
+    if (pid == 0)
+        gpu_driver_become_ldconfig();
+    if (pid > 0)
+        waitpid(pid, NULL, 0);
+}
+
 int container_root_enter(struct container_build *b, struct error *err)
 {
     struct root *root = arena_zalloc(b->arena, sizeof(*root));
@@ -370,6 +404,7 @@ int container_root_enter(struct container_build *b, struct error *err)
         r = fill(root, place, err);
     if (r < 0)
         return r;
+    register_driver(b);
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     if (!is_on(root, "writable", true) &&
         syscall(SYS_mount_setattr, AT_FDCWD, "/", 0, &read_only, sizeof(read_only)) < 0)

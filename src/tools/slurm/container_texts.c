@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/gpu_driver.h"
 #include "container/order.h"
 #include "net/launch_ports.h"
 #include "slurm/container.h"
@@ -166,8 +167,22 @@ static struct words split_netrc(struct arena *arena, const char *text)
     return tokens;
 }
 
-const char *container_parse_credentials(struct arena *arena, const char *text, const char *login)
+// enroot lets a shell expand such a word. "$(COMMAND)" is not run.
+static const char *expand_secret(const struct words *variables, const char *word)
 {
+    if (word[0] != '$')
+        return word;
+    bool has_braces = word[1] == '{' && text_ends_with(word, "}");
+    const char *name = word + 1 + has_braces;
+    const char *value =
+        words_get(variables, arena_strndup(variables->arena, name, strlen(name) - has_braces));
+    return value != NULL ? value : word;
+}
+
+const char *container_parse_credentials(const struct words *variables, const char *text,
+                                        const char *login)
+{
+    struct arena *arena = variables->arena;
     struct words tokens = split_netrc(arena, text), machines = {.arena = arena};
     const char *machine = NULL, *user = NULL, *password = NULL;
     AUTO_BUF struct buf out = BUF_INIT;
@@ -181,7 +196,7 @@ const char *container_parse_credentials(struct arena *arena, const char *text, c
             user = password = NULL;
         }
         user = strcmp(key, "login") == 0 ? value : user;
-        password = strcmp(key, "password") == 0 ? value : password;
+        password = strcmp(key, "password") == 0 ? expand_secret(variables, value) : password;
         if (machine == NULL || user == NULL || password == NULL || words_has(&machines, machine) ||
             (login != NULL && strcmp(login, user) != 0))
             continue;
@@ -287,9 +302,12 @@ struct words container_make_environment(const struct words *request, const struc
             words_putf(&v, "%s=%s", name, words_get(of_job, name));
     put_default(&v, "PATH", ORDER_PATH_DEFAULT);
     if (words_get(config, "driver") != NULL) {
-        append_directory(&v, "PATH", CONTAINER_DRIVER "/bin");
-        append_directory(&v, "LD_LIBRARY_PATH", CONTAINER_DRIVER "/lib64");
+        append_directory(&v, "PATH", GPU_DRIVER_DIRECTORY "/bin");
+        append_directory(&v, "LD_LIBRARY_PATH", GPU_DRIVER_DIRECTORY "/lib64");
     }
+    if (words_get(config, "compat") != NULL)
+        words_putf(&v, "LD_LIBRARY_PATH=" GPU_COMPAT_DIRECTORY ":%s",
+                   words_get(&v, "LD_LIBRARY_PATH"));
     // The layout of PMIx's shared memory changes between versions, and the image has its own.
     if (words_get(&v, "PMIX_RANK") != NULL)
         put_default(&v, "PMIX_MCA_gds", "hash");

@@ -8,6 +8,7 @@
 #include <pwd.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
@@ -51,6 +52,8 @@ static const char *reason_of(const struct slurm_job *job)
         return "JobHeldAdmin";
     if (json_tree_is_true(job->element, "heldByRestore"))
         return "JobHeldRestore";
+    if (code_of_name(json_tree_text(job->element, "messageCode")) == CODE_HELD_BY_APPS)
+        return "ResourcesHeldByApps";
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
         if (strcmp(rows[i][0], reason) == 0 || strcmp(rows[i][0], job->state) == 0)
             return rows[i][1];

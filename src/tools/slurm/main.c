@@ -16,7 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_membership.h"
-#include "env/machine.h"
+#include "slurm/container.h"
 #include "slurm/slurm.h"
 
 #define WARNING "warning: "
@@ -99,6 +99,9 @@ static int open_cli(struct slurm *s, struct error *err)
         s->cli.master = getenv(SLURM_MASTER);
         s->cli.master_source = "$" SLURM_MASTER;
     }
+    // In an image, the job's user may appear as root.
+    const char *of_job = getenv(CONTAINER_OUTSIDE) != NULL ? getenv("SLURM_JOB_USER") : NULL;
+    s->user = of_job != NULL ? of_job : cli_membership_user(&s->cli);
     return r;
 }
 
@@ -161,12 +164,10 @@ int slurm_main(int argc, char **argv)
     }
     fd_fill_standard(O_RDONLY);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    AUTO_FREE char *user = machine_user_name();
     struct slurm s = {.arena = arena,
                       .cli = {.arena = arena, .http = cli_http_new()},
                       .args = (const char *const *)argv + 1,
                       .environment = {.arena = arena},
-                      .user = user,
                       .now = time(NULL)};
     for (char **at = environ; *at != NULL; at++)
         words_add(&s.environment, *at);

@@ -77,7 +77,8 @@ static int read_spec(struct node *node, struct error *err)
     if (node->key == NULL || node->rank >= node->count)
         return error_set(err, -EINVAL, "This program is a part of the jobs of sbatch and srun");
     struct words names = words_split(node->arena, getenv("MESOS_JOB_NODE_NAMES"), ',');
-    node->host = hosts.items[node->rank];
+    node->hosts = node_choose_hosts(node);
+    node->host = node->hosts.items[node->rank];
     node->name = names.count == hosts.count ? names.items[node->rank] : node->host;
     node->context = arena_printf(node->arena, "%s %zu", node->job, node->rank);
     node->cpus = words_get_number(&node->spec, "cpus");
@@ -183,8 +184,7 @@ static void make_facts(struct node *node, const struct words *addresses)
 {
     struct words *all = &node->facts;
     *all = (struct words){.arena = node->arena};
-    struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
-    const char *list = slurm_hosts_fold(&hosts);
+    const char *list = slurm_hosts_fold(&node->hosts);
     words_addf(all, "SLURM_JOB_NODELIST=%s", list);
     words_addf(all, "SLURM_NODELIST=%s", list);
     words_addf(all, "SLURM_JOB_ID=%s", node->job);
@@ -196,7 +196,7 @@ static void make_facts(struct node *node, const struct words *addresses)
     words_addf(all, "HOSTNAME=%s", node->host);
     if (node->key_file == NULL)
         words_addf(all, SLURM_KEY "=%s", node->key);
-    words_addf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
+    words_addf(all, SLURM_HOSTS "=%s", words_join(&node->hosts, ","));
     words_addf(all, SLURM_NODE_NAMES "=%s", variable("MESOS_JOB_NODE_NAMES"));
     words_addf(all, SLURM_NODES "=%s", words_join(addresses, ","));
     if (words_get(&node->spec, "array") != NULL) {

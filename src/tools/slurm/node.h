@@ -21,6 +21,7 @@ struct node_firewall {
 
 struct node {
     struct arena *arena;
+    struct words hosts;       // by node_choose_hosts
     struct words spec;        // from sbatch
     struct words environment; // of the script
     struct words own;         // the variables that describe this node; every task gets them
@@ -133,3 +134,8 @@ struct node_memory node_memory_find(struct arena *arena);
 void node_memory_watch(struct node_memory *memory);
 // Returns true once, when the kernel kills a process of the job for its memory.
 bool node_memory_has_run_out(struct node_memory *memory, bool has_event);
+
+// ---- node_names.c ----
+
+// What the variables call the job's nodes. Only the first node's choice counts.
+struct words node_choose_hosts(const struct node *node);

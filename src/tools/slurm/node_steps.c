@@ -277,6 +277,10 @@ static void become_task(const struct node *node, const struct node_step *step, s
     struct words environment = words_select(&step->spec, "env");
     WORDS_FOREACH (&node->own, pair)
         words_put(&environment, pair);
+    // The first node has chosen between names and addresses.
+    struct words hosts = words_split(node->arena, words_get(&environment, SLURM_HOSTS), ',');
+    if (step->role != NODE_GUEST && hosts.count == node->count)
+        words_putf(&environment, "SLURMD_NODENAME=%s", hosts.items[node->rank]);
     slurm_put_mpi_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), &environment);
     if (step->role == NODE_GUEST) {
         WORDS_FOREACH (&node->facts, pair)

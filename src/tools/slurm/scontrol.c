@@ -105,6 +105,9 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     if (json_tree_has(job->element, "preemption")) {
         words_addf(&pairs, "\nPreemptTime=%s", slurm_job_value(job, JOB_PREEMPTED_AT));
         words_addf(&pairs, "\nSystemComment=%s", slurm_job_value(job, JOB_PREEMPTED_FOR));
+    } else if (strcmp(job->state, "PENDING") == 0 && json_tree_has(job->element, "message")) {
+        words_addf(&pairs, "\nSystemComment=%s",
+                   cli_clean(job->arena, json_tree_text(job->element, "message")));
     }
     slurm_print_record(l->s, &pairs);
     return 0;
@@ -207,12 +210,13 @@ static void print_partition(struct slurm *s, const char *name, const struct slur
         gpus += node->gpus;
     }
     words_addf(&pairs, "PartitionName=%s", name);
-    add_pairs(&pairs, "\nAllowGroups=ALL AllowAccounts=ALL AllowQos=ALL");
     const struct json_tree *settings = slurm_find_partition(s, name);
-    struct words users = {.arena = s->arena};
+    struct words users = {.arena = s->arena}, groups = {.arena = s->arena};
     JSON_TREE_FOREACH (json_tree_get(settings, "users"), one)
         if (one->text != NULL)
-            words_add(&users, one->text);
+            words_add(one->text[0] == '@' ? &groups : &users, one->text + (one->text[0] == '@'));
+    words_addf(&pairs, "\nAllowGroups=%s", groups.count > 0 ? words_join(&groups, ",") : "ALL");
+    add_pairs(&pairs, "AllowAccounts=ALL AllowQos=ALL");
     if (users.count > 0)
         words_addf(&pairs, "AllowUsers=%s", words_join(&users, ","));
     words_add(&pairs, "\nAllocNodes=ALL");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// scontrol create, update and delete for partitions. Slurm has no AllowUsers, but groups.
+// scontrol create, update and delete for partitions. AllowUsers is ours. A partition admits those
+// users, and the members of AllowGroups.
 
 #include <errno.h>
 #include <string.h>
@@ -8,7 +9,7 @@
 #include "base/text.h"
 #include "slurm/views.h"
 
-#define KEYS "PartitionName Nodes AllowUsers Default DefaultTime MaxTime PreemptMode"
+#define KEYS "PartitionName Nodes AllowUsers AllowGroups Default DefaultTime MaxTime PreemptMode"
 
 static int put_time(struct slurm *s, const struct words *settings, const char *key,
                     const char *member, struct json_tree *body, struct error *err)
@@ -46,6 +47,20 @@ static int put_switches(struct slurm *s, const struct words *settings, struct js
     return 0;
 }
 
+// Replaces the groups among the users.
+static void put_groups(struct slurm *s, const char *text, struct json_tree *body)
+{
+    struct json_tree *list = json_tree_new(s->arena, JSON_TREE_ARRAY, NULL);
+    struct words groups = words_split(s->arena, text_is_equal_nocase(text, "ALL") ? "" : text, ',');
+    JSON_TREE_FOREACH (json_tree_get(body, "users"), one)
+        if (one->text != NULL && one->text[0] != '@')
+            json_tree_add(list, json_tree_new(s->arena, JSON_TREE_TEXT, one->text));
+    WORDS_FOREACH (&groups, name)
+        json_tree_add(list,
+                      json_tree_new(s->arena, JSON_TREE_TEXT, arena_printf(s->arena, "@%s", name)));
+    json_tree_set(body, "users", list);
+}
+
 static int put_lists(struct slurm *s, const struct words *settings, struct json_tree *body,
                      struct error *err)
 {
@@ -55,6 +70,8 @@ static int put_lists(struct slurm *s, const struct words *settings, struct json_
     if (r == 0)
         r = slurm_put_list(s, text_is_equal_nocase(users, "ALL") ? "" : users, body, "users", body,
                            err);
+    if (r == 0 && words_get(settings, "AllowGroups") != NULL)
+        put_groups(s, words_get(settings, "AllowGroups"), body);
     if (r == 0 && users != NULL && users[0] == '-' && json_tree_get(body, "users")->count == 0)
         return error_set(err, -EINVAL,
                          "Without its last user, the partition would be open to all. "

@@ -275,6 +275,8 @@ const struct json_tree *slurm_find_partition(const struct slurm *s, const char *
 // Its time of that name, or else `none`.
 const char *slurm_partition_time(const struct slurm *s, const char *name, const char *key,
                                  bool is_full, const char *none);
+// The users of a partition, an account or a reservation, with the members of its groups.
+struct words slurm_list_users(struct arena *arena, const struct json_tree *settings);
 const char *slurm_text_gres(struct arena *arena, const char *type, int64_t count); // "gpu:a100:2"
 
 // ---- what submit.h shares with the other commands ----

@@ -39,7 +39,7 @@ size_t slurm_list_associations(struct arena *arena, const struct json_tree *shar
     struct map entries = MAP_INIT, listed = MAP_INIT;
     size_t count = 0, room = users->count + 1;
     JSON_TREE_FOREACH (accounts, account)
-        room += 1 + json_tree_get(account, "users")->count;
+        room += 1 + slurm_list_users(arena, account).count;
     struct slurm_association *list = arena_calloc(arena, room, sizeof(*list));
     JSON_TREE_FOREACH (users, user)
         map_put(&entries, json_tree_text(user, "user"), user);
@@ -47,15 +47,17 @@ size_t slurm_list_associations(struct arena *arena, const struct json_tree *shar
     JSON_TREE_FOREACH (accounts, account) {
         const char *name = json_tree_text(account, "account");
         list[count++] = (struct slurm_association){arena, name, "", account};
-        JSON_TREE_FOREACH (json_tree_get(account, "users"), user) {
-            const struct json_tree *entry = map_get(&entries, user->text);
-            list[count++] = (struct slurm_association){arena, name, user->text,
-                                                       entry != NULL ? entry : unknown};
-            map_put(&listed, user->text, user);
+        const struct words members = slurm_list_users(arena, account);
+        WORDS_FOREACH (&members, user) {
+            const struct json_tree *entry = map_get(&entries, user);
+            list[count++] =
+                (struct slurm_association){arena, name, user, entry != NULL ? entry : unknown};
+            map_put(&listed, user, account);
         }
     }
     JSON_TREE_FOREACH (users, user)
-        if (!map_has(&listed, json_tree_text(user, "user")))
+        if (!map_has(&listed, json_tree_text(user, "user")) &&
+            json_tree_text(user, "user")[0] != '@')
             list[count++] =
                 (struct slurm_association){arena, "", json_tree_text(user, "user"), user};
     map_free(&entries);

@@ -391,9 +391,9 @@ struct words slurm_without_job(const struct slurm *s, bool gets_gpus)
 {
     static const char *const kept[] = {"SLURM_CONF=", "SLURM_TIME_FORMAT=", "SLURM_MPI_TYPE="};
     static const char *const always[] = {
-        "MESOS_JOB_",    "CUDA_VISIBLE_DEVICES=", SLURM_KEY,
-        SLURM_NODES "=", SLURM_HOSTS "=",         SLURM_PARENT "=",
-        SLURM_DEVICES,   SLURM_OWN_JOB "=",       SLURM_NODE_NAMES "="};
+        "MESOS_JOB_",         "CUDA_VISIBLE_DEVICES=", SLURM_KEY,     SLURM_NODES "=",
+        SLURM_HOSTS "=",      SLURM_PARENT "=",        SLURM_DEVICES, SLURM_OWN_JOB "=",
+        SLURM_NODE_NAMES "=", CONTAINER_OUTSIDE "="};
     struct words own = {.arena = s->arena};
     bool is_in_job = words_get(&s->environment, SLURM_TASKS) != NULL;
     bool drops_gpus = gets_gpus || words_get(&s->environment, GPUS_VARIABLE) != NULL;
@@ -610,7 +610,8 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
                                         "dependency", "constraint", "partition", "cpus-per-task",
                                         "nodelist",   "exclude",    "mail-type", "mail-user"};
     struct slurm *s = job->s;
-    AUTO_FREE char *folder = path_own_directory();
+    AUTO_FREE char *own = path_own_directory();
+    const char *folder = getenv(CONTAINER_OUTSIDE) != NULL ? getenv(CONTAINER_OUTSIDE) : own;
     json_tree_add(add_member(job, job->run, "args", JSON_TREE_ARRAY),
                   json_tree_new(s->arena, JSON_TREE_TEXT,
                                 arena_printf(s->arena, "%s/mesos-slurm-node", folder)));

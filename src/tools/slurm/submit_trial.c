@@ -65,14 +65,20 @@ static int ask_queue(struct slurm *s, const char *target, struct json_tree **ret
     return r == CLI_ERROR_NOT_FOUND ? 0 : r;
 }
 
+static bool has_user(const struct slurm *s, const struct json_tree *settings)
+{
+    const struct words users = slurm_list_users(s->arena, settings);
+    return words_has(&users, s->user);
+}
+
 static bool admits(const struct slurm *s, const struct json_tree *reservation,
                    const struct json_tree *shares)
 {
     JSON_TREE_FOREACH (json_tree_get(shares, "accounts"), one)
         if (lists(json_tree_get(reservation, "accounts"), json_tree_text(one, "account")) &&
-            lists(json_tree_get(one, "users"), s->user))
+            has_user(s, one))
             return true;
-    return lists(json_tree_get(reservation, "users"), s->user);
+    return has_user(s, reservation);
 }
 
 static int check_limits(const struct trial *t, const struct json_tree *shares, struct error *err)
@@ -114,7 +120,7 @@ static int apply_rules(struct trial *t, struct error *err)
         return r;
     const struct json_tree *defined =
         find_item(shares, "accounts", "account", account != NULL ? account : "");
-    if (defined != NULL && !lists(json_tree_get(defined, "users"), s->user))
+    if (defined != NULL && !has_user(s, defined))
         return error_set(err, -EINVAL, "Invalid account: '%s' does not list %s", account, s->user);
     if (name == NULL || name[0] == '\0')
         return 0;
@@ -250,10 +256,7 @@ static int apply_partitions(struct trial *t, int64_t limit, struct error *err)
         int64_t most = json_tree_integer(one, "maxTime");
         int64_t usual =
             json_tree_has(one, "defaultTime") ? json_tree_integer(one, "defaultTime") : most;
-        bool admits = json_tree_get(one, "users")->count == 0;
-        JSON_TREE_FOREACH (json_tree_get(one, "users"), user)
-            admits = admits || text_is_equal(user->text, s->user);
-        if (!admits)
+        if (json_tree_get(one, "users")->count > 0 && !has_user(s, one))
             return error_set(err, -EINVAL, "The partition %s is not for the user %s", name,
                              s->user);
         if (most > 0 && limit > most)

@@ -63,6 +63,11 @@ nvmlReturn_t nvmlDeviceGetRemappedRows(nvmlDevice_t device, unsigned *corrected,
     *corrected = *uncorrected = 1, *is_pending = 0, *has_failed = HAS("rows");
     return HAS("unsupported") ? NVML_ERROR_NOT_SUPPORTED : 0;
 }
+nvmlReturn_t nvmlDeviceGetMigMode(nvmlDevice_t device, unsigned *current, unsigned *pending)
+{
+    *current = *pending = HAS("mig");
+    return HAS("unsupported") ? NVML_ERROR_NOT_SUPPORTED : 0;
+}
 const char *nvmlErrorString(nvmlReturn_t code) { return code == 0 ? "" : "broken"; }
 """
 
@@ -71,7 +76,7 @@ const char *nvmlErrorString(nvmlReturn_t code) { return code == 0 ? "" : "broken
 DEVICES = """set -e
 mkdir -p {0}; mount -t tmpfs none {0}
 cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty /dev/ptmx {0}
-mkdir -p {0}/pts {0}/shm; mount --bind /dev/pts {0}/pts; mount --bind /dev/shm {0}/shm
+ln -s /proc/self/fd {0}/fd; mkdir -p {0}/pts {0}/shm; mount --bind /dev/pts {0}/pts; mount --bind /dev/shm {0}/shm
 mknod {0}/nvidia0 c 195 0; mknod {0}/nvidia1 c 195 1; mknod {0}/nvidiactl c 195 255
 mount --rbind {0} /dev
 {1}
@@ -90,7 +95,7 @@ def build_library(directory, *options):
 
 
 def set_state(directory, index, fault="none", busy=0, used_mb=0):
-    """Sets what the library in `directory` says of a GPU. The faults are lost, reset, ecc, rows, hang and unsupported."""
+    """Sets what the library in `directory` says of a GPU. The faults are lost, reset, ecc, rows, mig, hang and unsupported."""
     path = os.path.join(directory, f"gpu{index}")
     with open(path + ".new", "w", encoding="ascii") as file:
         file.write(f"{fault} {busy} {used_mb}\n")

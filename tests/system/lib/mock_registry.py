@@ -32,7 +32,8 @@ class Asked(http.server.BaseHTTPRequestHandler):
             self.send_header(key.replace("_", "-"), value)
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
-        self.wfile.write(data)
+        if self.command != "HEAD":
+            self.wfile.write(data)
 
     def do_GET(self):
         self.server.asked.append((self.path, self.headers.get("Authorization")))
@@ -41,6 +42,8 @@ class Asked(http.server.BaseHTTPRequestHandler):
             what(self)
         else:
             self.answer(404 if what is None else 200, what or b"")
+
+    do_HEAD = do_GET
 
     def log_message(self, *_):
         pass

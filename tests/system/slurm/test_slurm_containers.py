@@ -189,7 +189,7 @@ def list_squashfuses(lab):
             words = pathlib.Path(path).read_text(errors="replace").split("\0")
         except OSError:
             continue
-        if words[0] == "squashfuse" and any(word.startswith(lab.cluster.directory) for word in words):
+        if words[0] == "squashfuse_ll" and any(word.startswith(lab.cluster.directory) for word in words):
             found.append(pathlib.Path(path).parent)
     return found
 

@@ -13,7 +13,7 @@ const TASK_CPU_HOURS_MIN = 0.01 / 3600; // tasks that held less on average were 
 /** @type {(row: Record<string, any>) => boolean} */
 const hasShare = (row) => row.measured_cpu_hours > 0 && row.measured_cpu_hours >= TASK_CPU_HOURS_MIN * row.tasks;
 
-const GROUPS = { role: t('Role'), user: t('User'), framework: t('Framework'), node: t('Node'), state: t('State') };
+const GROUPS = { role: t('Role'), user: t('User'), account: t('Account'), framework: t('Framework'), node: t('Node'), state: t('State') };
 const EVERY_MS = 60000;
 const DAY_MS = 86400000;
 const monthName = new Intl.DateTimeFormat(LOCALE, { month: 'long', year: 'numeric', timeZone: 'UTC' });

@@ -32,6 +32,7 @@ export const REASONS = {
   Volume: t('Waits for its volume'),
   PartitionAccess: t('Is not admitted to its partition'), PartitionTimeLimit: t('Exceeds the time limit of its partition'),
   NeverFits: t('Fits on no agents'), NodeResting: t('Only a quarantined node has room'),
+  NodeCannotStart: t('Only nodes that cannot start it have room'),
   HeldByAdmin: t('Is held by an admin'), HeldByRestore: t('Is held by a restore'),
 };
 

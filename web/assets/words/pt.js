@@ -529,6 +529,8 @@ export default {
   'Its user was removed': 'O seu usuário foi removido',
   'Waits for its time': 'Espera a hora marcada',
   'Waits for earlier runs': 'Espera execuções anteriores',
+  'Only nodes that cannot start it have room': 'Só há espaço em nós que não conseguem iniciá-lo',
+  'Account': 'Conta',
   'Its user is at a limit': 'O seu usuário atingiu um limite',
   'Waits for the end of maintenance': 'Espera o fim da manutenção',
   'Waits because of a reservation': 'Espera por causa de uma reserva',

@@ -629,6 +629,18 @@ bool blame_is_alone(const struct instance *i)
     return !work->is_cornered && work_count_refusers(work) == own;
 }
 
+const char *blame_find_refuser(const struct marathon *m, const char *app_id)
+{
+    const struct work *work = map_get(&m->blame->works, app_id);
+    if (work != NULL)
+        MAP_FOREACH (&work->scores, entry) {
+            const struct node *node = nodes_find(m, entry->key);
+            if (((const struct score *)entry->value)->has_failed_start && node != NULL)
+                return node->name;
+        }
+    return NULL;
+}
+
 void blame_start_elsewhere(struct instance *i)
 {
     mem_free(i->failed_on);

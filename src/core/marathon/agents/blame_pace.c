@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Limits the damage of a bad agent while all others are full, so that there is no witness. When one
-// user's jobs keep failing on one agent, and nowhere else, that agent gets her jobs only one at a
-// time (blame_place.c). No other user is affected. A failure of hers on another agent ends that,
-// and so does anybody's success on this agent.
+// Limits the damage of bad agents while all others are full, so that there is no witness. When one
+// user's jobs keep failing on a few agents, and nowhere else, each of those gets her jobs only one
+// at a time (placement/). No other user is affected. Her failures on further agents end that, and
+// so does anybody's success on such an agent.
 
 #include "base/log.h"
 #include "marathon/agents/blame_parts.h"
@@ -13,19 +13,32 @@
 
 enum { FAILURES_MIN = 10, USERS_MAX = 10000 };
 
+static struct pace *find(struct paces *paces, const char *agent_id)
+{
+    for (size_t i = 0; i < paces->count; i++)
+        if (strcmp(paces->of[i].agent->id, agent_id) == 0)
+            return &paces->of[i];
+    return NULL;
+}
+
 void pace_note_failure(struct blame *all, const struct known_agent *agent, const struct app *app)
 {
     const char *user = blame_user_of(app);
     int64_t now = all->marathon->now.mono;
-    struct pace *pace = map_get(&all->paces, user);
-    if (pace == NULL && all->paces.count == USERS_MAX)
+    struct paces *paces = map_get(&all->paces, user);
+    if (paces == NULL && all->paces.count == USERS_MAX)
         return;
-    if (pace == NULL) {
-        pace = mem_zalloc(sizeof(*pace));
-        map_put(&all->paces, user, pace);
+    if (paces == NULL) {
+        paces = mem_zalloc(sizeof(*paces));
+        map_put(&all->paces, user, paces);
     }
-    if (pace->agent != agent)
+    struct pace *pace = find(paces, agent->id);
+    if (pace == NULL) {
+        if (paces->count == ARRAY_COUNT(paces->of) || paces->count + 1 >= all->agents.count)
+            paces->count = 0; // the fault is probably her own
+        pace = &paces->of[paces->count++];
         *pace = (struct pace){.agent = agent, .first_at = now};
+    }
     pace->last_at = now;
     if (++pace->count == FAILURES_MIN)
         log_warning("%d jobs of user '%s' in a row have failed on the agent %s (%s). While another "
@@ -35,18 +48,27 @@ void pace_note_failure(struct blame *all, const struct known_agent *agent, const
 
 void pace_forget_agent(struct blame *all, const struct known_agent *agent)
 {
-    MAP_FOREACH (&all->paces, entry)
-        if (((const struct pace *)entry->value)->agent == agent)
+    MAP_FOREACH (&all->paces, entry) {
+        struct paces *paces = entry->value;
+        struct pace *pace = find(paces, agent->id);
+        if (pace != NULL)
+            *pace = paces->of[--paces->count];
+        if (paces->count == 0)
             mem_free(map_remove(&all->paces, entry->key));
+    }
 }
 
-struct pace *pace_find(const struct app *app)
+struct pace *pace_find(const struct app *app, const char *agent_id)
 {
     const struct marathon *m = app->marathon;
     if (m->blame->paces.count == 0 || app->owner->name_program == NULL)
         return NULL;
-    struct pace *pace = map_get(&m->blame->paces, blame_user_of(app));
-    if (pace == NULL || pace->count < FAILURES_MIN)
-        return NULL;
-    return m->now.mono - pace->first_at < PACE_MAX_NS ? pace : NULL;
+    struct paces *paces = map_get(&m->blame->paces, blame_user_of(app));
+    for (size_t i = 0; paces != NULL && i < paces->count; i++) {
+        struct pace *pace = &paces->of[i];
+        if (pace->count >= FAILURES_MIN && m->now.mono - pace->first_at < PACE_MAX_NS &&
+            (agent_id == NULL || strcmp(pace->agent->id, agent_id) == 0))
+            return pace;
+    }
+    return NULL;
 }

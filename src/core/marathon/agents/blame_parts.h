@@ -56,7 +56,7 @@ struct work {
     int64_t proven_at;  // in a review: the latest launch of a witness that has lived long enough
 };
 
-// The last failures of one user's jobs, which were all on one agent.
+// The last failures of one user's jobs on one agent.
 struct pace {
     const struct known_agent *agent;
     uint32_t count;
@@ -64,11 +64,17 @@ struct pace {
     int64_t last_at; // of a failure, or of a launch there
 };
 
+// All agents on which her jobs have failed lately.
+struct paces {
+    struct pace of[4];
+    size_t count;
+};
+
 struct blame {
     struct marathon *marathon;
     struct map agents;    // id -> struct known_agent
     struct map works;     // app id -> struct work; the one that failed last is the last
-    struct map paces;     // user -> struct pace
+    struct map paces;     // user -> struct paces
     size_t resting_count; // agents that rest from all work
     int64_t failed_at;    // the last failure
     int64_t proven_at;    // the latest launch that went well on an agent without a streak
@@ -106,5 +112,6 @@ const char *blame_user_of(const struct app *app); // the account that its tasks 
 // ---- blame_pace.c ----
 void pace_note_failure(struct blame *all, const struct known_agent *agent, const struct app *app);
 void pace_forget_agent(struct blame *all, const struct known_agent *agent);
-// Returns the pace of the app's user if it slows her jobs on some agent, and NULL otherwise.
-struct pace *pace_find(const struct app *app);
+// Returns the pace of the app's user if it slows her jobs on that agent, and NULL otherwise.
+// Without `agent_id`, any agent counts.
+struct pace *pace_find(const struct app *app, const char *agent_id);

@@ -8,6 +8,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/holding.h"
+#include "marathon/state/user_list.h"
 
 struct partitions {
     struct map defined;      // name -> struct partition
@@ -256,6 +257,8 @@ void partition_put(const struct marathon *m, const char *name, struct json_write
     JSON_KEY_BOOL(w, "preemptible", given->preemptible);
     doc_put_texts(w, "nodes", given->nodes, given->n_nodes);
     doc_put_texts(w, "users", given->users, given->n_users);
+    if (partition != NULL)
+        user_list_put_members(&partition->users, w);
     if (given->has_default_time)
         JSON_KEY_I64(w, "defaultTime", given->default_time);
     if (given->has_max_time)

@@ -23,7 +23,7 @@ struct partition {
     struct arena *arena; // of `given` and the name
     const char *name;
     Marathon__QueuePartition *given;
-    struct map nodes, users; // the names in `given`
+    struct map nodes, users; // the names in `given`; the queue adds the members of groups
 };
 
 // What decides a node's partitions. An offer tells that too.

@@ -44,19 +44,12 @@ static struct streak *find_full_rest(const struct placing *p, const char *agent_
     return blame_holds_for(agent, p->app) ? &agent->streak : NULL;
 }
 
-// Returns the user's pace if it holds for that agent, and NULL otherwise.
-static struct pace *find_pace(const struct placing *p, const char *agent_id)
-{
-    struct pace *pace = pace_find(p->app);
-    return pace != NULL && text_is_equal(pace->agent->id, agent_id) ? pace : NULL;
-}
-
 static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 {
     const struct score *score = score_of(p, agent_id);
     if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
         return DOUBT_BAD;
-    if (find_pace(p, agent_id) != NULL)
+    if (pace_find(p->app, agent_id) != NULL)
         return DOUBT_BAD;
     if (text_is_equal(p->failed_on, agent_id))
         return DOUBT_FAILED;
@@ -70,7 +63,7 @@ static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 bool blame_has_doubts(const struct placing *p)
 {
     return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL ||
-           pace_find(p->app) != NULL;
+           pace_find(p->app, NULL) != NULL;
 }
 
 bool blame_doubts(const struct placing *p, const struct offer *o)
@@ -138,7 +131,7 @@ static bool has_others(struct placing *p, size_t needed)
     // Without another agent, what could not start is given up. So even a slight chance counts then.
     const struct work *work = work_of(p);
     bool has_refusers = work != NULL && work_count_refusers(work) > 0;
-    bool asks_owner = p->may_use != NULL && (has_refusers || pace_find(p->app) != NULL);
+    bool asks_owner = p->may_use != NULL && (has_refusers || pace_find(p->app, NULL) != NULL);
     MAP_FOREACH (&p->marathon->blame->agents, entry) {
         bool may = asks_owner ? may_take_by_owner(p, entry->value) : may_take(p, entry->value);
         if (may && find_doubt(p, entry->key) == DOUBT_NONE && --needed == 0)
@@ -193,7 +186,7 @@ static bool is_patient(const struct placing *p)
 static bool is_paced(const struct placing *p, const char *agent_id)
 {
     int64_t now = p->marathon->now.mono;
-    const struct pace *pace = find_pace(p, agent_id);
+    const struct pace *pace = pace_find(p->app, agent_id);
     const struct score *score = score_of(p, agent_id);
     if (pace == NULL)
         return false;
@@ -292,7 +285,7 @@ void blame_note_launch(struct placing *p, const struct offer *o)
     struct score *score = score_of(p, agent_id);
     use_try(p->marathon->blame, find_full_rest(p, agent_id));
     use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
-    struct pace *pace = find_pace(p, agent_id);
+    struct pace *pace = pace_find(p->app, agent_id);
     if (pace != NULL)
         pace->last_at = p->marathon->now.mono;
     if (work == NULL || !work->has_attempts)

@@ -24,6 +24,8 @@ bool request_is_by_owner(const struct marathon *m, const struct marathon_request
 {
     if (request->rights != MARATHON_MEMBER)
         return false;
+    if (request->job.number != 0) // it acts for no project
+        return text_is_equal(request->user, user);
     const struct standing member = {
         .rank = RANK_MEMBER,
         .user = request->user,

@@ -158,7 +158,7 @@ void portal_relays_send(struct portal_relays *relays, struct http_request *r,
     const struct http_header user = {API_FOR_HEADER, arena_strdup(http_arena(r), name.data)};
     slot->used_at = env_now(relays->map.env).mono;
     locate_self(&relays->map);
-    member_relay_send_for(slot->relay, r, target, user);
+    member_relay_send_for(slot->relay, r, NULL, target, user);
 }
 
 // ---- life ----

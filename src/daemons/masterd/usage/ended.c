@@ -19,10 +19,14 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "master/labels.h"
+#include "master/services.h"
 #include "masterd/usage/journal.h"
 #include "masterd/views/sight.h"
+#include "model/account_label.h"
+#include "model/task_details.h"
 #include "store/ended.h"
 #include "wire/wire.h"
 
@@ -200,6 +204,21 @@ static void lengthen_short(struct ended_task *row)
         row->started_ms = row->ended_ms - row->used_cpu_ms;
 }
 
+// Returns NULL unless the task is of a job with an account.
+static const char *find_account(const struct task *t, struct arena *arena)
+{
+    Mesos__V1__Task task = MESOS__V1__TASK__INIT;
+    if (t->details_size == 0 || !text_starts_with(t->id, ACCOUNT_TASK_PREFIX) ||
+        memmem(t->details, t->details_size, ACCOUNT_LABEL, strlen(ACCOUNT_LABEL)) == NULL ||
+        !master_is_service(t->framework) ||
+        task_details_put(&task, arena, t->details, t->details_size, NULL) < 0)
+        return NULL;
+    for (size_t i = task.labels != NULL ? task.labels->n_labels : 0; i-- > 0;)
+        if (strcmp(task.labels->labels[i]->key, ACCOUNT_LABEL) == 0)
+            return task.labels->labels[i]->value;
+    return NULL;
+}
+
 // The texts go into `arena`. `before` is the row that was made last, or NULL. A task that goes on
 // is described as if it ended now.
 static void describe(struct master_ended *e, const struct task *t, const char *hostname,
@@ -247,6 +266,7 @@ static void describe(struct master_ended *e, const struct task *t, const char *h
                 ? wire_enum_name(&mesos__v1__task_status__reason__descriptor, (int)last->reason)
                 : NULL,
         [ENDED_MESSAGE] = last->message,
+        [ENDED_ACCOUNT] = find_account(t, e->scratch),
     };
     for (size_t i = 0; i < ENDED_TEXT_COUNT; i++)
         row->texts[i] = keep(arena, texts[i], before != NULL ? before->texts[i] : NULL);

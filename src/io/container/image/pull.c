@@ -278,6 +278,29 @@ static int write_pulled(const struct image_store *store, const char *name, bool 
                         manifest->n_layers, size, arena, err);
 }
 
+enum { IS_STORED = 1 };
+
+// Returns IS_STORED if the store's image of that name needs no pull.
+static int check_stored(const struct image_store *store, const struct image_pull *pull,
+                        struct registry *registry, const char *version, struct arena *arena,
+                        struct error *err)
+{
+    Meseta__StoredImage *stored;
+    const char *digest;
+    if (image_store_read(store, pull->name, arena, &stored, NULL) != 0 ||
+        stored->is_private != registry_has_own_login(registry))
+        return 0;
+    int r = registry_find_digest(registry, version, pull->takes_stored, &digest, err);
+    if (r == -EIO && pull->takes_stored) {
+        pull->say("%s. Using the image that this node has", err->text);
+        return IS_STORED;
+    }
+    if (r != 0 || !text_is_equal(digest, stored->digest))
+        return r < 0 ? r : 0;
+    tell_digest(store, pull, stored->config, digest, arena);
+    return IS_STORED;
+}
+
 static int pull_from_registry(const struct image_store *store, const struct image_pull *pull,
                               struct arena *arena, struct error *err)
 {
@@ -289,6 +312,8 @@ static int pull_from_registry(const struct image_store *store, const struct imag
     int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
     if (r == 0)
         r = registry_open(&reference, pull, &registry, err);
+    if (r == 0)
+        r = check_stored(store, pull, registry, reference.version, arena, err);
     if (r == 0)
         r = manifest_find(registry, reference.version, arena, &manifest, &digest, err);
     if (r == -EIO && err != NULL)
@@ -325,8 +350,13 @@ int image_resolve(const struct image_pull *pull, struct arena *arena, const char
     int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
     if (r == 0)
         r = registry_open(&reference, pull, &registry, err);
+    const char *digest = NULL;
     if (r == 0)
-        r = manifest_find(registry, reference.version, arena, &manifest, ret_digest, err);
+        r = registry_find_digest(registry, reference.version, false, &digest, err);
+    if (r > 0)
+        r = manifest_find(registry, reference.version, arena, &manifest, &digest, err);
+    if (r == 0)
+        *ret_digest = arena_strdup(arena, digest);
     registry_close(registry);
     return r;
 }

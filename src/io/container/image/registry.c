@@ -264,14 +264,19 @@ static bool has_digest(struct transfer *t, const char *digest, char ret_found[DI
     return digest == NULL || strcmp(ret_found, digest) == 0;
 }
 
+static const char *make_url(const struct registry *r, const char *kind, const char *version)
+{
+    return arena_printf(r->arena, "%s://%s/v2/%s/%s/%s", r->image->is_plain ? "http" : "https",
+                        r->image->registry, r->image->repository, kind, version);
+}
+
 // Gets a manifest or blob, and checks its digest unless `version` is a tag.
 static int get_checked(struct registry *r, const char *kind, const char *version,
                        struct transfer *t, struct error *err)
 {
     const char *digest = digest_is_valid(version) ? version : NULL;
     char found[DIGEST_SIZE];
-    t->url = arena_printf(r->arena, "%s://%s/v2/%s/%s/%s", r->image->is_plain ? "http" : "https",
-                          r->image->registry, r->image->repository, kind, version);
+    t->url = make_url(r, kind, version);
     int code = get(r, t, err);
     bool is_right = code == 0 && has_digest(t, digest, found);
     if (code == 0 && !is_right && t->is_resumed) { // the part that broke off may have been bad
@@ -301,6 +306,29 @@ int registry_get_manifest(struct registry *r, const char *version, struct buf *o
     return code < 0 ? error_wrap(err, code, "Failed to get the manifest of %s:%s",
                                  r->image->repository, version)
                     : 0;
+}
+
+int registry_find_digest(struct registry *r, const char *version, bool is_hasty,
+                         const char **ret_digest, struct error *err)
+{
+    AUTO_BUF struct buf none = BUF_INIT;
+    AUTO_TRANSFER struct transfer t = {.url = make_url(r, "manifests", version),
+                                       .accept = MANIFEST_TYPES,
+                                       .is_head = true,
+                                       .body = &none};
+    r->line.is_hasty = is_hasty;
+    int code = get(r, &t, err);
+    r->line.is_hasty = false;
+    long status = 0;
+    curl_easy_getinfo(r->line.curl, CURLINFO_RESPONSE_CODE, &status);
+    if (code == -EIO && (status == 0 || transfer_is_busy(status)))
+        return error_wrap(err, code, "Failed to get the manifest of %s:%s", r->image->repository,
+                          version);
+    const char *digest = code == 0 ? transfer_header(&r->line, "Docker-Content-Digest", 0) : NULL;
+    if (digest == NULL || !digest_is_valid(digest))
+        return 1;
+    *ret_digest = arena_strdup(r->arena, digest);
+    return 0;
 }
 
 int registry_get_blob(struct registry *r, const char *digest, uint64_t size_max, int fd,

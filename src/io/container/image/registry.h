@@ -25,6 +25,11 @@ bool registry_has_own_login(const struct registry *registry);
 // Gets the manifest, or the index of manifests, for a tag or digest, as JSON.
 int registry_get_manifest(struct registry *registry, const char *version, struct buf *out,
                           struct error *err);
+// Asks for the digest of a tag by HEAD, which Docker Hub does not count as a pull. Returns 1 if the
+// registry does not tell it that way, and -EIO if it is unreachable or busy. With `is_hasty`, it
+// asks only once.
+int registry_find_digest(struct registry *registry, const char *version, bool is_hasty,
+                         const char **ret_digest, struct error *err);
 // Downloads a blob into the empty file and checks its digest. -EFBIG: it exceeds `size_max` bytes.
 // `watcher` may be NULL.
 int registry_get_blob(struct registry *registry, const char *digest, uint64_t size_max, int fd,

@@ -169,6 +169,7 @@ static void set_options(struct attempt *attempt, struct curl_slist *headers, cha
     // would send a form there.
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, t->form == NULL ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+    curl_easy_setopt(curl, CURLOPT_NOBODY, t->is_head ? 1L : 0L);
     if (t->form != NULL)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, t->form);
     long protocols = CURLPROTO_HTTP | CURLPROTO_HTTPS;
@@ -232,7 +233,7 @@ static long try_once(struct transfer_line *line, struct transfer *t, struct erro
 
 // ---- trying again ----
 
-static bool is_busy(long status)
+bool transfer_is_busy(long status)
 {
     return status == 408 || status == 429 || (status >= 500 && status != 501);
 }
@@ -242,7 +243,7 @@ long transfer_run(struct transfer_line *line, struct transfer *t, struct error *
     uint64_t most = t->size; // a server without Range starts anew, which is no progress
     for (int failures = 0;;) {
         long status = try_once(line, t, err);
-        if (t->code < 0 || (status > 0 && !is_busy(status)))
+        if (t->code < 0 || (status > 0 && !transfer_is_busy(status)))
             return status;
         bool has_advanced = t->body == NULL && t->size >= most + PROGRESS_MIN;
         most = has_advanced ? t->size : most;
@@ -251,7 +252,7 @@ long transfer_run(struct transfer_line *line, struct transfer *t, struct error *
                            : status > 0 ? TRIES_BUSY_MAX
                                         : TRIES_BROKEN_MAX;
         int64_t pause_s = status > 0 ? transfer_asked_pause_s(line) : -1;
-        if (failures >= failures_max || pause_s > ASKED_PAUSE_MAX_S)
+        if (line->is_hasty || failures >= failures_max || pause_s > ASKED_PAUSE_MAX_S)
             return status;
         if (pause_s < 0) {
             pause_s = (1 << failures) / 2;

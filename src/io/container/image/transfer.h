@@ -18,6 +18,7 @@ struct transfer_line {
     const char *name; // of the registry, for progress lines
     bool is_plain;    // redirects may lead to http
     int64_t stall_timeout_s;
+    bool is_hasty; // a request is tried only once
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress
     struct buf headers; // of the last response; the owner of `curl` frees them
 };
@@ -32,6 +33,7 @@ struct transfer {
     const char *accept;        // a whole header, or NULL
     const char *authorization; // likewise; it never follows a redirect to another server
     const char *form;          // the body of a POST, which follows no redirect; NULL: GET
+    bool is_head;              // it asks only for the headers
     struct buf *body;          // gets the response; NULL: the empty file `fd` does
     int fd;
     uint64_t size_max;
@@ -49,6 +51,7 @@ void transfer_free(struct transfer *transfer);
 // Returns the last HTTP status, which is 200 once the body is complete, or a negative error.
 // Another call continues the same download.
 long transfer_run(struct transfer_line *line, struct transfer *transfer, struct error *err);
+bool transfer_is_busy(long status); // the server may do better later
 // Forgets what has arrived.
 void transfer_rewind(struct transfer *transfer, struct error *err);
 

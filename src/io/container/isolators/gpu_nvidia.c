@@ -30,7 +30,7 @@ enum { FILES_MAX = 256, REPORT_SIZE_MAX = 256 * 1024 };
 #define TIMEOUT_NS (60 * NS_PER_S)
 
 struct driver_file {
-    const char *name; // beneath GPU_DRIVER_DIRECTORY
+    const char *name; // absolute, or beneath GPU_DRIVER_DIRECTORY
     const char *path;
 };
 
@@ -141,7 +141,8 @@ static int take_report(struct containerizer *c, char *report, const bool *is_cho
                        struct error *err)
 {
     struct gpus *gpus = c->gpus;
-    static const char *const others[] = {"/dev/nvidiactl", UVM_DEVICE, "/dev/nvidia-uvm-tools"};
+    static const char *const others[] = {"/dev/nvidiactl", UVM_DEVICE, "/dev/nvidia-uvm-tools",
+                                         "/dev/nvidia-modeset"};
     char *save = NULL;
     uint64_t minors = list_minors(report);
     int code = 0;
@@ -288,7 +289,9 @@ static int enter(struct container *container, struct buf *order, struct error *e
         add_directory(container, "LD_LIBRARY_PATH", GPU_DRIVER_DIRECTORY "/lib64");
     }
     for (size_t i = 0; i < gpus->file_count; i++) {
-        AUTO_FREE char *target = mem_printf(GPU_DRIVER_DIRECTORY "/%s", gpus->files[i].name);
+        const char *name = gpus->files[i].name;
+        AUTO_FREE char *target =
+            mem_printf("%s%s", name[0] == '/' ? "" : GPU_DRIVER_DIRECTORY "/", name);
         order_put_mount(order, "", gpus->files[i].path, container->spec->sandbox, target,
                         ORDER_MOUNT_READ_ONLY);
     }

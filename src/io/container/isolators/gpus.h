@@ -6,9 +6,8 @@
 #pragma once
 
 #include "container/container.h"
+#include "container/gpu_driver.h"
 #include "container/isolators/devices.h"
-
-#define GPU_DRIVER_DIRECTORY "/usr/local/nvidia" // in an image
 
 enum { GPUS_MAX = 64, GPU_DEVICES_MAX = GPUS_MAX + 8 };
 

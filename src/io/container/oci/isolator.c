@@ -366,6 +366,14 @@ static int put_join(const struct container *container, struct buf *order, struct
     return 0;
 }
 
+// An app gets Docker's size. A job's memory limit counts its /dev/shm, and so is its only limit.
+static int64_t find_shm_size(const struct container_spec *spec)
+{
+    bool is_job = variables_get(spec->environment, "MESOS_JOB_ID") != NULL;
+    return is_job && spec->limits.mem_bytes > SHM_SIZE_DEFAULT ? (int64_t)spec->limits.mem_bytes
+                                                               : SHM_SIZE_DEFAULT;
+}
+
 static int put_namespaces(struct container *container, uint64_t capabilities, struct buf *order,
                           struct error *err)
 {
@@ -382,18 +390,21 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
         return error_set(err, -EINVAL, "The user '%s' has the id %u, which is in her range of ids",
                          container->spec->user, owner);
     bool has_checks = container->spec->has_checks || container->image->runtime->healthcheck != NULL;
+    struct device devices[GPU_DEVICES_MAX];
     const int64_t numbers[ORDER_OCI_NUMBER_COUNT] = {
         [ORDER_OCI_FIRST_ID] = oci->first_id,
         [ORDER_OCI_ROOT_UID] = root.uid,
         [ORDER_OCI_ROOT_GID] = root.gid,
         [ORDER_OCI_OWNER] = owner,
         [ORDER_OCI_CAPABILITIES] = (int64_t)capabilities,
-        [ORDER_OCI_SHM_SIZE] = SHM_SIZE_DEFAULT,
-        [ORDER_OCI_OPTIONS] = (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
-                              (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0) |
-                              (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS) |
-                              (oci->read_only ? ORDER_OCI_READ_ONLY : 0) |
-                              (oci->as_owner || oci->init ? ORDER_OCI_HAS_INIT : 0),
+        [ORDER_OCI_SHM_SIZE] = find_shm_size(container->spec),
+        [ORDER_OCI_OPTIONS] =
+            (container->spec->is_command_task ? ORDER_OCI_HAS_EXECUTOR : 0) |
+            (container->has_tty ? ORDER_OCI_HAS_TERMINAL : 0) |
+            (has_checks ? 0 : ORDER_OCI_LACKS_CHECKS) |
+            (gpus_devices(container, devices) > 0 ? ORDER_OCI_HAS_GPU_DRIVER : 0) |
+            (oci->read_only ? ORDER_OCI_READ_ONLY : 0) |
+            (oci->as_owner || oci->init ? ORDER_OCI_HAS_INIT : 0),
     };
     order_put_numbers(order, ORDER_OCI, numbers, ARRAY_COUNT(numbers));
     return 0;

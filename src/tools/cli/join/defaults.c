@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "model/compatibility.h"
+#include "model/job_access.h"
 #include "net/launch_ports.h"
 
 #define QUOTE(word) #word
@@ -72,6 +73,15 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "headroom", "0.2",
      .effect = "Batch jobs leave room for one node's stateless instances, a rolling update and "
                "`mesos app run`, up to a fifth of the cluster. Without apps they leave nothing."},
+    {"marathon", "job_access", JOB_ACCESS_QUEUE,
+     .effect = "On any node, a job can list, submit and cancel jobs as its user. So can root on "
+               "that node, while the job runs there."},
+    {"marathon", "job_requeue", "true",
+     .effect = "A new job of sbatch starts again when its node fails, as under Slurm. A script "
+               "that must not run twice needs --no-requeue."},
+    {"marathon", "job_node_names", "true",
+     .effect = "In new jobs, $SLURM_JOB_NODELIST, $SLURMD_NODENAME and %N have the nodes' names "
+               "where those resolve, and not their addresses."},
     {"marathon", "enable_features", "gpu_resources", .risk = DEFAULT_OPENS_GPUS,
      .effect = "Apps and cron jobs may ask for GPUs."},
     {"marathon", "election_timeout", "2secs",

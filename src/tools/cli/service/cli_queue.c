@@ -24,6 +24,7 @@ static const struct setting {
     {"max-running", "maxRunning", "Elements"},
     {"max-volume-disk", "maxVolumeDisk", "Volumes, MB"},
 };
+enum { ACCOUNT_SETTINGS = 5 }; // an account has the first of these
 
 // ---- requests ----
 
@@ -190,16 +191,15 @@ static void add_fractions(struct cli *cli, struct cli_table *table, const struct
 
 static void put_accounts(struct cli *cli, const struct json_tree *accounts)
 {
-    static const struct cli_column columns[] = {{"ACCOUNT", CLI_COLUMN_TEXT},
-                                                {"WEIGHT", CLI_COLUMN_NUMBER},
-                                                {"SHARE", CLI_COLUMN_NUMBER},
-                                                {"USAGE", CLI_COLUMN_NUMBER},
-                                                {"USERS", CLI_COLUMN_TEXT}};
+    static const struct cli_column columns[] = {
+        {"ACCOUNT", CLI_COLUMN_TEXT}, {"WEIGHT", CLI_COLUMN_NUMBER}, {"SHARE", CLI_COLUMN_NUMBER},
+        {"USAGE", CLI_COLUMN_NUMBER}, {"USERS", CLI_COLUMN_TEXT},    {"LIMITS", CLI_COLUMN_TEXT}};
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (accounts, one) {
         cli_table_add(table, text_of(cli, one, "account"));
         add_fractions(cli, table, one);
         cli_table_add(table, list_of(cli, one, "users"));
+        cli_table_add(table, limits_of(cli, one));
     }
     cli_print("\n");
     cli_table_print(table);
@@ -377,17 +377,19 @@ static int run_account(struct cli *cli, struct error *err)
 {
     struct json_tree *json = NULL;
     const char *path = NULL;
-    bool has_changes = cli_has_flag(cli, "weight") || cli_has_flag(cli, "users");
+    bool has_changes = cli_has_flag(cli, "users");
+    for (size_t i = 0; i < ACCOUNT_SETTINGS; i++)
+        has_changes = has_changes || cli_has_flag(cli, settings[i].flag);
     int r = find_path(cli, "/v1/queue/accounts", &path, err);
     if (r == 0 && cli_has_flag(cli, "delete"))
         return delete_entry(cli, path, "the account", has_changes, err);
     if (r == 0)
         r = has_changes ? read_entry(cli, path, &json, err)
                         : ask(cli, "GET", path, NULL, &json, err);
-    if (r == 0 && has_changes) {
+    if (r == 0 && has_changes)
         take_list(cli, "users", json);
-        r = take_number(cli, &settings[0], json, err);
-    }
+    for (size_t i = 0; r == 0 && i < ACCOUNT_SETTINGS; i++)
+        r = take_number(cli, &settings[i], json, err);
     if (r == 0 && has_changes)
         r = ask(cli, "PUT", path, json, &json, err);
     if (r != 0)
@@ -399,6 +401,9 @@ static int run_account(struct cli *cli, struct error *err)
     cli_field(cli, "Account", cli->words[0]);
     cli_field(cli, "Weight", amount_of(cli, json, "weight"));
     cli_field(cli, "Users", list_of(cli, json, "users"));
+    if (json_tree_has(json, "groupUsers"))
+        cli_field(cli, "In its groups", list_of(cli, json, "groupUsers"));
+    cli_field(cli, "Limits", limits_of(cli, json));
     return 0;
 }
 
@@ -625,7 +630,8 @@ const struct cli_command cli_queue_commands[] = {
      .run = run_nodes},
     {.name = "queue user",
      .summary = "Show or set a user's weight and limits.",
-     .help = "The user * holds the defaults for all. Settings that you leave out stay, and the "
+     .help = "The user * holds the defaults for all, and @GROUP those for each member of a Unix "
+             "group. Settings that you leave out stay, and the "
              "value none removes one. A limit counts her jobs, apps, cron jobs and frameworks. It "
              "keeps work from starting, and kills nothing. Only "
              "admins change settings.",
@@ -644,14 +650,21 @@ const struct cli_command cli_queue_commands[] = {
      .has_output = true,
      .run = run_user},
     {.name = "queue account",
-     .summary = "Show or define a group of users with a weight.",
-     .help = "An account's weight is divided among those of its users who have work. A defined "
+     .summary = "Show or define a set of users with a common weight and limits.",
+     .help = "An account's weight is divided among those of its users who have work. Its limits "
+             "count all their work together. A defined "
              "account refuses the jobs of other users. Only admins change accounts.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {SETTING("weight", "N", "Its weight against other accounts and users. Default: 1."),
-               SETTING("users", "NAMES", "All its users, separated by commas."),
+               SETTING("users", "NAMES", "All its users and @GROUPs, separated by commas."),
+               SETTING("max-cpus", "N", "The most CPUs that its users have at once, or none."),
+               SETTING("max-mem", "SIZE", "The most memory, in MB or like 512GB."),
+               SETTING("max-gpus", "N", "The most GPUs."),
+               SETTING("max-running", "N", "The most jobs and array tasks that run at once."),
                SETTING("delete", NULL, "Remove the account."), AT_SERVICE},
-     .examples = {{"queue account physics --weight=3 --users=ann,bob", "define an account"}},
+     .examples = {{"queue account physics --weight=3 --users=ann,bob", "define an account"},
+                  {"queue account class --users=@students --max-gpus=4",
+                   "limit a class to four GPUs"}},
      .has_output = true,
      .run = run_account},
     {.name = "queue partitions",
@@ -667,7 +680,7 @@ const struct cli_command cli_queue_commands[] = {
          "Settings that you leave out stay. A change ends no job. Only admins change partitions.",
      .words = {ONE("NAME", CLI_TEXT)},
      .flags = {SETTING("nodes", "NAMES", "Its nodes, separated by commas, or ALL."),
-               SETTING("users", "NAMES", "The only users who may use it, or ALL."),
+               SETTING("users", "NAMES", "The only users and @GROUPs who may use it, or ALL."),
                SETTING("default-time", "DURATION",
                        "The time limit of a job that requests no time, or none."),
                SETTING("max-time", "DURATION", "The longest time limit, or none."),

@@ -15,10 +15,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/access/cli_owner.h"
+#include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_run_files.h"
 #include "cli/service/cli_runs.h"
-#include "env/machine.h"
 #include "model/gpu_share.h"
 #include "model/gpu_variables.h"
 #include "model/stored_secret.h"
@@ -387,13 +387,12 @@ static void take_variables(const struct order *o)
 // The elements run as if they had been started from this shell.
 static int take_surroundings(const struct order *o, struct error *err)
 {
-    AUTO_FREE char *user = machine_user_name();
     char *here = get_current_dir_name();
     if (here == NULL)
         return error_errno(err, -errno, "Cannot find the current directory");
     json_tree_set(o->body, "workDir", text_of(o, arena_strdup(o->cli->arena, here)));
     free(here);
-    json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user)));
+    json_tree_set(o->run, "user", text_of(o, cli_membership_user(o->cli)));
     take_variables(o);
     return 0;
 }

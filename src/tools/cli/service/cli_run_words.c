@@ -15,6 +15,7 @@ static const char *const reasons[][2] = {
     {"Priority", "waits for earlier runs"},
     {"NeverFits", "fits on no agents"},
     {"NodeResting", "only a quarantined node has room"},
+    {"NodeCannotStart", "only nodes that cannot start it have room"},
     {"UserLimit", "its user is at a limit"},
     {"Maintenance", "waits for the end of maintenance"},
     {"Reservation", "waits because of a reservation"},

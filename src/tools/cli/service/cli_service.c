@@ -24,6 +24,9 @@ enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
 
 // ---- the service ----
 
+static struct address service; // cached until a request to it fails
+static bool was_found;
+
 static int parse_service(const char *text, struct address *ret_service, struct error *err)
 {
     bool is_tls = text_starts_with(text, "https://");
@@ -89,8 +92,8 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, bool h
     struct json_tree *json;
     if (json_tree_read(cli->arena, answer->body, answer->size, &json, NULL) < 0 ||
         json_tree_text(json, "message")[0] == '\0') {
-        if (answer->status == 401 && membership_is_used())
-            buf_printf(out, "%.600s", answer->body); // the gate's sentence
+        if ((answer->status == 401 && membership_is_used()) || address_is_socket(&service))
+            buf_printf(out, "%.600s", answer->body); // the gate's sentence, or the door's
         else
             buf_printf(out, "it answers with status %d", answer->status);
         return;
@@ -110,9 +113,6 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, bool h
         buf_printf(out, ": %s", details->text);
     cli_app_put_details(details, is_of_file, out);
 }
-
-static struct address service; // cached until a request to it fails
-static bool was_found;
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err)
 {
@@ -224,7 +224,7 @@ static bool find_successor(struct cli *cli)
 static int ask_leader(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                       struct error *err)
 {
-    if (cli_has_flag(cli, "service"))
+    if (cli_has_flag(cli, "service") || address_is_socket(&service))
         return cli_http_ask(cli, request, ret_answer, err);
     bool is_question = text_is_equal(request->method, "GET");
     request->silence_s = is_question ? FIRST_SILENCE_S : 0;

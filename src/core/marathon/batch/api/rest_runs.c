@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/codes.h"
+#include "marathon/batch/api/job_access.h"
 #include "marathon/batch/api/run_views.h"
 #include "marathon/batch/jobs/run_partition.h"
 #include "marathon/state/asker.h"
@@ -66,6 +67,12 @@ static bool may_change(const struct rest_call *c, const struct run *run)
     if (c->request->rights != MARATHON_NO_WRITER)
         return asker_reads(c, run->user);
     return login != NULL && (strcmp(login, run->user) == 0 || text_is_equal(login, run->owner));
+}
+
+// A definition has variables, and so may have secrets.
+static bool may_read_definition(const struct rest_call *c, const struct run *run)
+{
+    return may_change(c, run) && (c->request->job.number == 0 || job_is_in(c, run));
 }
 
 // ---- querying ----
@@ -184,7 +191,7 @@ static void put_run(struct query *q, const struct span *spans, size_t count)
     const struct run *run = spans->run;
     size_t start = q->w.out->size;
     json_object_open(&q->w);
-    show_run(run, q->with_definition && may_change(q->call, run), &q->w);
+    show_run(run, q->with_definition && may_read_definition(q->call, run), &q->w);
     if (q->with_first_waiting)
         show_first_waiting(run, &q->w);
     if (q->with_summary)
@@ -215,7 +222,7 @@ static void put_if_selected(struct query *q, const struct span *spans, size_t co
 {
     const struct run *run = spans->run;
     bool is_selected = false;
-    if (!matches(q, run))
+    if (!matches(q, run) || !job_sees(q->call, run))
         return;
     for (size_t i = 0; i < count && !is_selected; i++) {
         bool is_whole =
@@ -607,6 +614,8 @@ void rest_runs(struct rest_call *c)
         rest_refuse_path(c);
     else if (c->id != NULL && find_span(c->marathon, c->id, &span) <= 0)
         marathon_answer_error(c->answer, 404, "There is no run '%s'", c->id);
+    else if (!job_confine(c, &span, verb == VERB_REQUEUE))
+        return;
     else if (is_search && rest_is_get(c))
         run_search(c, &span);
     else if (verb == VERBS && rest_is_get(c))

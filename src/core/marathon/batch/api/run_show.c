@@ -135,6 +135,15 @@ static void show_doubt(const struct element *e, struct json_writer *w)
     show_message(text, code, w);
 }
 
+static void show_obstacle(const struct run *run, struct json_writer *w)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    unsigned code;
+    const char *text = forecast_explain(run, arena, &code);
+    if (text != NULL)
+        show_message(text, code, w);
+}
+
 static void show_absence(const char *node, struct json_writer *w)
 {
     AUTO_FREE char *text = mem_printf("The node %s, which has its files, is down", node);
@@ -164,6 +173,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
         show_absence(upload_find_absent_node(run, position), w);
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
         show_message(e->message->text, e->message->code, w);
+    else if (e->state == ELEMENT_PENDING && run_reason(run, position) == NULL)
+        show_obstacle(run, w);
     else if (e->state == ELEMENT_RUNNING || e->state == ELEMENT_COMPLETING)
         show_delay(run, position, w);
     if (e->place != NULL)

@@ -2,6 +2,7 @@
 //
 // POST /v1/runs: checks what the submitter may request, and adds the run.
 
+#include "marathon/batch/api/job_access.h"
 #include "marathon/batch/api/run_views.h"
 #include "marathon/batch/jobs/run_partition.h"
 #include "marathon/batch/jobs/run_upload.h"
@@ -125,6 +126,12 @@ static void drop_password(struct rest_call *c, Marathon__Run *work)
     work->n_env = kept;
 }
 
+static bool is_requeueable_script(const Marathon__Submission *given)
+{
+    return definition_find_text(given->labels, given->n_labels, SBATCH_LABEL) != NULL &&
+           !run_forbids_requeue(given);
+}
+
 bool run_fits_definition(struct rest_call *c, size_t size)
 {
     if (size <= DEFINITION_SIZE_MAX)
@@ -149,12 +156,16 @@ void run_submit(struct rest_call *c)
         runtime_choose_for_run(c->arena, given->run, NULL, asker_prefers_oci(c));
         run_check(m, &p, given);
     }
-    const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
+    if (rest_refuse(c, &p) || !job_check_submission(c, given))
+        return;
+    const char *user = choose_user(c, given);
     if (user == NULL || !run_may_have_priority(c, given->priority, 0))
         return;
     if (!secrets_check_run(c, given->run))
         return;
     if (!volumes_check_use(c, given->name, user, given->run->volumes, given->run->n_volumes))
+        return;
+    if (!groups_await_user(c, user))
         return;
     upload_check(c, &p, given);
     queue_check_names(m, &p, user, given->account, given->reservation);
@@ -163,6 +174,8 @@ void run_submit(struct rest_call *c)
         return;
     if (m->options.roster != NULL)
         drop_password(c, given->run);
+    if (m->options.requeues_sbatch_jobs && !given->has_requeue && is_requeueable_script(given))
+        WIRE_SET(given, requeue, true);
     const struct run_origin origin = {
         .submitted_at = marathon_now_ms(m),
         .user = user,

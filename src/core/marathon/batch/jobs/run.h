@@ -21,6 +21,7 @@
 #include "marathon/batch/jobs/runs.h"
 #include "marathon/scheduler/launch.h"
 
+#define SBATCH_LABEL "slurm.stdout" // only the jobs of sbatch have it
 #define NO_REQUEUE_LABEL "slurm.no-requeue"
 #define EXCLUSIVE_LABEL "slurm.exclusive"
 #define RUN_LOGIN_VARIABLE "MARATHON_HTTP_CREDENTIALS"

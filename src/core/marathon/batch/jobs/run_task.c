@@ -13,8 +13,10 @@
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
+#include "marathon/instances/fleet.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/state/state.h"
+#include "model/account_label.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
 #include "model/task_output.h"
@@ -81,7 +83,7 @@ static void set_ranks(struct making *t)
 static void set_variables(struct making *t)
 {
     const struct run *run = t->run;
-    WIRE_RESERVE(t->arena, t->command->environment, variables, 17);
+    WIRE_RESERVE(t->arena, t->command->environment, variables, 18);
     set_number(t, "MESOS_JOB_ID", run->number);
     set(t, "MESOS_JOB_NAME", run->name);
     if (run->partition != NULL)
@@ -96,6 +98,8 @@ static void set_variables(struct making *t)
     set_ranks(t);
     if (run->marathon->options.roster != NULL)
         set(t, "MESOS_JOB_SECURE", "1");
+    if (run->marathon->options.names_slurm_nodes)
+        set(t, "MESOS_JOB_USES_NAMES", "1");
     // The service asks for this, not sbatch: an earlier service would miss the late end of a rank.
     if (run->overtime_s > 0)
         set(t, TASK_GRACE_AT_OOM_VARIABLE, "1");
@@ -124,6 +128,20 @@ static void hide_logins(struct making *t)
         one->secret->value->data = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
         count++;
     }
+}
+
+static void set_account(const struct run *run, Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    const char *account = run->marathon->runs->listener->find_account(run);
+    size_t kept = 0;
+    WIRE_FOREACH (task->labels, labels, one) // a label of the run must not name another account
+        if (strcmp(one->key, ACCOUNT_LABEL) != 0)
+            task->labels->labels[kept++] = one;
+    task->labels->n_labels = kept;
+    if (account == NULL)
+        return;
+    WIRE_RESERVE(arena, task->labels, labels, 1);
+    task_add_label(task->labels, ACCOUNT_LABEL, account, arena);
 }
 
 // ---- patterns ----
@@ -348,7 +366,7 @@ static const char *find_label(const struct run *run, const char *key)
 // once other agents lack that too. srun and salloc often come from a folder that no agent has.
 static const char *find_slurm_directory(const struct making *t)
 {
-    bool is_of_sbatch = is_of_slurm(t->run) && find_label(t->run, "slurm.stdout") != NULL;
+    bool is_of_sbatch = is_of_slurm(t->run) && find_label(t->run, SBATCH_LABEL) != NULL;
     if (!is_of_sbatch || !blame_is_alone(t->instance))
         return NULL;
     return find_label(t->run, "slurm.chdir");
@@ -392,7 +410,7 @@ static void give_slurm_mark(struct making *t)
     AUTO_FREE char *mark = outcome_mark(t->instance, MARK_OF_COMMAND);
     WIRE_RESERVE(t->arena, t->command->environment, variables, 3);
     set(t, TASK_MARK_VARIABLE, mark);
-    if (find_label(t->run, "slurm.stdout") != NULL)
+    if (find_label(t->run, SBATCH_LABEL) != NULL)
         set(t, TASK_OUTPUT_VARIABLE, TASK_OUTPUT_OWN);
     if (find_slurm_directory(t) != NULL)
         set(t, TASK_STRICT_VARIABLE, "1");
@@ -556,6 +574,7 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
     if (run->owner != NULL)
         hide_logins(&t);
     set_variables(&t);
+    set_account(run, task, arena);
     upload_complete_task(i, task, arena);
     if (run->given->expand_args && t.command->n_arguments > 0) {
         WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list

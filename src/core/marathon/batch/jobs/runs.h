@@ -30,6 +30,7 @@ struct run_listener {
     // has lost no waiting time.
     struct run_standing (*before_update)(struct run *run);
     void (*after_update)(struct run *run, struct run_standing standing);
+    const char *(*find_account)(const struct run *run); // for its use; may return NULL
 };
 
 // ---- life cycle ----

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "marathon/batch/queue/accounts.h"
 #include "marathon/batch/queue/queue_parts.h"
 
 static void forget_hosts(struct order *order)
@@ -64,9 +65,6 @@ void booking_define(struct marathon *m, const char *name, const Marathon__QueueR
     booking->arena = arena;
     booking->name = arena_strdup(arena, name);
     booking->given = WIRE_COPY(arena, Marathon__QueueReservation, given);
-    WIRE_FOREACH (booking->given, users, user)
-        if (!map_has(&booking->users, user))
-            map_add_borrowed(&booking->users, user, booking);
     map_add_borrowed(&order->bookings, booking->name, booking);
     add_hosts(order, booking);
 }

@@ -10,6 +10,10 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/codes.h"
+#include "marathon/agents/blame.h"
+#include "marathon/agents/nodes.h"
+#include "marathon/batch/queue/accounts.h"
 #include "marathon/batch/queue/round.h"
 #include "marathon/volumes/volume.h"
 
@@ -49,6 +53,7 @@ struct forecast {
     uint64_t serial, changes, nodes_version;
     int64_t made_at;       // monotonic
     int64_t looks;         // so far
+    bool has_all_nodes;    // none is unreachable
     struct entry *entries; // by number
     size_t count;
     // The users, by rest / due. The sums are of those before each.
@@ -373,6 +378,9 @@ static struct forecast *make_forecast(struct marathon *m)
     struct choice *choices = arena_calloc(p.survey.arena, count, sizeof(*choices));
     p.is_wanted = arena_calloc(p.survey.arena, count, sizeof(*p.is_wanted));
     p.taken_until = arena_calloc(p.survey.arena, count, sizeof(*p.taken_until));
+    f->has_all_nodes = true;
+    MAP_FOREACH (nodes_all(m), entry)
+        f->has_all_nodes &= ((const struct node *)entry->value)->state != NODE_UNREACHABLE;
     guess_stays(&p);
     find_prospects(&p);
     for (int64_t most = f->looks + LOOKS_MAX; f->count < ELEMENTS_MAX && f->looks < most;) {
@@ -506,6 +514,18 @@ static uint64_t estimate_place(struct forecast *f, const struct run *run, uint32
     return f->count + (uint64_t)fmax(round(all), (double)own);
 }
 
+// Her earlier run may wait for a limit, and then this one does, too.
+static bool waits_for_limit(const struct run *run)
+{
+    const struct want *first = &line_at(run->share->lines.first)->want, *own = &run->line->want;
+    if (share_find_excess(run->share, own) != 0)
+        return true;
+    unsigned excess = share_find_excess(run->share, first);
+    if (excess == 0 || share_never_allows(run->share, first))
+        return false;
+    return excess != 1U << LIMIT_GPUS || own->size.of[ROOM_GPUS] > 0;
+}
+
 void forecast_show(const struct run *run, uint32_t position, struct json_writer *w)
 {
     if (run->is_scavenger || !(run->ready[position / 64] & UINT64_C(1) << position % 64))
@@ -518,7 +538,8 @@ void forecast_show(const struct run *run, uint32_t position, struct json_writer 
         return;
     }
     JSON_KEY_U64(w, "place", entry->place);
-    if (entry->start != NO_END && !run->meets_rest) // the play knows no rests
+    // The play knows neither rests, nor when a limit gives way.
+    if (entry->start != NO_END && !run->meets_rest && !waits_for_limit(run))
         JSON_KEY_I64(w, "expectedStart", entry->start);
 }
 
@@ -579,16 +600,10 @@ static bool is_next(const struct forecast *f, const struct run *run)
     return entry->is_next;
 }
 
-// Her earlier run may wait for a limit, and then this one does, too.
-static bool waits_for_limit(const struct run *run)
+static const char *find_refuser(const struct run *run)
 {
-    const struct want *first = &line_at(run->share->lines.first)->want, *own = &run->line->want;
-    if (share_find_excess(run->share, own) != 0)
-        return true;
-    unsigned excess = share_find_excess(run->share, first);
-    if (excess == 0 || share_never_allows(run->share, first))
-        return false;
-    return excess != 1U << LIMIT_GPUS || own->size.of[ROOM_GPUS] > 0;
+    AUTO_FREE char *app_id = run_app_id(run);
+    return blame_find_refuser(run->marathon, app_id);
 }
 
 static const char *find_queued_reason(const struct run *run)
@@ -608,7 +623,7 @@ static const char *find_queued_reason(const struct run *run)
     if (fit == FIT_CLOSED)
         return "Maintenance";
     if (run->meets_rest)
-        return "NodeResting";
+        return find_refuser(run) != NULL ? "NodeCannotStart" : "NodeResting";
     if (fit == FIT_NOT_NOW)
         return "Resources";
     enum closure closure = get_closure(f, run->line);
@@ -621,4 +636,42 @@ const char *forecast_reason(const struct run *run, uint32_t position)
 {
     const char *own = run_reason(run, position);
     return own != NULL ? own : find_queued_reason(run);
+}
+
+static const char *explain_limit(const struct run *run, struct arena *arena)
+{
+    const struct line *first = line_at(run->share->lines.first);
+    unsigned excess = 0;
+    const struct account *account =
+        accounts_find_excess(run->share, NULL, &run->line->want, &excess);
+    if (account != NULL)
+        return arena_printf(arena, "The users of the account '%s' are at their common limit",
+                            account->name);
+    if (share_find_excess(run->share, &run->line->want) != 0 || !waits_for_limit(run))
+        return NULL;
+    return arena_printf(arena, "It waits behind job %llu, which is at that limit",
+                        (unsigned long long)line_head(first)->number);
+}
+
+// Lost nodes may be the cause of FIT_NOT_NOW too.
+static bool is_held_by_apps(const struct run *run)
+{
+    if (line_find_fit(run->line) != FIT_NOT_NOW)
+        return false;
+    struct forecast *f = get_forecast(run->marathon);
+    return f->has_all_nodes && nodes_are_known(run->marathon);
+}
+
+const char *forecast_explain(const struct run *run, struct arena *arena, unsigned *ret_code)
+{
+    const char *reason = find_queued_reason(run);
+    *ret_code = CODE_OTHER;
+    if (strcmp(reason, "UserLimit") == 0)
+        return explain_limit(run, arena);
+    if (strcmp(reason, "NodeCannotStart") == 0)
+        return arena_printf(arena, "The node %s has failed to start it", find_refuser(run));
+    if (strcmp(reason, "Resources") != 0 || !is_held_by_apps(run))
+        return NULL;
+    *ret_code = CODE_HELD_BY_APPS;
+    return "Apps or other frameworks hold what it needs, so no job's end helps";
 }

@@ -64,7 +64,9 @@ static void add_restriction(const struct marathon *m, const struct partition *pa
 {
     restriction_message *one = WIRE_NEW(arena, restriction_message,
                                         mesos__v1__scheduler__call__member_limits__restriction);
-    WIRE_SHARE(one, users, partition->given, users);
+    WIRE_RESERVE(arena, one, users, partition->users.count);
+    MAP_FOREACH (&partition->users, entry)
+        WIRE_PUSH(one, users, TEXT(entry->key));
     WIRE_RESERVE(arena, one, agent_ids, nodes_all(m)->count);
     MAP_FOREACH (nodes_all(m), entry) {
         const struct partition_node node = partition_node_of(entry->value);
@@ -80,10 +82,12 @@ static void tell_master(struct marathon *m)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     limits_message *limits =
         WIRE_NEW(arena, limits_message, mesos__v1__scheduler__call__member_limits);
+    shares_review(m);
     WIRE_RESERVE(arena, limits, allowances, order->shares.count);
     MAP_FOREACH (&order->shares, entry) {
         const struct share *share = entry->value;
-        if ((share_has_terms(share) || share_holds_some(share)) && !marathon_acts_as_0_4(m))
+        if ((share_has_terms(share) || share_holds_some(share) || share->has_limits) &&
+            !marathon_acts_as_0_4(m))
             add_allowance(m, share, limits, arena);
     }
     WIRE_RESERVE(arena, limits, restrictions, partitions_defined(m)->count);

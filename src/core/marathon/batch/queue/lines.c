@@ -3,6 +3,8 @@
 // Keeps the runs that may start in lines (queue_parts.h). A round of offers looks only at the head
 // of each line, so its cost does not grow with the number of equal runs that wait.
 
+#include "marathon/batch/queue/accounts.h"
+#include "marathon/batch/queue/groups.h"
 #include "marathon/batch/queue/queue_parts.h"
 #include "marathon/instances/queue.h"
 
@@ -295,6 +297,7 @@ static void after_update(struct run *run, struct run_standing standing)
 }
 
 const struct run_listener order_listener = {
+    .find_account = account_of_run,
     .on_review = on_review,
     .before_update = before_update,
     .after_update = after_update,
@@ -331,6 +334,12 @@ void order_begin(struct marathon *m)
     list_init(&order->exclusive_runs);
     order->wake_timer.run = on_wake_timer;
     shares_begin(order);
+    groups_begin(order);
+}
+
+void order_resume(struct marathon *m)
+{
+    groups_apply(m);
 }
 
 void order_free(struct marathon *m)
@@ -339,6 +348,7 @@ void order_free(struct marathon *m)
     timer_cancel(&m->timers, &order->wake_timer);
     forecast_free(order);
     bookings_free(order);
+    groups_free(order);
     shares_free(order);
     map_free(&order->kinds);
     map_free(&order->scopes);

@@ -12,8 +12,9 @@ struct findings;
 // ---- life cycle ----
 extern const struct run_listener order_listener; // for runs_begin
 void order_begin(struct marathon *m);            // after runs_begin
+void order_resume(struct marathon *m);           // when the stored state is loaded
 void order_free(struct marathon *m);             // after runs_free
-extern const struct stored_kind stored_share, stored_account, stored_booking;
+extern const struct stored_kind stored_share, stored_account, stored_booking, stored_unix_group;
 
 // ---- a step ----
 bool runs_wait(const struct marathon *m);     // whether an element waits for offers
@@ -39,6 +40,10 @@ void shares_count_apps(struct marathon *m, const char *user, const struct amount
                        const struct amounts *more_kept);
 struct amounts shares_find_allowance(const struct marathon *m, const char *user);
 
+// ---- groups.c ----
+// Returns false after it has answered provisionally, since the user's groups are not known yet.
+bool groups_await_user(struct rest_call *c, const char *user);
+
 // ---- frameworks.c ----
 void frameworks_count(struct marathon *m);  // in each step, before any round
 void frameworks_follow(struct marathon *m); // and after it
@@ -46,7 +51,8 @@ void frameworks_note_subscribed(struct marathon *m);
 
 // ---- forecast.c ----
 const char *forecast_reason(const struct run *run, uint32_t position); // why any element waits
-// For an element of a queued run.
+// For an element of a queued run. The first returns what is in its way, in the arena; or NULL.
+const char *forecast_explain(const struct run *run, struct arena *arena, unsigned *ret_code);
 void forecast_show(const struct run *run, uint32_t position, struct json_writer *w); // members
 
 // ---- rest_shares.c ----

@@ -107,11 +107,14 @@ struct share {
     struct list in_active; // while she has queued or running work
     struct list in_unwritten;
     uint64_t serial; // the id of its stored record
+    struct order *order;
     struct terms terms;
-    struct terms in_force; // with the defaults, as of shares_review
+    struct terms of_groups;
+    struct terms in_force; // by share_terms, as of shares_review
     bool has_limits;       // among those
     size_t account_count;  // that list her
-    bool is_shadow;        // it has her scavengers (shadow.c)
+    struct account **accounts;
+    bool is_shadow; // it has her scavengers (shadow.c)
     // Her work.
     struct tree lines, runs;
     struct amounts least;                  // no queued task is smaller
@@ -147,20 +150,12 @@ struct share {
     char name[];
 };
 
-struct account {
-    double weight;
-    size_t user_count;
-    struct share **users;
-    struct map listed; // their names
-    char name[];
-};
-
 // A named reservation of nodes. Those of volumes/ are of another sort.
 struct booking {
     struct arena *arena; // of `given` and the name
     const char *name;
     const Marathon__QueueReservation *given;
-    struct map users; // the names in `given`
+    struct map users; // the names in `given`, and the members of those groups
 };
 
 struct user_frameworks {
@@ -184,9 +179,9 @@ struct order {
     uint64_t last_kind;
     uint64_t changes; // counts what makes a forecast outdated
     // share.c
-    struct map shares;   // user -> struct share
-    struct map serials;  // as text -> struct share
-    struct map accounts; // name -> struct account
+    struct map shares;         // user -> struct share
+    struct map serials;        // as text -> struct share
+    uint64_t holdings_version; // changes with what any user holds
     struct list active, unwritten;
     uint64_t last_share;
     bool has_stale_dues;
@@ -194,6 +189,8 @@ struct order {
     struct amounts total;   // of the cluster
     uint64_t total_version; // of the nodes, plus 1
     struct timer write_timer, sweep_timer;
+    struct map accounts;   // name -> struct account (accounts.c)
+    struct groups *groups; // groups.c
     // shadow.c
     struct map shadows; // user -> struct share
     uint64_t last_shadow;
@@ -259,7 +256,8 @@ double shares_weigh(struct order *order, bool is_of_all);
 double share_find_past(const struct order *order, struct share *share);
 // Returns the dominant part of the cluster that so many tasks take.
 double order_part(const struct order *order, const struct amounts *size, int64_t count);
-struct terms share_terms(const struct order *order, const struct share *share); // with the defaults
+// Her own, or else her groups', or else the defaults; and no higher than her accounts' limits.
+struct terms share_terms(const struct order *order, const struct share *share);
 // Returns a bit for each limit that one more element would exceed, beside those that run.
 unsigned terms_find_excess(const struct terms *terms, const struct amounts *running,
                            int64_t running_count, const struct want *want);
@@ -275,14 +273,13 @@ void share_set_frameworks(struct marathon *m, struct share *share, struct amount
 bool share_holds_some(const struct share *share); // of her limits
 bool share_has_terms(const struct share *share);
 bool share_never_allows(const struct share *share, const struct want *want);
-void share_set_terms(struct share *share, const Marathon__QueueUser *given); // NULL: none
+struct terms terms_read(const Marathon__QueueUser *given); // NULL: none
+// Lowers `left` to what the limits leave beside `held`.
+void terms_lower_allowance(const struct terms *terms, const struct amounts *held,
+                           struct amounts *left);
 // These write members: those that are set.
 void terms_put(const struct terms *terms, struct json_writer *w);
 void terms_put_limits(const struct terms *terms, struct json_writer *w);
-// Replaces or adds the account. With NULL it deletes it.
-void account_define(struct marathon *m, const char *name, const Marathon__QueueAccount *given);
-bool account_lists(const struct account *account, const char *user);
-void account_put(const struct account *account, struct json_writer *w); // its members
 
 // ---- shadow.c ----
 void shadow_count_running(struct run *run, int64_t more); // also gives a scavenger its share

@@ -6,6 +6,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/batch/jobs/run_partition.h"
+#include "marathon/batch/queue/groups.h"
 #include "marathon/batch/queue/queue_parts.h"
 #include "marathon/batch/queue/rest_parts.h"
 
@@ -145,7 +146,7 @@ static void define(struct rest_call *c, const Marathon__QueuePartition *given)
     struct marathon *m = c->marathon;
     size_t before = count_stranded(m);
     partition_define(m, c->id, given);
-    order_note_settings(m);
+    groups_apply(m);
     runs_review_owners(m);
     runs_settle(m);
     size_t after = count_stranded(m);
@@ -198,7 +199,7 @@ static void put(struct rest_call *c)
     if (given == NULL)
         return;
     check(c, &p, given);
-    if (rest_refuse(c, &p))
+    if (rest_refuse(c, &p) || !groups_check(c, (const char *const *)given->users, given->n_users))
         return;
     define(c, given);
     warn_of_nodes(c, given);

@@ -8,6 +8,8 @@
 
 #include "auth/roster.h"
 #include "marathon/batch/jobs/run_partition.h"
+#include "marathon/batch/queue/accounts.h"
+#include "marathon/batch/queue/groups.h"
 #include "marathon/batch/queue/rest_parts.h"
 #include "marathon/batch/queue/round.h"
 #include "marathon/state/asker.h"
@@ -59,7 +61,7 @@ static bool is_name(const char *name, const char *others)
 
 static bool is_user(const char *name)
 {
-    return is_name(name, owner_is_project(name) ? "._-@:" : "._-@$+\\");
+    return is_name(name + (name[0] == GROUP_MARK), owner_is_project(name) ? "._-@:" : "._-@$+\\");
 }
 
 void queue_check_name(struct problems *p, const char *what, const char *name)
@@ -78,7 +80,8 @@ void queue_check_list(struct problems *p, const char *member, char *const *texts
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        if (is_name(texts[i], "._-@$+:\\"))
+        bool is_group = texts[i][0] == GROUP_MARK && strcmp(member, "users") == 0;
+        if (is_name(texts[i] + is_group, "._-@$+:\\"))
             continue;
         problem_add_member(p, NULL, member, "has '%.100s', which is no name", texts[i]);
         return;
@@ -96,6 +99,7 @@ void *queue_read_body(struct rest_call *c, struct problems *p, const struct shap
     if (body == NULL)
         return NULL;
     bool is_partition = shape == &shape_queue_partition;
+    json_tree_remove(body, "groupUsers");
     if (is_partition) {
         json_tree_remove(body, "defined");
         json_tree_remove(body, "currentNodes");
@@ -141,7 +145,7 @@ void queue_warn_of_strangers(struct rest_call *c, const char *const *users, size
         if (roster_find_member_by_user(m->options.roster, users[i]) != NULL ||
             roster_has_project(m->options.roster, users[i]))
             continue;
-        if (!map_has(&m->runs->backlogs, users[i]))
+        if (!map_has(&m->runs->backlogs, users[i]) && users[i][0] != GROUP_MARK)
             rest_warn(c, "'%.100s' is no member of this cluster, and has no runs", users[i]);
     }
 }
@@ -306,9 +310,9 @@ static void show_terms(struct rest_call *c)
 static void set_terms(struct rest_call *c, const Marathon__QueueUser *given)
 {
     struct share *share = share_get(c->marathon, c->id);
-    share_set_terms(share, given);
+    share->terms = terms_read(given);
     share_keep(c->marathon, share);
-    order_note_settings(c->marathon);
+    groups_apply(c->marathon);
     shares_forget_idle(c->marathon);
 }
 
@@ -323,7 +327,7 @@ static void put_terms(struct rest_call *c)
         problem_add(&p, NULL, "'%.100s' is no name of a user. The default for all is '*'", c->id);
     if (shares->count >= USERS_MAX && !map_has(shares, c->id))
         problem_add(&p, NULL, "The queue knows %d users already", USERS_MAX);
-    if (rest_refuse(c, &p))
+    if (rest_refuse(c, &p) || !groups_check(c, (const char *[]){c->id}, 1))
         return;
     set_terms(c, given);
     if (strcmp(c->id, "*") != 0)
@@ -368,6 +372,7 @@ static void set_account(struct rest_call *c, const Marathon__QueueAccount *given
 {
     const struct run **booked = list_booked(c);
     account_define(c->marathon, c->id, given);
+    groups_apply(c->marathon);
     warn_of_stranded(c, booked);
     shares_forget_idle(c->marathon);
 }
@@ -385,7 +390,7 @@ static void put_account(struct rest_call *c)
         problem_add(&p, NULL, "There are %d accounts already. Delete one first", ACCOUNTS_MAX);
     if (order->shares.count >= USERS_MAX)
         problem_add(&p, NULL, "The queue knows %d users already", USERS_MAX);
-    if (rest_refuse(c, &p))
+    if (rest_refuse(c, &p) || !groups_check(c, (const char *const *)given->users, given->n_users))
         return;
     if (given->n_users == 0)
         rest_warn(c, "The account lists no user, so it refuses all runs that name it");
@@ -428,6 +433,7 @@ static void show_booking(const struct marathon *m, const struct booking *booking
         json_string(w, m->is_from_0_4 ? nodes_shown_name(m, given->hosts[i]) : given->hosts[i]);
     json_array_close(w);
     doc_put_texts(w, "users", given->users, given->n_users);
+    user_list_put_members(&booking->users, w);
     doc_put_texts(w, "accounts", given->accounts, given->n_accounts);
     json_object_close(w);
 }
@@ -562,6 +568,7 @@ static void set_booking(struct rest_call *c, const Marathon__QueueReservation *g
 {
     const struct run **booked = list_booked(c);
     booking_define(c->marathon, c->id, given);
+    groups_apply(c->marathon);
     warn_of_stranded(c, booked);
 }
 
@@ -572,7 +579,7 @@ static void put_booking(struct rest_call *c)
     if (given == NULL)
         return;
     check_booking(c, &p, given);
-    if (rest_refuse(c, &p))
+    if (rest_refuse(c, &p) || !groups_check(c, (const char *const *)given->users, given->n_users))
         return;
     set_booking(c, given);
     warn_of_stays(c, given);

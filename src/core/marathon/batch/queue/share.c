@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What each user runs, has used lately, and is due; her limits; and the accounts.
+// What each user runs, has used lately, and is due; and her limits.
 //
 // All of it is counted by user. A run's name, kind or account changes nothing of it, so she gains
 // nothing by splitting her work. Her apps, cron jobs and frameworks count like her runs, except
 // towards `maxRunning`.
 //
 //   queue-user/SERIAL   {"user", "terms", "at", "used", "running", "moved", "held"}
-//   queue-account/NAME  {"weight", "users"}
 //
 // A record has what she was running, so her use can be counted on from there. It is therefore
 // written only when that changes, and at most every WRITE_NS.
@@ -17,6 +16,8 @@
 #include <stdlib.h>
 
 #include "marathon/agents/nodes.h"
+#include "marathon/batch/queue/accounts.h"
+#include "marathon/batch/queue/groups.h"
 #include "marathon/batch/queue/queue_parts.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/shared_gpus.h"
@@ -98,7 +99,8 @@ static struct share *add_share(struct marathon *m, const char *user, uint64_t se
     list_init(&share->in_active);
     list_init(&share->in_unwritten);
     share->serial = serial;
-    share->terms = TERMS_NONE;
+    share->order = order;
+    share->terms = share->of_groups = TERMS_NONE;
     apply_terms(order, share);
     share->lines = TREE_INIT(line_compare);
     share->runs = TREE_INIT(run_compare_in_share);
@@ -152,12 +154,17 @@ static void keep_soon(struct marathon *m, struct share *share)
         timer_set(&m->timers, &order->write_timer, m->now.mono + WRITE_NS);
 }
 
-bool share_has_terms(const struct share *share)
+static bool is_set(const struct terms *terms)
 {
     for (size_t i = 0; i < LIMITS; i++)
-        if (share->terms.most[i] >= 0)
+        if (terms->most[i] >= 0)
             return true;
-    return share->terms.weight > 0 || share->terms.volume_disk >= 0;
+    return terms->weight > 0 || terms->volume_disk >= 0;
+}
+
+bool share_has_terms(const struct share *share)
+{
+    return is_set(&share->terms);
 }
 
 bool share_holds_some(const struct share *share)
@@ -170,7 +177,7 @@ static bool is_forgotten(const struct share *share)
 {
     if (share_holds_some(share) || share->pending_count > 0)
         return false;
-    if (share_has_terms(share) || share->account_count > 0)
+    if (is_set(&share->terms) || is_set(&share->of_groups) || share->account_count > 0)
         return false;
     return share->used[ROOM_CPUS] < FORGOTTEN_CPUS;
 }
@@ -221,29 +228,17 @@ void shares_begin(struct order *order)
     order->sweep_timer.run = on_sweep_timer;
 }
 
-static void free_account(struct order *order, struct account *account)
-{
-    for (size_t i = 0; i < account->user_count; i++)
-        account->users[i]->account_count--;
-    map_remove(&order->accounts, account->name);
-    map_free(&account->listed);
-    mem_free(account->users);
-    mem_free(account);
-}
-
 void shares_free(struct order *order)
 {
     timer_cancel(&order->marathon->timers, &order->write_timer);
     timer_cancel(&order->marathon->timers, &order->sweep_timer);
     timer_cancel(&order->marathon->timers, &order->frameworks.timer);
-    MAP_FOREACH (&order->accounts, entry)
-        free_account(order, entry->value);
+    accounts_free(order);
     MAP_FOREACH (&order->shares, entry)
         free_share(order, entry->value);
     MAP_FOREACH (&order->shadows, entry)
         mem_free(entry->value);
     map_free(&order->shadows);
-    map_free(&order->accounts);
     map_free(&order->shares);
     map_free(&order->serials);
 }
@@ -339,6 +334,7 @@ static void count_running(struct run *run, int64_t more)
     note_fullness(share, m);
     amounts_change(&share->running, &want.size, more * run->nodes);
     share->running_count += more;
+    order->holdings_version++;
     if (run->is_exclusive)
         count_idle(run, run->counted_running + more);
     order->frameworks.is_stale = true;
@@ -398,6 +394,7 @@ static void count_other_work(struct marathon *m, struct share *share, struct amo
     amounts_change(part, more, 1);
     amounts_change(&share->running, more, 1);
     amounts_change(&share->kept, more_kept, 1);
+    order->holdings_version++;
     find_now(order, share);
     review_activity(order, share);
     keep_soon(m, share);
@@ -429,29 +426,47 @@ struct amounts shares_find_allowance(const struct marathon *m, const char *user)
     const struct share *share = own != NULL ? own : map_get(&order->shares, "*");
     const struct terms terms = share != NULL ? share_terms(order, share) : TERMS_NONE;
     struct amounts left = {{INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX}};
-    for (size_t i = 0; i < ARRAY_COUNT(limited_kinds); i++) {
-        enum room_kind kind = limited_kinds[i];
-        if (terms.most[i] >= 0)
-            left.of[kind] =
-                terms.most[i] - (own != NULL ? own->running.of[kind] + own->kept.of[kind] : 0);
-    }
+    const struct amounts held =
+        own != NULL ? amounts_sum(own->running, own->kept) : (struct amounts){0};
+    terms_lower_allowance(&terms, &held, &left);
     if (terms.most[LIMIT_GPUS] >= 0)
         left.of[ROOM_GPUS] -= tenancy_gpu_surcharge(m, user);
+    if (own != NULL)
+        accounts_lower_allowance(own, &left);
     return left;
 }
 
 // ---- terms ----
 
+static void fill_terms(struct terms *terms, const struct terms *defaults)
+{
+    for (size_t i = 0; i < LIMITS; i++)
+        terms->most[i] = terms->most[i] >= 0 ? terms->most[i] : defaults->most[i];
+    terms->volume_disk = terms->volume_disk >= 0 ? terms->volume_disk : defaults->volume_disk;
+    terms->weight = terms->weight > 0 ? terms->weight : defaults->weight;
+}
+
 struct terms share_terms(const struct order *order, const struct share *share)
 {
     const struct share *all = !share->is_shadow ? map_get(&order->shares, "*") : NULL;
-    struct terms terms = share->terms, defaults = all != NULL ? all->terms : TERMS_NONE;
-    for (size_t i = 0; i < LIMITS; i++)
-        terms.most[i] = terms.most[i] >= 0 ? terms.most[i] : defaults.most[i];
-    terms.volume_disk = terms.volume_disk >= 0 ? terms.volume_disk : defaults.volume_disk;
-    if (terms.weight == 0)
-        terms.weight = defaults.weight > 0 ? defaults.weight : 1;
+    struct terms terms = share->terms;
+    if (!share->is_shadow)
+        fill_terms(&terms, &share->of_groups);
+    if (all != NULL)
+        fill_terms(&terms, &all->terms);
+    terms.weight = terms.weight > 0 ? terms.weight : 1;
+    accounts_lower_terms(share, &terms);
     return terms;
+}
+
+void terms_lower_allowance(const struct terms *terms, const struct amounts *held,
+                           struct amounts *left)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(limited_kinds); i++) {
+        enum room_kind kind = limited_kinds[i];
+        if (terms->most[i] >= 0 && terms->most[i] - held->of[kind] < left->of[kind])
+            left->of[kind] = terms->most[i] - held->of[kind];
+    }
 }
 
 unsigned terms_find_excess(const struct terms *terms, const struct amounts *running,
@@ -486,7 +501,9 @@ static struct amounts count_against(const struct share *share, const struct want
 unsigned share_find_excess(const struct share *share, const struct want *want)
 {
     const struct amounts running = count_against(share, want);
-    return terms_find_excess(&share->in_force, &running, share->running_count, want);
+    unsigned excess = terms_find_excess(&share->in_force, &running, share->running_count, want);
+    accounts_find_excess(share, NULL, want, &excess);
+    return excess;
 }
 
 unsigned line_find_excess(const struct line *line)
@@ -496,7 +513,10 @@ unsigned line_find_excess(const struct line *line)
         return share_find_excess(share, &line->want);
     struct amounts running = count_against(share, &line->want);
     amounts_change(&running, &share->blocked->want.size, share->blocked->want.nodes);
-    return terms_find_excess(&share->in_force, &running, share->running_count + 1, &line->want);
+    unsigned excess =
+        terms_find_excess(&share->in_force, &running, share->running_count + 1, &line->want);
+    accounts_find_excess(share, &share->blocked->want, &line->want, &excess);
+    return excess;
 }
 
 bool line_must_join(const struct line *line)
@@ -514,23 +534,24 @@ bool share_never_allows(const struct share *share, const struct want *want)
     return terms_find_excess(&share->in_force, &lasting, 0, want) != 0;
 }
 
-void share_set_terms(struct share *share, const Marathon__QueueUser *given)
+struct terms terms_read(const Marathon__QueueUser *given)
 {
-    share->terms = TERMS_NONE;
+    struct terms terms = TERMS_NONE;
     if (given == NULL)
-        return;
+        return terms;
     if (given->has_weight)
-        share->terms.weight = given->weight;
+        terms.weight = given->weight;
     if (given->has_max_cpus)
-        share->terms.most[LIMIT_CPUS] = scalar_from_double(given->max_cpus);
+        terms.most[LIMIT_CPUS] = scalar_from_double(given->max_cpus);
     if (given->has_max_mem)
-        share->terms.most[LIMIT_MEM] = scalar_from_double(given->max_mem);
+        terms.most[LIMIT_MEM] = scalar_from_double(given->max_mem);
     if (given->has_max_gpus)
-        share->terms.most[LIMIT_GPUS] = scalar_from_double((double)given->max_gpus);
+        terms.most[LIMIT_GPUS] = scalar_from_double((double)given->max_gpus);
     if (given->has_max_running)
-        share->terms.most[LIMIT_RUNNING] = given->max_running;
+        terms.most[LIMIT_RUNNING] = given->max_running;
     if (given->has_max_volume_disk)
-        share->terms.volume_disk = (int64_t)given->max_volume_disk;
+        terms.volume_disk = (int64_t)given->max_volume_disk;
+    return terms;
 }
 
 void terms_put_limits(const struct terms *terms, struct json_writer *w)
@@ -555,52 +576,13 @@ void terms_put(const struct terms *terms, struct json_writer *w)
     terms_put_limits(terms, w);
 }
 
-// ---- accounts ----
-
-void account_define(struct marathon *m, const char *name, const Marathon__QueueAccount *given)
-{
-    struct order *order = order_of(m);
-    struct account *account = map_get(&order->accounts, name);
-    if (account != NULL)
-        free_account(order, account);
-    marathon_keep(m, &stored_account, name);
-    order_note_settings(m);
-    if (given == NULL)
-        return;
-    account = mem_zalloc(sizeof(*account) + strlen(name) + 1);
-    memcpy(account->name, name, strlen(name) + 1);
-    account->weight = given->weight > 0 ? given->weight : 1;
-    account->users = mem_calloc(given->n_users + 1, sizeof(*account->users));
-    WIRE_FOREACH (given, users, user) {
-        if (map_put(&account->listed, user, account) != NULL)
-            continue;
-        struct share *share = account->users[account->user_count++] = share_get(m, user);
-        share->account_count++;
-    }
-    map_add_borrowed(&order->accounts, account->name, account);
-}
-
-bool account_lists(const struct account *account, const char *user)
-{
-    return map_has(&account->listed, user);
-}
-
-void account_put(const struct account *account, struct json_writer *w)
-{
-    JSON_KEY_DOUBLE(w, "weight", account->weight);
-    DOC_OPEN_ARRAY(w, "users");
-    for (size_t i = 0; i < account->user_count; i++)
-        json_string(w, account->users[i]->name);
-    json_array_close(w);
-}
-
 // ---- what is due ----
 
 static bool counts(const struct share *share, bool is_of_all)
 {
     if (!list_is_empty(&share->in_active))
         return true;
-    return is_of_all && strcmp(share->name, "*") != 0;
+    return is_of_all && strcmp(share->name, "*") != 0 && share->name[0] != GROUP_MARK;
 }
 
 static void divide(const struct account *account, bool is_of_all)
@@ -754,35 +736,12 @@ static int read_share(struct marathon *m, const struct stored_record *record, st
     if (text_parse_u64(record->id, &serial, NULL) < 0 || map_has(&order_of(m)->shares, user))
         return error_set(err, -EBADMSG, "it is damaged");
     struct share *share = add_share(m, user, serial);
-    share_set_terms(share,
-                    shape_load(arena, &shape_queue_user, json_tree_get(record->json, "terms")));
+    share->terms =
+        terms_read(shape_load(arena, &shape_queue_user, json_tree_get(record->json, "terms")));
     read_use(m, share, record->json);
     share->moved_at = moved_at > 0 ? moved_at : 0;
     share->held_at = held_at > 0 ? held_at : 0;
     share->written_at = m->now.mono;
-    return 0;
-}
-
-static char *write_account(const struct marathon *m, const char *id)
-{
-    const struct account *account = map_get(&order_of(m)->accounts, id);
-    if (account == NULL)
-        return NULL;
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    doc_begin(&w, &text);
-    account_put(account, &w);
-    json_object_close(&w);
-    return buf_take(&text);
-}
-
-static int read_account(struct marathon *m, const struct stored_record *record, struct error *err)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const Marathon__QueueAccount *given = shape_load(arena, &shape_queue_account, record->json);
-    if (given == NULL)
-        return error_set(err, -EBADMSG, "it is damaged");
-    account_define(m, record->id, given);
     return 0;
 }
 
@@ -791,11 +750,4 @@ const struct stored_kind stored_share = {
     .id = STORED_BY_NAME,
     .write = write_share,
     .read = read_share,
-};
-
-const struct stored_kind stored_account = {
-    .prefix = "queue-account",
-    .id = STORED_BY_NAME,
-    .write = write_account,
-    .read = read_account,
 };

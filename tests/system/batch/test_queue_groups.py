@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Unix groups in the queue's settings, the common limits of accounts, usage by account, and why jobs wait at a limit."""
+
+import csv
+
+import pytest
+
+import harness
+from harness import wait_for
+from secure import UIDS, run_secure
+from slurm_cluster import PRELUDE
+
+pytestmark = pytest.mark.root
+
+cluster = pytest.fixture(scope="module")(harness.run_cluster)
+secure = pytest.fixture(scope="module")(run_secure)
+
+
+class Course:
+    """The group `students` lists ann. It is bob's primary group, which no entry of /etc/group tells."""
+
+    def __init__(self, secure):
+        self.secure = secure
+        self.add_group(f"students:x:{UIDS['bob']}:ann")
+        secure.start(services=True, master_flags={"allocation_interval": "50ms"}, agent_flags={"resources": "cpus:8;mem:16384"})
+        secure.mesos("admin", "user", "add", "eve")
+        secure.wait_for_roster()
+
+    def add_group(self, line):
+        with open(self.secure.cluster.path("group"), "a", encoding="utf-8") as file:
+            file.write(line + "\n")
+
+    def shell(self, who, script):
+        return self.secure.run(who, "bash", "-c", PRELUDE + script).stdout
+
+    def wait(self, who, script, expected):
+        wait_for(lambda: self.shell(who, script).split() == expected.split(), 20, lambda: self.shell(who, script))
+
+    def clear(self):
+        self.shell("admin", "for who in ann bob eve; do scancel -u $who; done; await '[ -z \"$(squeue -h)\" ]'")
+
+
+@pytest.fixture(scope="module", name="course")
+def start_course(secure):
+    return Course(secure)
+
+
+def test_partitions_and_reservations_admit_the_members_of_a_group(course):
+    assert "finds no Unix group 'tutors'" in course.shell("admin", "mesos queue partition lab --nodes=ALL --users=@tutors")
+    course.add_group("tutors:x:41600:")
+    course.secure.mesos("admin", "queue", "partition", "lab", "--nodes=ALL", "--users=@students,@tutors")
+    course.secure.mesos("admin", "queue", "reserve", "exam", "--hosts=a1", "--users=@students", "--start=1000hrs", "--duration=1hrs")
+    for option in "-p lab", "-p lab --reservation=exam":
+        for who in "ann", "bob":
+            assert course.shell(who, f"sbatch -Q {option} --hold --wrap=true; echo $?").splitlines()[-1] == "0"
+        assert "is not for the user 'eve'" in course.shell("eve", f"sbatch {option} --wrap=true")
+    assert "to start at" in course.shell("bob", "sbatch -p lab --test-only --wrap=true")
+    course.clear()
+    assert "AllowGroups=tutors " in course.shell("admin", "scontrol update PartitionName=lab AllowGroups=tutors; scontrol show partition lab")
+    assert "is not for the user 'ann'" in course.shell("ann", "sbatch -p lab --wrap=true")
+    course.shell("admin", "mesos queue partition lab --delete; mesos queue unreserve exam")
+
+
+def test_a_groups_limit_holds_for_each_member_and_names_the_job_in_the_way(course):
+    course.secure.mesos("admin", "queue", "user", "@students", "--max-cpus=2")
+    jobs = course.shell("ann", "for cpus in 1 2 1; do submit -c$cpus --wrap='sleep 1000'; done").split()
+    course.shell("bob", "sbatch -a 1-3 --wrap='sleep 1000'")
+    course.shell("eve", "sbatch -a 1-3 --wrap='sleep 1000'")
+    course.wait("ann", "squeue -h -t R -o %u | sort", "ann bob bob eve eve eve")
+    assert f"It waits behind job {jobs[1]}," in course.shell("ann", f"mesos job info {jobs[2]}")
+    assert course.shell("ann", f"squeue -h -j {jobs[2]} -o '%r %S'") == "AssociationResourceLimit N/A\n"
+    course.secure.mesos("admin", "queue", "user", "bob", "--max-cpus=3")
+    course.wait("bob", "squeue -h -t R --me -o %u", "bob bob bob")
+    course.clear()
+    course.shell("admin", "mesos queue user @students --delete; mesos queue user bob --delete")
+
+
+def test_an_accounts_limit_is_common_also_after_a_restart_and_usage_sums_by_account(course):
+    course.secure.mesos("admin", "queue", "account", "class", "--users=@students", "--max-cpus=3")
+    course.shell("ann", "sbatch -a 1-2 --wrap='sleep 1000'")
+    course.wait("ann", "squeue -h -t R -o %u", "ann ann")
+    course.secure.service.kill()
+    wait_for(course.secure.service.launch().serves, 30, "the service")
+    job = course.shell("bob", "submit -a 1-4 --wrap='sleep 1000'").strip()
+    course.shell("eve", "sbatch -A thesis --wrap='sleep 1000'")
+    course.wait("ann", "squeue -h -t R -o %u | sort", "ann ann bob eve")
+    assert "the account 'class' are at their common limit" in course.shell("bob", f"scontrol show job {job}_4")
+    course.shell("ann", "scancel --me")
+    course.wait("ann", "squeue -h -t R -o %u | sort", "bob bob bob eve")
+    course.clear()
+
+    def count_tasks():
+        rows = csv.DictReader(course.secure.mesos("admin", "usage", "--by=account,user", "--csv").splitlines())
+        return {(row["account"], row["user"]): int(row["tasks"]) for row in rows if row["account"]}
+    expected = {("class", "ann"): 2, ("class", "bob"): 3, ("thesis", "eve"): 1}
+    wait_for(lambda: count_tasks() == expected, 20, count_tasks)
+    master = course.secure.leader
+    master.kill()
+    master.restart()
+    course.secure.masters.wait_leader()
+    wait_for(lambda: count_tasks() == expected, 20, count_tasks)
+
+
+def test_a_job_that_no_jobs_end_helps_says_so(course):
+    course.secure.run("admin", "mesos", "app", "deploy", "-", "--wait", "--watch=0", stdin='{"id": "model", "cmd": "sleep 1000", "cpus": 4}')
+    job = course.shell("eve", "submit -c6 --wrap=true").split()[-1]
+    course.wait("eve", f"squeue -h -j {job} -o %r", "ResourcesHeldByApps")
+    assert "no job's end helps" in course.shell("eve", f"mesos job info {job}")
