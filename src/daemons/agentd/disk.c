@@ -69,6 +69,8 @@ static bool collect(struct agent_daemon *d, const struct statvfs *fs)
 {
     const struct agent_gc *gc = &d->agent->gc;
     struct instant now = env_now(d->env);
+    if (d->leftovers != NULL) // the oldest sandboxes come last, and another look follows them
+        return false;
     // The usage is about to fall. But a removal that hangs must not stop all others.
     if (d->is_collecting && gc->removing > 0 && now.mono < d->batch_deadline)
         return true;
