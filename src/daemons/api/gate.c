@@ -515,6 +515,12 @@ void api_router_set_check(struct api_router *router, api_check_fn *check, void *
     router->check_ctx = ctx;
 }
 
+void api_router_set_exempt(struct api_router *router, api_exempt_fn *is_exempt)
+{
+    CHECK(router->check != NULL);
+    router->is_exempt = is_exempt;
+}
+
 const struct api_route *api_route_of(const struct http_request *r)
 {
     return entry_of(r)->route;

@@ -128,6 +128,9 @@ void api_audit_decision(const struct api_router *router, const struct acls_decis
 // A further check of each request, after the login. It responds when it returns false.
 typedef bool api_check_fn(void *ctx, struct http_request *r);
 void api_router_set_check(struct api_router *router, api_check_fn *check, void *ctx);
+// `is_exempt` names the requests that `check` has judged alone, so the route's action is not asked.
+typedef bool api_exempt_fn(void *ctx, const struct http_request *r);
+void api_router_set_exempt(struct api_router *router, api_exempt_fn *is_exempt);
 const struct api_route *api_route_of(const struct http_request *r);
 
 // Lets a browser forget its login for the realm, which it does only for another login. So the page

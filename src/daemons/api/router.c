@@ -395,6 +395,7 @@ void api_router_dispatch(void *ctx, struct http_request *r)
     }
     if (router->check != NULL && !router->check(router->check_ctx, r))
         return;
-    if (api_pass(r, entry->route->action))
+    bool is_exempt = router->is_exempt != NULL && router->is_exempt(router->check_ctx, r);
+    if (is_exempt || api_pass(r, entry->route->action))
         entry->route->handler(entry->ctx, r);
 }

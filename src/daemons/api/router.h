@@ -40,7 +40,8 @@ struct api_router {
     struct principal nobody;
     api_judge_fn *judge; // NULL: the ACLs
     void *judge_ctx;
-    api_check_fn *check; // NULL: none
+    api_check_fn *check;      // NULL: none
+    api_exempt_fn *is_exempt; // NULL: no request is
     void *check_ctx;
     // The files to reload.
     char *acls_path;        // NULL: there is none

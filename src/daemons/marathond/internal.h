@@ -268,8 +268,10 @@ void ranks_describe(const struct marathon_server *server, struct http_request *r
                     struct marathon_request *request);
 // Returns false after it has answered 403. Leaves the logins of files to users_check.
 bool ranks_check(struct marathon_server *server, struct http_request *r);
-// Returns false unless a job sends the request (model/job_access.h). Otherwise it takes it over.
-bool ranks_serve_job(struct marathon_server *server, struct http_request *r);
+// Whether a job sends the request (model/job_access.h). An api_exempt_fn.
+bool ranks_is_of_job(void *ctx, const struct http_request *r);
+// Returns false after it has refused or forwarded the request of a job.
+bool ranks_admit_job(struct marathon_server *server, struct http_request *r);
 // Responds with 403 and returns false if a job may not send it. Any other request passes.
 bool ranks_check_job(struct marathon_server *server, struct http_request *r);
 void ranks_note_refused_job(struct http_request *r, const char *why);

@@ -53,16 +53,19 @@ bool ranks_check_job(struct marathon_server *server, struct http_request *r)
     return false;
 }
 
-// The gate lets a node's key do nothing here, so this takes its place. Only the leader knows the
-// tasks, so a standby forwards the request before any handler sees it.
-bool ranks_serve_job(struct marathon_server *server, struct http_request *r)
+bool ranks_is_of_job(void *ctx, const struct http_request *r)
+{
+    return find_jobs_node(ctx, r) != NULL;
+}
+
+// Judges a job's request in place of the route's action, which allows a node's key nothing. Only
+// the leader knows the tasks, so a standby forwards the request before any handler sees it.
+bool ranks_admit_job(struct marathon_server *server, struct http_request *r)
 {
     if (find_jobs_node(server, r) == NULL)
-        return false;
+        return true;
     api_let(r, ACTION_ANY_PRINCIPAL, http_get_header(r, JOB_HEADER));
-    if (http_is_ready(server, r) && ranks_check_job(server, r))
-        api_route_of(r)->handler(server, r);
-    return true;
+    return http_is_ready(server, r) && ranks_check_job(server, r);
 }
 
 void ranks_note_refused_job(struct http_request *r, const char *why)
@@ -115,7 +118,7 @@ bool ranks_check(struct marathon_server *server, struct http_request *r)
     if (rank == RANK_UNLISTED)
         return users_check(server, r);
     if (find_jobs_node(server, r) != NULL)
-        return true; // ranks_serve_job follows
+        return true; // ranks_admit_job follows
     if (rank >= find_least(r))
         return true;
     const char *text =

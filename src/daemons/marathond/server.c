@@ -548,7 +548,7 @@ static bool check_request(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
     return ranks_check(server, r) && api_members_admit(server->members, r) &&
-           !ranks_serve_job(server, r);
+           ranks_admit_job(server, r);
 }
 
 static int listen_for_requests(struct marathon_server *server, struct error *err)
@@ -579,6 +579,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
                                                       .touch = touch,
                                                       .ctx = server});
     api_router_set_check(server->router, check_request, server);
+    api_router_set_exempt(server->router, ranks_is_of_job);
     server_add_locking(server);
     int r = api_router_allow_origins(server->router, flags->allowed_origins, err);
     if (r == 0)

@@ -264,6 +264,17 @@ int container_image_fetch(struct container_build *b, struct error *err)
     return b->source.path != NULL ? check_file(b, err) : fetch_from_registry(b, err);
 }
 
+// squashfuse_ll is much faster with several readers. That of Debian 12 cannot give all files to
+// one user, which the overlay needs.
+static bool has_squashfuse_ll(void)
+{
+    const struct program_order order = {.arguments =
+                                            (const char *[]){"squashfuse_ll", "--help", NULL}};
+    AUTO_PROGRAM_RESULT struct program_result help = {0};
+    return program_run(&order, &help, NULL) == 0 &&
+           (strstr(help.output, "uid=") != NULL || strstr(help.errors, "uid=") != NULL);
+}
+
 // All signals stay blocked, since tasks still read the image in the grace period after a job's
 // SIGTERM. squashfuse ends with its mount.
 static _Noreturn void become_squashfuse(const struct container_build *b, int start)
@@ -287,8 +298,9 @@ static _Noreturn void become_squashfuse(const struct container_build *b, int sta
     path = arena_printf(b->arena, ORDER_PATH_DEFAULT ":%s", path != NULL ? path : "/bin");
     clearenv();
     setenv("PATH", path, 1);
-    // squashfuse_ll is much faster with several readers.
-    execlp("squashfuse_ll", "squashfuse_ll", "-f", "-o", common, b->source.path, "/dev/fd/3", NULL);
+    if (has_squashfuse_ll())
+        execlp("squashfuse_ll", "squashfuse_ll", "-f", "-o", common, b->source.path, "/dev/fd/3",
+               NULL);
     execlp("squashfuse", "squashfuse", "-f", "-o", options, b->source.path, "/dev/fd/3", NULL);
     dprintf(STDERR_FILENO, "%s. An admin must install the package squashfuse on this node\n",
             errno == ENOENT ? "squashfuse is missing" : strerror(errno));

@@ -56,7 +56,8 @@ def test_partitions_and_reservations_admit_the_members_of_a_group(course):
         assert "is not for the user 'eve'" in course.shell("eve", f"sbatch {option} --wrap=true")
     assert "to start at" in course.shell("bob", "sbatch -p lab --test-only --wrap=true")
     course.clear()
-    assert "AllowGroups=tutors " in course.shell("admin", "scontrol update PartitionName=lab AllowGroups=tutors; scontrol show partition lab")
+    shown = course.shell("admin", "scontrol update PartitionName=lab AllowGroups=tutors; scontrol show partition lab")
+    assert "AllowGroups=tutors " in shown
     assert "is not for the user 'ann'" in course.shell("ann", "sbatch -p lab --wrap=true")
     course.shell("admin", "mesos queue partition lab --delete; mesos queue unreserve exam")
 
@@ -102,7 +103,8 @@ def test_an_accounts_limit_is_common_also_after_a_restart_and_usage_sums_by_acco
 
 
 def test_a_job_that_no_jobs_end_helps_says_so(course):
-    course.secure.run("admin", "mesos", "app", "deploy", "-", "--wait", "--watch=0", stdin='{"id": "model", "cmd": "sleep 1000", "cpus": 4}')
+    course.secure.run("admin", "mesos", "app", "deploy", "-", "--wait", "--watch=0",
+                      stdin='{"id": "model", "cmd": "sleep 1000", "cpus": 4}')
     job = course.shell("eve", "submit -c6 --wrap=true").split()[-1]
     course.wait("eve", f"squeue -h -j {job} -o %r", "ResourcesHeldByApps")
     assert "no job's end helps" in course.shell("eve", f"mesos job info {job}")

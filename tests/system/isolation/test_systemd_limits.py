@@ -18,7 +18,7 @@ start() { systemd-run -q --unit=$1 -p StandardError=append:/run/$1.log "$(comman
 start master --ip=127.0.0.1 --hostname=localhost --registry=in_memory --work_dir=/run/master
 start agent --ip=127.0.0.1 --hostname=localhost --master=127.0.0.1:5050 --work_dir=/run/agent --resources=mem:200 \
     --container_limits=cpus,mem,pids --cgroups_pids_max=50 --executor_reregistration_timeout=2mins
-until_true 'grep -q "Registered with master" /run/agent.log'
+until_true 'grep -qs "Registered with master" /run/agent.log'
 mesos-execute --master=127.0.0.1:5050 --checkpoint --name=t --resources='cpus:0.4;mem:32' \
     --command='echo $$ >/run/task; until [ -e /run/go ]; do sleep 1; done; tail /dev/zero' >/run/execute.log 2>&1 &
 until_true 'grep -q TASK_RUNNING /run/execute.log && [ -s /run/task ]'

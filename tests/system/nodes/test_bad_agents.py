@@ -74,7 +74,7 @@ def test_a_node_without_the_shared_folder_eats_no_backlog(cluster):
         sinfo -h -n bad -o '%E' | grep -c '^Rests from /Run/.*: Not started: cannot enter'
         sinfo -h -t fail -o %N
         mesos queue nodes | grep -c 'bad  *resting .*cannot enter'
-        await "squeue -h -j $array | grep NodeResting"
+        await "squeue -h -j $array | grep NodeCannotStart"
         scancel $filler; await '[ -z "$(squeue -h)" ]'; sort ran | xargs""") == ["1", "bad", "1", "1 2 3 4 5 6 job"]
 
 

@@ -112,7 +112,8 @@ def serve_like_docker_hub(pulls_max, password=None):
 def test_an_image_that_the_node_has_costs_no_pull_and_survives_an_outage(lab):
     hub = serve_like_docker_hub(pulls_max=10)
     try:
-        array = f"""rm -f pulled-*; sbatch -QW --mem=64M -a 1-30 -o pulled-%a --wrap='srun --container-image={hub.address}#app cat /of-the-image'
+        array = f"""rm -f pulled-*
+                    sbatch -QW --mem=64M -a 1-30 -o pulled-%a --wrap='srun --container-image={hub.address}#app cat /of-the-image'
                     grep -lx yes pulled-* | wc -l"""
         assert lab.shell("ann", array) == "30\n"
         assert hub.pulls == 2  # one for each node
@@ -143,7 +144,7 @@ def test_output_goes_to_a_fuse_mount_that_only_its_user_may_enter(lab):
     try:
         wait_for(lambda: "mounted" in pathlib.Path(f"/proc/{agent.process.pid}/mounts").read_text(encoding="utf-8"), what="the mount")
         assert subprocess.run([*enter, "ls", home + "/mounted"], capture_output=True, check=False).returncode != 0
-        job = "sbatch -QW -w a1 --mem=64M -o mounted/out --wrap='echo hi; echo again >&2' || mesos job info $(sacct -nXP -o JobID | tail -1) | tail -3; cat behind/out"
+        job = "sbatch -QW -w a1 --mem=64M -o mounted/out --wrap='echo hi; echo again >&2'; cat behind/out"
         assert lab.shell("ann", job) == "hi\nagain\n"
     finally:
         subprocess.run([*enter, "umount", "-l", home + "/mounted"], check=False)

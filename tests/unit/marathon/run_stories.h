@@ -73,11 +73,11 @@ static inline const struct json_tree *elements_of(struct world *w, unsigned numb
 static inline const char *letters(struct world *w, unsigned number)
 {
     static const char *const words[] = {
-        "R RUNNING",   "G COMPLETING", "C COMPLETED",     "F FAILED",
-        "X CANCELLED", "T TIMEOUT",    "M OUT_OF_MEMORY", "N NODE_FAIL",
-        "r Resources", "h Held",       "d Dependency",    "n DependencyNeverSatisfied",
-        "r Priority",  "r NeverFits",  "m MaxRunning",    "w RetryDelay",
-        "b BeginTime", "r NodeResting"};
+        "R RUNNING",   "G COMPLETING",  "C COMPLETED",       "F FAILED",
+        "X CANCELLED", "T TIMEOUT",     "M OUT_OF_MEMORY",   "N NODE_FAIL",
+        "r Resources", "h Held",        "d Dependency",      "n DependencyNeverSatisfied",
+        "r Priority",  "r NeverFits",   "m MaxRunning",      "w RetryDelay",
+        "b BeginTime", "r NodeResting", "r NodeCannotStart", "r ResourcesHeldByApps"};
     const struct json_tree *elements = elements_of(w, number);
     char *text = arena_calloc(w->arena, elements->count + 1, 1), *at = text;
     JSON_TREE_FOREACH (elements, one) {

@@ -217,6 +217,22 @@ static void a_bad_agent_fails_single_jobs_slowly(void **state)
     world_close(&w);
 }
 
+static void two_bad_agents_fail_single_jobs_slowly(void **state)
+{
+    struct world w;
+    open_world(&w, 3, state);
+    submit(&w, ",'cpus':4,'user':'eve'" ON("a2"), "");
+    turn(&w, 3);
+    for (unsigned i = 0; i < 50; i++)
+        submit(&w, ",'cpus':4", "");
+    play(&w, 100, FAULTS(EXITS, EXITS), 0);
+    assert_in_range(launches_on(&w, 0), 10, 13);
+    assert_in_range(launches_on(&w, 1), 10, 13);
+    play(&w, 60, FAULTS(HEALTHY), 10);
+    EXPECT(&w, 51, "C");
+    world_close(&w);
+}
+
 static void a_broken_array_holds_no_other_job_back(void **state)
 {
     for (unsigned is_own = 0; is_own < 2; is_own++) {
@@ -510,7 +526,7 @@ static void a_backlog_waits_for_the_full_agents(void **state)
     EXPECT(&w, array, "rrrrrr");
     assert_in_range(launches_on(&w, 0), 6, 24);
     const struct json_tree *element = elements_of(&w, single)->first;
-    assert_string_equal(json_tree_text(element, "reason"), "NodeResting");
+    assert_string_equal(json_tree_text(element, "reason"), "NodeCannotStart");
     assert_string_equal(json_tree_text(element, "message"), "Not started: cannot enter /shared");
     assert_false(json_tree_has(element, "expectedStart"));
     expect_answer(&w, "GET", "/v1/queue/nodes", "", 200, ": Not started: cannot enter /shared");
@@ -659,7 +675,7 @@ static void the_first_refusal_shows_as_the_reason(void **state)
     unsigned single = submit(&w, ",'cpus':4", SHARED);
     play(&w, 15, FAULTS(NO_FOLDER), 0);
     const struct json_tree *element = elements_of(&w, single)->first;
-    assert_string_equal(json_tree_text(element, "reason"), "NodeResting");
+    assert_string_equal(json_tree_text(element, "reason"), "NodeCannotStart");
     assert_false(json_tree_has(element, "expectedStart"));
     world_close(&w);
 }
@@ -691,6 +707,7 @@ int main(void)
         cmocka_unit_test(a_rest_from_one_run_holds_no_other_back),
         cmocka_unit_test(a_bad_agent_fails_few_elements_without_a_witness),
         cmocka_unit_test(a_bad_agent_fails_single_jobs_slowly),
+        cmocka_unit_test(two_bad_agents_fail_single_jobs_slowly),
         cmocka_unit_test(a_broken_array_holds_no_other_job_back),
         cmocka_unit_test(a_broken_array_fails_once_a_second_agent_has_tried_it),
         cmocka_unit_test(a_broken_array_does_not_wait_for_an_agent_that_it_cannot_use),

@@ -13,7 +13,6 @@
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
-#include "marathon/instances/fleet.h"
 #include "marathon/scheduler/status.h"
 #include "marathon/state/state.h"
 #include "model/account_label.h"
@@ -140,8 +139,11 @@ static void set_account(const struct run *run, Mesos__V1__TaskInfo *task, struct
     task->labels->n_labels = kept;
     if (account == NULL)
         return;
+    Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    label->key = TEXT(ACCOUNT_LABEL);
+    label->value = TEXT(account);
     WIRE_RESERVE(arena, task->labels, labels, 1);
-    task_add_label(task->labels, ACCOUNT_LABEL, account, arena);
+    task->labels->labels[task->labels->n_labels++] = label;
 }
 
 // ---- patterns ----
