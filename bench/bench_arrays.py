@@ -3,8 +3,9 @@
 """An array of `true` on Meseta, on HyperQueue and on Debian's Slurm, one after the other on this machine.
 
 Each has the same number of nodes and slots. The time runs from the submission until the submitting command knows that all elements have
-ended, and each system has to report them all as completed. Output goes to /dev/null. Meseta runs the array three times: by the same sbatch
-command as Slurm, by `mesos job submit`, and by that with cgroups. Slurm is set up for throughput, and writes its accounting to MariaDB. HyperQueue is
+ended, and each system has to report them all as completed. Output goes to /dev/null. Meseta runs the array four times: by the same sbatch
+command as Slurm, by that in a secure cluster with the defaults of `init` and the package's limits, by `mesos job submit`, and by that
+with cgroups. Slurm is set up for throughput, and writes its accounting to MariaDB. HyperQueue is
 at its defaults, which keep nothing over a restart. All this needs root, and runs in a network namespace, because HyperQueue listens on all addresses.
 
 The machine's processor time includes the kernel's own threads, and is right only on an idle machine. That of the processes is the sum over the
@@ -26,13 +27,16 @@ import programs
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests" / "system"))
 
+import harness  # noqa: E402
 import leftovers  # noqa: E402
 import netns  # noqa: E402
+from lib import new_cluster  # noqa: E402
 from real_slurm import RealSlurm  # noqa: E402
+from secure import Secure  # noqa: E402
 
-SYSTEMS = ("sbatch", "submit", "cgroups", "hyperqueue", "slurm")
+SYSTEMS = ("sbatch", "defaults", "submit", "cgroups", "hyperqueue", "slurm")
 TITLES = {"sbatch": "Meseta, sbatch", "submit": "Meseta, mesos job submit", "cgroups": "Meseta, with cgroups",
-          "hyperqueue": "HyperQueue", "slurm": "Slurm"}
+          "defaults": "Meseta, sbatch after init", "hyperqueue": "HyperQueue", "slurm": "Slurm"}
 
 # From Slurm's guide to high throughput. With its defaults, a free slot waits for seconds.
 SLURM_SETTINGS = """
@@ -70,8 +74,12 @@ def busy_seconds():
 
 
 def own_seconds(world: programs.World) -> float:
-    """Of the daemons and their children, and of the commands that have ended."""
-    stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text(encoding="ascii") for process in world.processes]
+    return sum_seconds([process.pid for process in world.processes])
+
+
+def sum_seconds(pids: list[int]) -> float:
+    """Of these daemons and their children, and of the commands that have ended."""
+    stats = [pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii") for pid in pids]
     ticks = sum(int(word) for stat in stats for word in stat.rpartition(")")[2].split()[11:15])
     return ticks / programs.TICK + os.times().children_user + os.times().children_system
 
@@ -130,6 +138,37 @@ def start_meseta(world: programs.World, options: argparse.Namespace, isolation: 
     return environment
 
 
+def start_with_defaults(secure: Secure, options: argparse.Namespace) -> None:
+    new_cluster.found(secure)
+    secure.mesos("admin", "user", "add", "ann")
+    for i in range(options.nodes):
+        node = secure.join("agent", address=f"127.0.0.{i + 2}")
+        node.start_door()
+        node.start_agent(ip=node.address, hostname=node.address, resources=f"cpus:{options.slots};mem:8192;disk:1000",
+                         launcher=None, isolation=None, container_limits="cpus,mem,pids", runtime_dir=f"{options.runtime}/run{i}",
+                         docker_store_dir=secure.cluster.path(f"images{i}"), cgroups_root=f"{os.path.basename(options.runtime)}/{i}")
+    secure.wait_for_roster()
+
+
+def time_defaults(world: programs.World, options: argparse.Namespace, _: str) -> tuple[float, float, float]:
+    """A member's array. The daemons are all processes below this one, with the agents' helpers."""
+    secure = Secure(harness.Cluster())
+    secure.programs = secure.cluster.programs = str(world.bin)
+    try:
+        start_with_defaults(secure, options)
+        daemons = list(leftovers.find_descendants())
+        began, busy, own = time.monotonic(), busy_seconds(), sum_seconds(daemons)
+        secure.run("ann", *make_sbatch(options.count), timeout=3600).check_returncode()
+        result = time.monotonic() - began, busy_seconds() - busy, sum_seconds(daemons) - own
+        if secure.run("ann", "sacct", "-nXP", "-o", "State").stdout.split() != ["COMPLETED"] * options.count:
+            raise RuntimeError("not all array tasks have completed")
+        return result
+    finally:
+        secure.close()
+        for complaint in secure.cluster.close():
+            print(complaint, file=sys.stderr)
+
+
 def time_slurm(world, options, _):
     """Its `sbatch --wait` looks only every half minute, so the time ends with the last element's record."""
     settings = SLURM_SETTINGS.format(count=options.count + 1, jobs=options.count + 10000)
@@ -149,7 +188,7 @@ def time_hyperqueue(world, options, _):
 
 
 def time_system(system: str, options: argparse.Namespace, folders: contextlib.ExitStack) -> dict[str, float]:
-    timer = {"hyperqueue": time_hyperqueue, "slurm": time_slurm}.get(system, time_meseta)
+    timer = {"defaults": time_defaults, "hyperqueue": time_hyperqueue, "slurm": time_slurm}.get(system, time_meseta)
     # The default --runtime_dir is in /run, which is in memory wherever systemd runs.
     options.runtime = folders.enter_context(tempfile.TemporaryDirectory(prefix="meseta-bench-", dir="/dev/shm"))
     folders.callback(remove_cgroups, os.path.basename(options.runtime))
