@@ -2,8 +2,8 @@
 # mesos-slurm-node starts once for each job and node, so it is linked statically (src/programs). It must look up no host names.
 slurm_node_deps = [net_dep]
 slurm_node_lib = static_library('meseta-slurm-node',
-  files('columns.c', 'hosts.c', 'node.c', 'node_firewall.c', 'node_memory.c', 'node_names.c', 'node_signals.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'step_process.c',
-    'pmi_relay.c', 'values.c', 'words.c'),
+  files('columns.c', 'hosts.c', 'node.c', 'node_firewall.c', 'node_memory.c', 'node_names.c', 'node_signals.c', 'node_steps.c', 'node_variables.c',
+    'step_link.c', 'step_place.c', 'step_process.c', 'pmi_relay.c', 'values.c', 'words.c'),
   include_directories: inc, dependencies: slurm_node_deps)
 slurm_node_dep = declare_dependency(link_with: slurm_node_lib, include_directories: inc, dependencies: slurm_node_deps)
 

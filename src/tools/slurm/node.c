@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A job on one node: its variables, its script, its signals and its end.
+// A job on one node: its script, its signals and its end.
 
 #include "slurm/node.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -25,7 +22,6 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/output_handover.h"
 #include "env/task_process.h"
 #include "model/preemption.h"
@@ -33,15 +29,8 @@
 #include "model/task_start.h"
 #include "slurm/container.h"
 
-#define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
-enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
+enum { TICK_MS = 1000 };
 enum { WATCH_AFTER_MS = 20 }; // a shorter job is not worth a watch on its memory
-
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value != NULL ? value : "";
-}
 
 // If the agent does not name the GPUs, they count from 0, as they do with cgroups/devices.
 static void find_devices(struct node *node)
@@ -71,8 +60,8 @@ static int read_spec(struct node *node, struct error *err)
     struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
     node->key = words_get(&node->spec, "key");
     node->needs_tls = getenv(SLURM_SECURE) != NULL;
-    node->job = variable("MESOS_JOB_ELEMENT_ID");
-    node->rank = strtoul(variable("MESOS_JOB_RANK"), NULL, 10);
+    node->job = node_getenv("MESOS_JOB_ELEMENT_ID");
+    node->rank = strtoul(node_getenv("MESOS_JOB_RANK"), NULL, 10);
     node->count = hosts.count;
     if (node->key == NULL || node->rank >= node->count)
         return error_set(err, -EINVAL, "This program is a part of the jobs of sbatch and srun");
@@ -93,74 +82,6 @@ static int read_spec(struct node *node, struct error *err)
     return 0;
 }
 
-// ---- variables ----
-
-// Returns the size of what `command` has printed. `name` is the shell's first argument.
-static size_t ask_shell(const char *shell, const char *name, const char *command,
-                        const struct words *variables, char **ret_output)
-{
-    AUTO_CLOSE int fd = memfd_create("output", 0);
-    const char *path = arena_printf(variables->arena, "/proc/self/fd/%d", fd);
-    pid_t pid = fd >= 0 ? fork() : -1;
-    if (pid == 0) {
-        alarm(LOGIN_S);
-        execle(shell, name, "-c", arena_printf(variables->arena, "%s >%s", command, path), NULL,
-               variables->items);
-        _exit(1);
-    }
-    size_t size = 0;
-    if (pid > 0 && waitpid(pid, NULL, 0) == pid)
-        file_read(path, LOGIN_SIZE_MAX, ret_output, &size, NULL);
-    return size;
-}
-
-// What the user's login shell sets.
-static struct words read_login(struct node *node)
-{
-    struct words found = {.arena = node->arena};
-    words_add(&found, "PATH=" PATH_DEFAULT);
-    const struct passwd *user = getpwuid(getuid());
-    if (user == NULL)
-        return found;
-    words_addf(&found, "HOME=%s", user->pw_dir);
-    words_addf(&found, "USER=%s", user->pw_name);
-    words_addf(&found, "LOGNAME=%s", user->pw_name);
-    words_addf(&found, "SHELL=%s", user->pw_shell);
-    const char *name = arena_printf(node->arena, "-%s", basename(user->pw_shell));
-    AUTO_FREE char *data = NULL;
-    size_t size = ask_shell(user->pw_shell, name, "/usr/bin/env -0", &found, &data);
-    return size > 0 ? words_unpack(node->arena, data, size) : found;
-}
-
-static void make_own_variables(struct node *node)
-{
-    static const char *const prefixes[] = {"MESOS_JOB_",
-                                           "MESOS_SANDBOX=",
-                                           "MESOS_TASK_ID=",
-                                           "CUDA_VISIBLE_DEVICES=",
-                                           "NVIDIA_VISIBLE_DEVICES=",
-                                           "MESOS_GPUS=",
-                                           "CUDA_DEVICE_ORDER=",
-                                           "GPU_DEVICE_ORDINAL=",
-                                           "ZE_AFFINITY_MASK="};
-    struct words *own = &node->own;
-    *own = (struct words){.arena = node->arena};
-    for (char **at = environ; *at != NULL; at++)
-        for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
-            if (text_starts_with(*at, prefixes[i]))
-                words_add(own, *at);
-    words_addf(own, "SLURMD_NODENAME=%s", node->host);
-    words_addf(own, "SLURM_CPUS_ON_NODE=%" PRId64, node->cpus);
-    words_addf(own, SLURM_PARENT "=%d", (int)getpid());
-    const char *ports = words_get(&node->spec, "ports");
-    if (node->count > 1 && ports != NULL && ports[0] != '\0')
-        words_addf(own, LAUNCH_PORTS_VARIABLE "=%s", ports);
-    if (node->devices.count == 0)
-        return;
-    words_addf(own, "SLURM_JOB_GPUS=%s", words_join(&node->numbers, ","));
-    words_addf(own, SLURM_DEVICES "%zu=%s", node->rank, words_join(&node->devices, ","));
-}
-
 static int write_key_file(struct node *node, struct error *err)
 {
     AUTO_FREE char *sandbox = getcwd(NULL, 0);
@@ -168,68 +89,6 @@ static int write_key_file(struct node *node, struct error *err)
     words_addf(&node->own, SLURM_KEY_FILE "%zu=%s", node->rank, node->key_file);
     umask(077);
     return file_write(node->key_file, node->key, strlen(node->key), err);
-}
-
-// The job may have been submitted by another job, whose key would mislead srun.
-static struct words without_keys(const struct words *variables)
-{
-    struct words kept = {.arena = variables->arena};
-    WORDS_FOREACH (variables, pair)
-        if (!text_starts_with(pair, SLURM_KEY "=") && !text_starts_with(pair, SLURM_KEY_FILE))
-            words_add(&kept, pair);
-    return kept;
-}
-
-static void make_facts(struct node *node, const struct words *addresses)
-{
-    struct words *all = &node->facts;
-    *all = (struct words){.arena = node->arena};
-    const char *list = slurm_hosts_fold(&node->hosts);
-    words_addf(all, "SLURM_JOB_NODELIST=%s", list);
-    words_addf(all, "SLURM_NODELIST=%s", list);
-    words_addf(all, "SLURM_JOB_ID=%s", node->job);
-    words_addf(all, "SLURM_JOBID=%s", node->job);
-    words_addf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
-    words_addf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
-    if (getenv("MESOS_JOB_PARTITION") != NULL)
-        words_addf(all, "SLURM_JOB_PARTITION=%s", variable("MESOS_JOB_PARTITION"));
-    words_addf(all, "HOSTNAME=%s", node->host);
-    if (node->key_file == NULL)
-        words_addf(all, SLURM_KEY "=%s", node->key);
-    words_addf(all, SLURM_HOSTS "=%s", words_join(&node->hosts, ","));
-    words_addf(all, SLURM_NODE_NAMES "=%s", variable("MESOS_JOB_NODE_NAMES"));
-    words_addf(all, SLURM_NODES "=%s", words_join(addresses, ","));
-    if (words_get(&node->spec, "array") != NULL) {
-        words_addf(all, "SLURM_ARRAY_JOB_ID=%s", variable("MESOS_JOB_ID"));
-        words_addf(all, "SLURM_ARRAY_TASK_ID=%s", variable("MESOS_JOB_INDEX"));
-        words_addf(all, "SLURM_ARRAY_TASK_COUNT=%s", variable("MESOS_JOB_COUNT"));
-    }
-    if (strtol(variable("MESOS_JOB_ATTEMPT"), NULL, 10) > 0)
-        words_addf(all, "SLURM_RESTART_COUNT=%s", variable("MESOS_JOB_ATTEMPT"));
-}
-
-static void make_environment(struct node *node, const struct words *addresses)
-{
-    struct words *all = &node->environment, given = words_select(&node->spec, "env");
-    *all = given;
-    if (words_get(&node->spec, "login") != NULL) {
-        *all = read_login(node);
-        WORDS_FOREACH (&given, pair)
-            words_put(all, pair);
-    }
-    *all = without_keys(all);
-    WORDS_FOREACH (&node->own, pair)
-        words_put(all, pair);
-    slurm_put_script_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), all);
-    // Scripts call srun and scontrol, whatever PATH they have got.
-    AUTO_FREE char *folder = path_own_directory();
-    const char *path = words_get(all, "PATH"),
-               *commands = arena_printf(node->arena, "%s/slurm", folder);
-    if (path == NULL || strstr(path, commands) == NULL)
-        words_putf(all, "PATH=%s:%s", path != NULL ? path : PATH_DEFAULT, commands);
-    make_facts(node, addresses);
-    WORDS_FOREACH (&node->facts, pair)
-        words_put(all, pair);
 }
 
 // A job with one node needs no port.
@@ -367,7 +226,7 @@ static int start_script(struct node *node, struct error *err)
 
 static const char *failure_path(const struct node *node)
 {
-    return arena_printf(node->arena, "%s/" TASK_FAILURE_FILE, variable("MESOS_SANDBOX"));
+    return arena_printf(node->arena, "%s/" TASK_FAILURE_FILE, node_getenv("MESOS_SANDBOX"));
 }
 
 static void write_failure(const struct node *node, const char *mark, const struct error *err)
@@ -380,14 +239,14 @@ static void write_failure(const struct node *node, const char *mark, const struc
 // Tells the service that another node may try. Returns `code`.
 static int refuse(const struct node *node, int code, const struct error *err)
 {
-    write_failure(node, variable(TASK_MARK_VARIABLE), err);
+    write_failure(node, node_getenv(TASK_MARK_VARIABLE), err);
     return code;
 }
 
 // The script could read the mark in /proc, but it has begun.
 static void revoke_mark(const struct node *node)
 {
-    const char *mark = variable(TASK_MARK_VARIABLE);
+    const char *mark = node_getenv(TASK_MARK_VARIABLE);
     AUTO_CLOSE int fd = open(failure_path(node), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     char *text = arena_zalloc(node->arena, strlen(mark) + 1);
     if (fd >= 0 && read(fd, text, strlen(mark)) > 0 && strcmp(text, mark) == 0)
@@ -411,7 +270,7 @@ static int call_srun(struct node *node, struct error *err)
     const char *address = words_get(&node->spec, "srun");
     int fd = slurm_connect(address, NULL);
     if (fd < 0) {
-        struct words names = words_split(node->arena, variable("MESOS_JOB_NODE_NAMES"), ',');
+        struct words names = words_split(node->arena, node_getenv("MESOS_JOB_NODE_NAMES"), ',');
         error_set(err, fd,
                   "%s cannot connect to %s: %s. A firewall blocks that port, or the job's srun or "
                   "salloc is gone. From a machine that accepts no connections, use `mesos job "
@@ -621,11 +480,11 @@ static bool has_work(const struct node *node)
 // The seconds from the start to the signal before the time limit, which an update may have changed.
 static int64_t find_warning_time(const struct node *node)
 {
-    AUTO_FREE char *path = mem_printf("%s/" TASK_LIMIT_FILE, variable("MESOS_SANDBOX"));
+    AUTO_FREE char *path = mem_printf("%s/" TASK_LIMIT_FILE, node_getenv("MESOS_SANDBOX"));
     AUTO_FREE char *text = NULL;
     size_t size;
     bool has_file = file_read(path, TASK_MESSAGE_SIZE, &text, &size, NULL) == 0;
-    const char *at = has_file ? text : variable("MESOS_JOB_TIME_LIMIT");
+    const char *at = has_file ? text : node_getenv("MESOS_JOB_TIME_LIMIT");
     int64_t limit, before = words_get_number(&node->spec, "signal_before");
     if (has_file && size == 0) // it is being written
         return SLURM_NUMBER_MAX;
@@ -726,7 +585,7 @@ static int end_like(int status)
 // Returns the socket by which the script's files get pipes, or -1 if the agent has given none.
 static int find_output_socket(void)
 {
-    bool is_given = strcmp(variable(TASK_OUTPUT_VARIABLE), TASK_OUTPUT_OWN) == 0 &&
+    bool is_given = strcmp(node_getenv(TASK_OUTPUT_VARIABLE), TASK_OUTPUT_OWN) == 0 &&
                     output_is_socket(OUTPUT_TASK_SOCKET_FD) &&
                     fcntl(OUTPUT_TASK_SOCKET_FD, F_SETFD, FD_CLOEXEC) == 0;
     return is_given ? OUTPUT_TASK_SOCKET_FD : -1;
@@ -738,12 +597,12 @@ static int run(struct node *node, struct error *err)
     AUTO_CLOSE int listener = listen_for_srun(node, &addresses, err);
     if (listener < 0)
         return listener;
-    make_own_variables(node);
+    node_make_own_variables(node);
     int r = node->needs_tls ? write_key_file(node, err) : 0;
     if (r < 0)
         return r;
     if (node->rank == 0)
-        make_environment(node, &addresses);
+        node_make_environment(node, &addresses);
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);

@@ -69,6 +69,13 @@ __attribute__((noreturn)) void node_execute(const struct node *node, const char 
                                             const struct words *spec,
                                             const struct words *environment);
 
+// ---- variables (node_variables.c) ----
+
+const char *node_getenv(const char *name); // of this process; "" if it is not set
+void node_make_own_variables(struct node *node);
+// On the first node, sets `facts` and `environment`. `addresses` are where the nodes listen.
+void node_make_environment(struct node *node, const struct words *addresses);
+
 // ---- steps ----
 
 enum node_role {
