@@ -2,6 +2,7 @@
 //
 // sinfo: the nodes of each partition, why some take no jobs, and the reservations.
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -235,6 +236,97 @@ static const char *value_of(const void *ctx, int what)
     }
 }
 
+// ---- --json: those members of Slurm 24.11's answer whose values Meseta keeps ----
+
+// The nodes of an entry are alike in all that it says of one node.
+#define JSON_COLUMNS                                                                               \
+    "PartitionName,StateLong,Reason,TimeStamp,CPUs,Memory,AllocMem,Disk,Gres,GresUsed,Features"
+
+static void open_object(struct json_writer *w, const char *key)
+{
+    json_key(w, key);
+    json_object_open(w);
+}
+
+static void put_list(struct json_writer *w, const char *key, const struct words *list)
+{
+    json_key(w, key);
+    json_array_open(w);
+    WORDS_FOREACH (list, word)
+        json_string(w, word);
+    json_array_close(w);
+}
+
+static void put_counts(struct json_writer *w, const int64_t n[AS_KINDS])
+{
+    json_key_i64(w, "allocated", n[AS_ALLOCATED]);
+    json_key_i64(w, "idle", n[AS_IDLE]);
+    json_key_i64(w, "other", n[AS_OTHER]);
+    json_key_i64(w, "total", n[AS_ALLOCATED] + n[AS_IDLE] + n[AS_OTHER]);
+}
+
+static void open_range(struct json_writer *w, const char *key, int64_t value)
+{
+    open_object(w, key);
+    json_key_i64(w, "minimum", value);
+    json_key_i64(w, "maximum", value);
+}
+
+static void put_entry(struct json_writer *w, const struct line *l)
+{
+    const struct slurm_node *node = l->node;
+    char *state = arena_strdup(l->arena, value_of(l, COMPLETE_STATE));
+    for (char *at = state; *at != '\0'; at++)
+        *at = (char)toupper((unsigned char)*at);
+    const struct words flags = words_split(l->arena, state, '+');
+    json_object_open(w);
+    open_object(w, "node");
+    put_list(w, "state", &flags);
+    json_object_close(w);
+    open_object(w, "nodes");
+    put_counts(w, l->nodes);
+    put_list(w, "nodes", &l->names);
+    json_object_close(w);
+    open_range(w, "cpus", node->cpus);
+    put_counts(w, l->cpus);
+    json_object_close(w);
+    open_range(w, "memory", node->memory);
+    json_key_i64(w, "allocated", node->used_memory);
+    json_object_close(w);
+    open_range(w, "disk", node->disk);
+    json_object_close(w);
+    open_object(w, "features");
+    json_key_string(w, "total", words_join(&node->features, ","));
+    json_key_string(w, "active", words_join(&node->features, ","));
+    json_object_close(w);
+    open_object(w, "gres");
+    json_key_string(w, "total", node->gpus > 0 ? value_of(l, 'G') : "");
+    json_key_string(w, "used", node->gpus > 0 ? value_of(l, USED_GRES) : "");
+    json_object_close(w);
+    open_object(w, "reason");
+    json_key_string(w, "description", node->reason != NULL ? node->reason : "");
+    json_key_i64(w, "time", node->since);
+    json_object_close(w);
+    open_object(w, "partition");
+    json_key_string(w, "name", l->partition);
+    json_object_close(w);
+    json_object_close(w);
+}
+
+static void print_json(struct line *const *lines, size_t count)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_array_open(&w);
+    for (size_t i = 0; i < count; i++)
+        put_entry(&w, lines[i]);
+    json_array_close(&w);
+    cli_print("{\"sinfo\":%s,\"meta\":{\"slurm\":{\"release\":\"" SLURM_VERSION
+              "\",\"cluster\":\"" SLURM_CLUSTER "\"}},\"errors\":[],\"warnings\":[]}\n",
+              text.data);
+}
+
 // ---- the lines ----
 
 // What the options say.
@@ -351,9 +443,12 @@ static void print_nodes(struct slurm *s, struct view *v, const struct slurm_node
             widen(&v->columns, l);
     }
     qsort_r(lines, t.lines.count, sizeof(struct line *), compare_lines, &t);
-    if (!slurm_has(&s->options, "noheader"))
+    bool is_json = slurm_has(&s->options, "json");
+    if (is_json)
+        print_json(lines, t.lines.count);
+    else if (!slurm_has(&s->options, "noheader"))
         slurm_print_line(&v->columns, NULL, NULL);
-    for (size_t i = 0; i < t.lines.count; i++)
+    for (size_t i = 0; i < t.lines.count && !is_json; i++)
         slurm_print_line(&v->columns, value_of, lines[i]);
     map_free(&t.lines);
     map_free(&t.counted);
@@ -471,6 +566,8 @@ static int read_columns(struct slurm *s, struct view *v, struct error *err)
 {
     const char *names = slurm_option(&s->options, "Format");
     const char *letters = slurm_option(&s->options, "format");
+    if (slurm_has(&s->options, "json"))
+        names = JSON_COLUMNS;
     v->has_own_format = names != NULL || letters != NULL;
     if (names != NULL && strcasecmp(names, "all") != 0)
         return slurm_columns_parse(s->arena, names, SLURM_NAMES, fields, &v->columns, err);
@@ -533,7 +630,8 @@ static int show(struct slurm *s, void *view, struct error *err)
         return r;
     if (unknown != NULL)
         slurm_say(s, "warning: there is no node %s", unknown);
-    if (!slurm_has(o, "noheader") && (slurm_has(o, "long") || slurm_has(o, "iterate")))
+    bool has_header = !slurm_has(o, "noheader") && !slurm_has(o, "json");
+    if (has_header && (slurm_has(o, "long") || slurm_has(o, "iterate")))
         slurm_print_date();
     mark_reserved(s, reservations, nodes, count);
     if (slurm_has(o, "reservation"))
@@ -548,6 +646,8 @@ static int run(struct slurm *s, struct error *err)
     struct view v;
     WORDS_FOREACH (&s->options.words, word)
         slurm_say(s, "warning: '%s' is no option, and has no effect", word);
+    if (slurm_has(&s->options, "json") && slurm_has(&s->options, "reservation"))
+        return error_set(err, -EINVAL, "--json is for nodes, not for --reservation");
     int r = read_view(s, &v, err);
     return r == 0 ? slurm_iterate(s, show, &v, err) : r;
 }
@@ -563,6 +663,7 @@ static const struct slurm_option options[] = {
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in Partition,CPUs"},
     {"hide", 0, SLURM_SWITCH, .help = "no partition is hidden"},
     {"iterate", 'i', SLURM_VALUE, .help = "show it again after so many seconds, for ever"},
+    {"json", 0, SLURM_SWITCH, .help = "print JSON instead of columns", .yields = true},
     {"list-reasons", 'R', SLURM_SWITCH, .help = "why nodes are down or drained"},
     {"local", 0, SLURM_SWITCH, .help = "only this cluster, as always"},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},

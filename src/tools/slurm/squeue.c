@@ -12,6 +12,7 @@
 #define FORMAT "%.18i %.9P %.8j %.8u %.2t %.10M %.6D %R"
 #define FORMAT_LONG "%.18i %.9P %.8j %.8u %.8T %.10M %.9l %.6D %R"
 #define FORMAT_START "%.18i %.9P %.8j %.8u %.2t %.19S %.6D %20Y %R"
+#define FORMAT_STATE "%.18i %.2t"
 #define ORDER "P,t,-p"
 
 static const struct slurm_field fields[] = {
@@ -244,6 +245,8 @@ static int read_columns(struct slurm *s, struct view *v, struct error *err)
     const struct slurm_options *o = &s->options;
     const char *names = slurm_option(o, "Format"), *format = slurm_option(o, "format");
     v->folds = names == NULL && format == NULL && !slurm_has(o, "array");
+    if (format == NULL && slurm_has(o, "only-job-state"))
+        format = FORMAT_STATE;
     if (format == NULL && slurm_has(o, "start"))
         format = FORMAT_START;
     if (format == NULL && slurm_has(o, "long"))
@@ -304,7 +307,8 @@ static int list(struct slurm *s, void *view, struct error *err)
     int r = slurm_walk(s, &query, on_job, &l, err);
     print_folded(&l);
     // Only a single id has to be known. Clients name an id twice to avoid this error.
-    if (r == 0 && l.rows.count == 0 && !l.has_begun && query.ids.count == 1) {
+    bool needs_job = query.ids.count == 1 && !slurm_has(&s->options, "only-job-state");
+    if (r == 0 && l.rows.count == 0 && !l.has_begun && needs_job) {
         r = slurm_walk(s, &(struct slurm_query){.ids = query.ids, .since = query.since}, on_any,
                        NULL, err);
         if (r == 0) {
@@ -344,6 +348,8 @@ static const struct slurm_option options[] = {
     {"noconvert", 0, SLURM_SWITCH, .help = "memory in megabytes"},
     {"nodelist", 'w', SLURM_LIST, .help = "only jobs on these nodes"},
     {"noheader", 'h', SLURM_SWITCH, .help = "no header"},
+    {"only-job-state", 0, SLURM_SWITCH, .help = "only ids and states; an unknown id is no error",
+     .yields = true},
     {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
      .variable = "SQUEUE_PARTITION"},
     {"priority", 'P', SLURM_SWITCH, .help = "the priority counts across partitions, as always",

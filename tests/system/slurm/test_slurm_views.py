@@ -360,3 +360,24 @@ def test_a_reservation_may_name_its_host_that_is_down(cluster):
     assert lines(slurm.shell("""await '[ "$(sinfo -h -t down -o %N)" = n1 ]'
         scontrol update res rr Nodes=n1,n2; scontrol update res rr Nodes=n1,n9 2>&1 | grep -o 'Invalid.*'""")) == [
             "Reservation updated.", "Invalid node name specified: n9"]
+
+
+def test_only_the_states_of_jobs(slurm):
+    job, *rest = lines(slurm.shell("""j=$(submit -H -a 1-3 --wrap=true); echo $j; squeue --only-job-state
+        squeue --only-job-state -h -j ${j}_2 -o %T; squeue --only-job-state -h -j 9999; echo $?"""))
+    assert rest == ["             JOBID ST", "%18s PD" % (job + "_[1-3]"), "PENDING", "0"]
+
+
+def test_nodes_as_json(slurm):
+    def ask(options):
+        return json.loads(slurm.shell("sinfo --json " + options))["sinfo"]
+
+    slurm.shell("await 'sinfo -h -t idle -o %D | grep 2'")
+    assert [(one["partition"]["name"], one["nodes"]["nodes"]) for one in ask("-l -p debug")] == [("debug", ["n1", "n2"])]
+    slurm.shell("""j=$(submit -w n2 --mem=100 --wrap='sleep 60'); await 'sinfo -h -t mix | grep n2'""")
+    idle, busy = ask("-p debug")
+    assert (idle["node"], busy["node"]) == ({"state": ["IDLE"]}, {"state": ["MIXED"]})
+    assert busy["nodes"] == {"allocated": 1, "idle": 0, "other": 0, "total": 1, "nodes": ["n2"]}
+    assert busy["cpus"] == {"allocated": 1, "idle": 3, "other": 0, "total": 4, "minimum": 4, "maximum": 4}
+    assert (busy["memory"]["maximum"], busy["gres"], busy["reason"]["description"]) == (8192, {"total": "", "used": ""}, "")
+    assert ask("-t down") == [] and "not for --reservation" in slurm.shell("sinfo --json -T")
