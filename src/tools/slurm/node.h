@@ -75,6 +75,11 @@ const char *node_getenv(const char *name); // of this process; "" if it is not s
 void node_make_own_variables(struct node *node);
 // On the first node, sets `facts` and `environment`. `addresses` are where the nodes listen.
 void node_make_environment(struct node *node, const struct words *addresses);
+void node_put_name(const char *host, struct words *environment); // the variables that name a node
+// Tells the srun that stands in for one outside the job where that one is. `fd` leads to it.
+void node_put_caller(int fd, struct words *environment);
+// Removes XDG_RUNTIME_DIR if it names a directory that only the submitter's machine has.
+void node_drop_missing_directory(struct words *environment);
 
 // ---- steps ----
 

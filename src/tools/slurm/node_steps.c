@@ -272,15 +272,19 @@ static void become_task(const struct node *node, const struct node_step *step, s
     node_enter_child(node, &step->spec, fds);
     if (step->is_terminal && index == 0)
         ioctl(STDIN_FILENO, TIOCSCTTY, 0);
+    struct words environment =
+        step->role == NODE_SCRIPT ? node->environment : words_select(&step->spec, "env");
+    if (step->role != NODE_STEP)
+        node_put_caller(step->link.fd, &environment);
     if (step->role == NODE_SCRIPT)
-        node_execute(node, NULL, &step->spec, &node->environment);
-    struct words environment = words_select(&step->spec, "env");
+        node_execute(node, NULL, &step->spec, &environment);
+    node_drop_missing_directory(&environment);
     WORDS_FOREACH (&node->own, pair)
         words_put(&environment, pair);
     // The first node has chosen between names and addresses.
     struct words hosts = words_split(node->arena, words_get(&environment, SLURM_HOSTS), ',');
     if (step->role != NODE_GUEST && hosts.count == node->count)
-        words_putf(&environment, "SLURMD_NODENAME=%s", hosts.items[node->rank]);
+        node_put_name(hosts.items[node->rank], &environment);
     slurm_put_mpi_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), &environment);
     if (step->role == NODE_GUEST) {
         WORDS_FOREACH (&node->facts, pair)
@@ -290,6 +294,10 @@ static void become_task(const struct node *node, const struct node_step *step, s
     words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
     words_putf(&environment, "SLURM_LOCALID=%zu", index);
     words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
+    int64_t cpus =
+        words_get_number(&step->spec, "task_cpus") * words_get_number(&step->spec, "tasks");
+    if (cpus > 0 && cpus < node->cpus)
+        words_putf(&environment, "SLURM_CPUS_ON_NODE=%" PRId64, cpus);
     if (step->pmi != NULL)
         pmi_relay_put_variables(step->pmi, index, &environment);
     put_gpus(node, &step->spec, index, &environment);

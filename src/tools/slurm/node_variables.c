@@ -3,12 +3,14 @@
 // The variables that a node gives to a job's script and tasks. Those that are known at submission
 // come with the spec (submit.c), and those of a step come from srun.
 
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -18,6 +20,7 @@
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
 enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20 };
+enum { NO_LIMIT_S = 365 * 24 * 3600 }; // Slurm puts the end of a job without a limit a year ahead
 
 const char *node_getenv(const char *name)
 {
@@ -62,6 +65,36 @@ static struct words read_login(struct node *node)
     return size > 0 ? words_unpack(node->arena, data, size) : found;
 }
 
+void node_put_name(const char *host, struct words *environment)
+{
+    words_putf(environment, "SLURMD_NODENAME=%s", host);
+    words_putf(environment, "SLURM_TOPOLOGY_ADDR=%s", host);
+    words_put(environment, "SLURM_TOPOLOGY_ADDR_PATTERN=node"); // no switches are known
+}
+
+void node_put_caller(int fd, struct words *environment)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } peer = {0};
+    char ip[INET6_ADDRSTRLEN];
+    if (getpeername(fd, &peer.any, &(socklen_t){sizeof(peer)}) < 0)
+        return;
+    const void *bytes =
+        peer.any.sa_family == AF_INET ? (void *)&peer.v4.sin_addr : &peer.v6.sin6_addr;
+    if (inet_ntop(peer.any.sa_family, bytes, ip, sizeof(ip)) != NULL)
+        words_putf(environment, "SLURM_LAUNCH_NODE_IPADDR=%s", ip);
+}
+
+void node_drop_missing_directory(struct words *environment)
+{
+    const char *directory = words_get(environment, "XDG_RUNTIME_DIR");
+    if (directory != NULL && access(directory, F_OK) < 0)
+        words_remove(environment, "XDG_RUNTIME_DIR");
+}
+
 void node_make_own_variables(struct node *node)
 {
     static const char *const prefixes[] = {"MESOS_JOB_",
@@ -79,7 +112,7 @@ void node_make_own_variables(struct node *node)
         for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
             if (text_starts_with(*at, prefixes[i]))
                 words_add(own, *at);
-    words_addf(own, "SLURMD_NODENAME=%s", node->host);
+    node_put_name(node->host, own);
     words_addf(own, "SLURM_CPUS_ON_NODE=%" PRId64, node->cpus);
     words_addf(own, SLURM_PARENT "=%d", (int)getpid());
     const char *ports = words_get(&node->spec, "ports");
@@ -112,6 +145,9 @@ static void make_facts(struct node *node, const struct words *addresses)
     words_addf(all, "SLURM_JOBID=%s", node->job);
     words_addf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
     words_addf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
+    int64_t now = time(NULL), limit = strtoll(node_getenv("MESOS_JOB_TIME_LIMIT"), NULL, 10);
+    words_addf(all, "SLURM_JOB_START_TIME=%" PRId64, now);
+    words_addf(all, "SLURM_JOB_END_TIME=%" PRId64, now + (limit > 0 ? limit : NO_LIMIT_S));
     if (getenv("MESOS_JOB_PARTITION") != NULL)
         words_addf(all, "SLURM_JOB_PARTITION=%s", node_getenv("MESOS_JOB_PARTITION"));
     words_addf(all, "HOSTNAME=%s", node->host);
@@ -139,6 +175,7 @@ void node_make_environment(struct node *node, const struct words *addresses)
             words_put(all, pair);
     }
     *all = without_keys(all);
+    node_drop_missing_directory(all);
     WORDS_FOREACH (&node->own, pair)
         words_put(all, pair);
     slurm_put_script_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), all);

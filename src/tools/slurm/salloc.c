@@ -45,10 +45,12 @@ static void tell(const struct slurm *s, const char *what, int64_t number)
 // nodes' addresses srun would take itself for a process of the job.
 static void put_job(struct words *environment, const struct words *of_script)
 {
-    struct words of_tasks = words_split(environment->arena,
-                                        "SLURM_PROCID SLURM_LOCALID SLURM_NODEID SLURM_GTIDS "
-                                        "SLURM_CPUS_ON_NODE SLURM_JOB_GPUS",
-                                        ' ');
+    struct words of_tasks =
+        words_split(environment->arena,
+                    "SLURM_PROCID SLURM_LOCALID SLURM_NODEID SLURM_GTIDS "
+                    "SLURM_CPUS_ON_NODE SLURM_JOB_GPUS SLURM_TOPOLOGY_ADDR "
+                    "SLURM_TOPOLOGY_ADDR_PATTERN SLURM_LAUNCH_NODE_IPADDR SLURM_PRIO_PROCESS",
+                    ' ');
     WORDS_FOREACH (of_script, pair)
         if (text_starts_with(pair, "SLURM_") || text_starts_with(pair, SLURM_TASKS "="))
             words_put(environment, pair);

@@ -5,9 +5,12 @@
 // new one, or that of --jobid or salloc.
 
 #include <errno.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
@@ -23,6 +26,29 @@
 enum { KEY_SIZE_MAX = 256 };
 
 // ---- within a job ----
+
+// The variables that describe this srun. Slurm's ports are missing, since nothing listens there.
+static void put_launcher(const struct slurm_step *step, struct words *v)
+{
+    const struct words *own = &step->s->environment;
+    struct words ips = words_split(v->arena, words_get(own, "MESOS_JOB_IPS"), ',');
+    size_t here = (size_t)words_get_number(own, "MESOS_JOB_RANK");
+    const char *ip = step->is_relayed ? words_get(own, "SLURM_LAUNCH_NODE_IPADDR") : NULL;
+    ip = ip == NULL && here < ips.count ? ips.items[here] : ip;
+    if (ip != NULL) {
+        words_putf(v, "SLURM_LAUNCH_NODE_IPADDR=%s", ip);
+        words_putf(v, "SLURM_SRUN_COMM_HOST=%s", ip);
+    }
+    mode_t mask = umask(0);
+    umask(mask);
+    words_putf(v, "SLURM_UMASK=%04o", (unsigned)mask);
+    const struct group *group = step->has_own_job ? getgrgid(getgid()) : NULL;
+    if (group != NULL)
+        words_putf(v, "SLURM_JOB_GROUP=%s", group->gr_name);
+    // Shells keep this name of the first node. Slurm passes it on only from a batch script.
+    if (step->is_relayed && (step->count > 1 || step->parts[0].node > 0))
+        words_remove(v, "HOSTNAME");
+}
 
 struct words slurm_step_variables(const struct slurm_step *step)
 {
@@ -49,6 +75,15 @@ struct words slurm_step_variables(const struct slurm_step *step)
         words_putf(&v, "SLURM_CPUS_PER_TASK=%" PRId64, step->needs.cpus_per_task);
     if (slurm_has(&s->options, "job-name"))
         words_putf(&v, "SLURM_JOB_NAME=%s", slurm_option(&s->options, "job-name"));
+    if (words_get(&v, "TMPDIR") == NULL)
+        words_add(&v, "TMPDIR=/tmp");
+    if (slurm_is_mpi_daemon(s->options.words.items[0])) // its ranks belong to the step of mpiexec
+        return v;
+    // Tasks are always numbered node by node. With one on each node, Slurm calls that cyclic.
+    words_putf(&v, "SLURM_DISTRIBUTION=%s",
+               step->tasks > (int64_t)step->count ? "block" : "cyclic");
+    slurm_put_task_variables(s, &step->needs, &v);
+    put_launcher(step, &v);
     return v;
 }
 
@@ -97,6 +132,17 @@ static void take_chosen_devices(struct slurm_step *step, const char *program)
                      "this one; use --gpus-per-node or --gpu-bind");
 }
 
+// Returns the CPUs of each task if the step has asked for just those, and otherwise 0.
+static int64_t count_exact_cpus(const struct slurm_step *step, const struct words *variables)
+{
+    const struct slurm_options *o = &step->s->options;
+    int64_t cpus = words_get_number(variables, "SLURM_CPUS_PER_TASK");
+    bool is_exact = cpus > 0 || slurm_has(o, "exact") || slurm_has(o, "exclusive");
+    if (!is_exact || step->has_own_job || slurm_is_mpi_daemon(o->words.items[0]))
+        return 0;
+    return cpus > 0 ? cpus : 1;
+}
+
 static int start_tasks(struct slurm_step *step, struct error *err)
 {
     struct slurm *s = step->s;
@@ -106,6 +152,7 @@ static int start_tasks(struct slurm_step *step, struct error *err)
         words_putf(&spec, "cwd=%s%s%s", folder[0] != '/' ? words_get(&spec, "cwd") : "",
                    folder[0] != '/' ? "/" : "", folder);
     words_addf(&spec, "step=%s", step->number);
+    words_addf(&spec, "task_cpus=%" PRId64, count_exact_cpus(step, &v));
     if (slurm_step_has_pmi(step))
         words_add(&spec, "pmi=1");
     if (step->has_gpus)

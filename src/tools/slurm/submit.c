@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -518,6 +519,24 @@ static void put_sizes(struct job *job)
             words_putf(v, "%s=%" PRId64, numbers[i].name, numbers[i].value);
 }
 
+void slurm_put_task_variables(const struct slurm *s, const struct slurm_needs *n, struct words *v)
+{
+    struct words resources = {.arena = s->arena};
+    if (words_get_number(v, "SLURM_CPUS_PER_TASK") > 0)
+        words_addf(&resources, "cpu=%s", words_get(v, "SLURM_CPUS_PER_TASK"));
+    if (n->gpus_per_task > 0)
+        words_addf(&resources, "gres/%s=%" PRId64,
+                   n->gpu_type != NULL ? arena_printf(s->arena, "gpu:%s", n->gpu_type) : "gpu",
+                   n->gpus_per_task);
+    words_remove(v, "SLURM_TRES_PER_TASK");
+    words_remove(v, "SLURM_TRES_BIND");
+    if (resources.count > 0)
+        words_addf(v, "SLURM_TRES_PER_TASK=%s", words_join(&resources, ","));
+    if (n->gpus_per_task > 0 && !slurm_has(&s->options, "gpu-bind"))
+        words_addf(v, "SLURM_TRES_BIND=gres/gpu:per_task:%" PRId64, n->gpus_per_task);
+    words_putf(v, "SLURM_PRIO_PROCESS=%d", getpriority(PRIO_PROCESS, 0));
+}
+
 static void put_variables(struct job *job, const char *name, const char *here)
 {
     const struct slurm_needs *n = job->needs;
@@ -547,13 +566,14 @@ static void put_variables(struct job *job, const char *name, const char *here)
         {"SLURM_PROCID", "0"},
         {"SLURM_LOCALID", "0"},
         {"SLURM_GTIDS", "0"},
-        {"ENVIRONMENT", "BATCH"},
+        {"ENVIRONMENT", strcmp(job->s->options.command, "sbatch") == 0 ? "BATCH" : NULL},
         {"TMPDIR", words_get(v, "TMPDIR") == NULL ? "/tmp" : NULL},
     };
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
         if (texts[i][1] != NULL)
             words_putf(v, "%s=%s", texts[i][0], texts[i][1]);
     put_sizes(job);
+    slurm_put_task_variables(job->s, n, v);
 }
 
 static int put_spec(struct job *job, struct words *spec, struct error *err)

@@ -84,6 +84,8 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
 // This process's variables, without those that describe a job that it is in. Those that choose
 // GPUs go too, if they are that job's or if the new one may get its own.
 struct words slurm_without_job(const struct slurm *s, bool gets_gpus);
+// Sets the variables that jobs and steps have alike. `v` has its SLURM_CPUS_PER_TASK already.
+void slurm_put_task_variables(const struct slurm *s, const struct slurm_needs *n, struct words *v);
 // --test-only, for a job that may use these nodes.
 int slurm_try(struct slurm *s, const struct slurm_needs *needs, const struct slurm_size *size,
               const struct slurm_node *nodes, size_t count, struct error *err);

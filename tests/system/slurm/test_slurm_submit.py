@@ -420,3 +420,18 @@ def test_only_salloc_and_guests_probe_their_peer_early(slurm):
                echo "$s" | grep -v "[0-9][0-9]min" | grep -c keepalive; true'
         srun -Q sh -c "$early"; salloc -Q srun sh -c "$early"
         """)) == ["0", "2"]
+
+
+def test_a_missing_runtime_directory_is_not_passed_on(slurm):
+    assert lines(slurm.shell("""export SHOW='echo ${XDG_RUNTIME_DIR-none}'
+        for directory in /missing /tmp; do
+            export XDG_RUNTIME_DIR=$directory
+            sbatch -QW -o out --wrap='sh -c "$SHOW"; XDG_RUNTIME_DIR='$directory' srun sh -c "$SHOW"'; cat out
+            srun -Q sh -c "$SHOW"
+        done""")) == ["none"] * 3 + ["/tmp"] * 3
+
+
+def test_tasks_know_where_srun_runs(slurm):
+    *in_job, outside, in_salloc = lines(slurm.shell("""export SHOW='printenv SLURM_LAUNCH_NODE_IPADDR'
+        sbatch -QW -o out -w g2 --wrap='srun $SHOW'; cat out; srun -Q -w g2 $SHOW; salloc -Q -w g2 srun $SHOW"""))
+    assert in_job == ["127.0.0.12"] and outside == in_salloc != in_job[0]
