@@ -144,8 +144,10 @@ def start_with_defaults(secure: Secure, options: argparse.Namespace) -> None:
     for i in range(options.nodes):
         node = secure.join("agent", address=f"127.0.0.{i + 2}")
         node.start_door()
-        node.start_agent(ip=node.address, hostname=node.address, resources=f"cpus:{options.slots};mem:8192;disk:1000",
-                         launcher=None, isolation=None, container_limits="cpus,mem,pids", runtime_dir=f"{options.runtime}/run{i}",
+        named = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', node.name]
+        node.start_agent(prefix=[*secure.prefix, *named], ip=node.address, hostname=node.address, launcher=None, isolation=None,
+                         resources=f"cpus:{options.slots};mem:8192;disk:1000", container_limits="cpus,mem,pids",
+                         runtime_dir=f"{options.runtime}/run{i}",
                          docker_store_dir=secure.cluster.path(f"images{i}"), cgroups_root=f"{os.path.basename(options.runtime)}/{i}")
     secure.wait_for_roster()
 

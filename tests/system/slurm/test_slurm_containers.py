@@ -69,7 +69,7 @@ def test_a_step_has_her_name_and_home_and_the_images_settings(lab, image):
     lab.write("ann", "steps.sh", f"""#!/bin/bash
         export WHOSE=job PYXIS_CONTAINER_IMAGE={image}
         srun true 2>pulled
-        srun sh -c 'echo $(id -un) $(id -gn) $(cat /of-the-image) $PWD $WHOSE/$ENTERED; echo kept >~/result; ls /usr/bin /etc/gone 2>/dev/null'
+        srun sh -c 'echo $(id -un) $(id -gn) $(cat /of-the-image) $PWD $WHOSE/$ENTERED; echo kept >~/result; ls /usr/bin /etc/gone 2>&-'
         cat result; stat -c %U result
         srun --container-entrypoint --container-env=WHOSE --container-workdir=/etc sh -c 'echo $PWD $WHOSE/$ENTERED'
         srun --no-container-mount-home --container-readonly sh -c 'ls {home}/result; touch /new; touch /tmp/new'
