@@ -52,6 +52,13 @@ static void try_step(struct arena *arena, const char *text)
     slurm_is_limit_list(arena, text);
 }
 
+static const char *keep_password(const void *ctx, const char *machine, const char *password)
+{
+    (void)ctx;
+    (void)machine;
+    return password;
+}
+
 static void try_container(struct slurm_options *o, const char *text, const struct words *parts)
 {
     struct arena *arena = parts->arena;
@@ -64,7 +71,7 @@ static void try_container(struct slurm_options *o, const char *text, const struc
     if (container_parse_mount(arena, text, &mount, NULL) == 0)
         CHECK(mount.target[0] == '/' && mount.target[1] != '\0');
     container_parse_config(text, text, &config);
-    container_parse_credentials(parts, text, NULL);
+    container_parse_credentials(arena, text, NULL, keep_password, NULL);
     CHECK(strstr(container_put_account(arena, text, "ann:x:7:"), "ann:x:7:\n") != NULL);
     struct words variables = container_make_environment(&request, &config, parts);
     CHECK(words_get(&variables, "PATH") != NULL);

@@ -184,8 +184,8 @@ void marathon_take_agents(struct marathon *m, const struct room *room, struct in
 // Takes the result of `list_nodes`, or NULL if that failed. The core frees the list.
 struct node_list;
 void marathon_take_nodes(struct marathon *m, struct node_list *list, struct instant now);
-// Takes the result of `look_up_groups`, or NULL if the name service has failed. It has a member for
-// each name: a group's users, null for a group that does not exist, and true for a user.
+// Takes the result of `look_up_groups`. It has a member for each name: null if that was not found,
+// true for a user, and {USER: whether the group's entry lists her} for a group.
 struct json_tree;
 void marathon_take_groups(struct marathon *m, const struct json_tree *found, struct instant now);
 // After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/text.h"
 #include "door/internal.h"
 #include "model/job_access.h"
 #include "net/http_origin.h"
@@ -105,17 +106,20 @@ static void on_name(struct pass_waiter *waiter, const struct pass *pass, int sta
     struct visitor *visitor = CONTAINER_OF(waiter, struct visitor, waiter);
     if (!relay_for_job(visitor))
         http_respond_text(visitor->request, why != NULL ? status : 503, "%s\n",
-                          why != NULL ? why : "The door cannot tell who you are");
+                          why != NULL ? why : "Cannot find the name of your Unix account");
 }
 
 // A master's key is an admin's, so the door of a master relays for no job.
 static void serve_job(struct visitor *visitor, struct http_request *r)
 {
     struct door *door = visitor->door;
+    const char *path = http_path(r);
     if (door->is_removed) {
         http_respond_text(r, 403, MEMBERSHIP_REMOVED_TEXT "\n");
     } else if (door->machine.kind != MEMBER_KIND_AGENT) {
         http_respond_text(r, 403, "On a master, a job uses its user's pass\n");
+    } else if (!text_starts_with(path, "/v1/") && !text_starts_with(path, "/v2/")) {
+        http_respond_text(r, 403, "A job may use only the queue\n");
     } else if (strchr(http_get_header(r, JOB_HEADER), ' ') != NULL) {
         http_respond_text(r, 400, JOB_HEADER " must be the id of a task\n");
     } else if (!relay_for_job(visitor)) {

@@ -2,7 +2,6 @@
 
 #include "marathond/unix_groups.h"
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "env/users.h"
 #include "wire/json_tree.h"
@@ -12,25 +11,45 @@ struct group_lookup {
     struct marathon_server *server; // not for the thread
     struct arena *arena;
     struct json_tree *found; // see marathon_take_groups
-    const char **users;
-    size_t user_count;
-    int result;
-    struct error err;
 };
+
+static void add_member(struct arena *arena, struct json_tree *group, const char *user,
+                       bool is_listed)
+{
+    struct json_tree *one = json_tree_new_bool(arena, is_listed);
+    json_tree_add(group, one);
+    one->key = arena_strdup(arena, user);
+}
+
+// `of_users` has an item for each name of the lookup. A later member replaces one of the same name.
+static void look_up_group(struct group_lookup *l, struct json_tree *group,
+                          const struct user_groups *of_users)
+{
+    gid_t id;
+    const char **listed = users_list_group(l->arena, group->key + 1, &id);
+    if (listed == NULL)
+        return;
+    group->type = JSON_TREE_OBJECT;
+    JSON_TREE_FOREACH (l->found, user)
+        if (users_has_group(of_users++, id))
+            add_member(l->arena, group, user->key, false);
+    for (; *listed != NULL; listed++)
+        add_member(l->arena, group, *listed, true);
+}
 
 static void run(struct env_work *work)
 {
     struct group_lookup *l = CONTAINER_OF(work, struct group_lookup, work);
-    struct user_groups *users = users_find_groups(l->arena, l->users, l->user_count);
-    for (struct json_tree *one = l->found->first; one != NULL && l->result == 0; one = one->next) {
-        const char **members = NULL;
-        if (one->key[0] == '@')
-            l->result = users_list_group(one->key + 1, users, l->arena, &members, &l->err);
-        if (members != NULL)
-            one->type = JSON_TREE_ARRAY;
-        for (; members != NULL && *members != NULL; members++)
-            json_tree_add(one, json_tree_new(l->arena, JSON_TREE_TEXT, *members));
+    struct user_groups *all = arena_calloc(l->arena, l->found->count, sizeof(*all)), *next = all;
+    for (struct json_tree *one = l->found->first; one != NULL; one = one->next, next++) {
+        if (one->key[0] != '@')
+            *next = users_find_groups(l->arena, one->key);
+        if (next->ids == NULL)
+            one->type = JSON_TREE_NULL;
     }
+    for (struct json_tree *one = l->found->first; one != NULL; one = one->next)
+        if (one->key[0] == '@')
+            look_up_group(l, one, all);
 }
 
 static void drop(struct env_work *work)
@@ -43,9 +62,7 @@ static void on_done(struct env_work *work)
     struct group_lookup *l = CONTAINER_OF(work, struct group_lookup, work);
     struct marathon_server *server = l->server;
     server->group_lookup = NULL;
-    if (l->result < 0)
-        log_warning("The queue's groups keep their members: %s", l->err.text);
-    marathon_take_groups(server->core, l->result == 0 ? l->found : NULL, env_now(server->env));
+    marathon_take_groups(server->core, l->found, env_now(server->env));
     server_touch(server);
     drop(work);
 }
@@ -58,16 +75,9 @@ void unix_groups_look_up(void *ctx, const struct map *names)
     *l = (struct group_lookup){.work = {.run = run, .done = on_done, .drop = drop},
                                .server = server,
                                .arena = arena,
-                               .found = json_tree_new(arena, JSON_TREE_OBJECT, NULL),
-                               .users = arena_calloc(arena, names->count + 1, sizeof(*l->users))};
-    MAP_FOREACH (names, entry) {
-        struct json_tree *one = entry->key[0] == '@' ? json_tree_new(arena, JSON_TREE_NULL, NULL)
-                                                     : json_tree_new_bool(arena, true);
-        json_tree_add(l->found, one);
-        one->key = arena_strdup(arena, entry->key);
-        if (one->key[0] != '@')
-            l->users[l->user_count++] = one->key;
-    }
+                               .found = json_tree_new(arena, JSON_TREE_OBJECT, NULL)};
+    MAP_FOREACH (names, entry)
+        add_member(arena, l->found, entry->key, true);
     env_work_start(server->env, ENV_POOL_USERS, &l->work);
 }
 

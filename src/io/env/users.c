@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
 
@@ -162,47 +161,36 @@ int users_keep_groups(const char *user, const char **groups, size_t *count, stru
     return 0;
 }
 
-// An array that ends with a NULL name.
-struct user_groups {
-    const char *name;
-    const gid_t *ids;
-    int count;
-};
-
-struct user_groups *users_find_groups(struct arena *arena, const char *const *users, size_t count)
+struct user_groups users_find_groups(struct arena *arena, const char *user)
 {
-    struct user_groups *all = arena_calloc(arena, count + 1, sizeof(*all)), *next = all;
-    AUTO_FREE gid_t *ids = mem_calloc(GROUPS_MAX, sizeof(*ids));
-    for (size_t i = 0; i < count; i++) {
-        char text[PASSWD_TEXT_SIZE];
-        struct passwd entry, *found = NULL;
-        int id_count = GROUPS_MAX;
-        if (getpwnam_r(users[i], &entry, text, sizeof(text), &found) != 0 || found == NULL)
-            continue;
-        if (getgrouplist(users[i], entry.pw_gid, ids, &id_count) < 0)
-            id_count = GROUPS_MAX;
-        *next++ = (struct user_groups){
-            users[i], arena_dup(arena, ids, (size_t)id_count * sizeof(*ids)), id_count};
-    }
-    return all;
+    AUTO_FREE gid_t *ids = mem_alloc(GROUPS_MAX * sizeof(*ids));
+    char text[PASSWD_TEXT_SIZE];
+    struct passwd entry, *found = NULL;
+    int count = GROUPS_MAX;
+    if (getpwnam_r(user, &entry, text, sizeof(text), &found) != 0 || found == NULL)
+        return (struct user_groups){0};
+    if (getgrouplist(user, entry.pw_gid, ids, &count) < 0)
+        count = GROUPS_MAX;
+    return (struct user_groups){arena_dup(arena, ids, (size_t)count * sizeof(*ids)), count};
 }
 
-int users_list_group(const char *group, const struct user_groups *known, struct arena *arena,
-                     const char ***ret_users, struct error *err)
+bool users_has_group(const struct user_groups *groups, gid_t id)
+{
+    return has_id(groups->ids, groups->count, id);
+}
+
+const char **users_list_group(struct arena *arena, const char *group, gid_t *ret_id)
 {
     struct group entry, *found = NULL;
     AUTO_FREE char *text = NULL;
-    AUTO_BUF struct buf list = BUF_INIT;
-    int code = find_group(group, &entry, &text, &found);
-    *ret_users = NULL;
-    if (found == NULL)
-        return refuse_lookup(code, group, err);
-    for (; known->name != NULL; known++)
-        if (has_id(known->ids, known->count, entry.gr_gid))
-            buf_append(&list, &known->name, sizeof(char *));
-    for (char **at = entry.gr_mem; *at != NULL; at++)
-        buf_append(&list, &(const char *){arena_strdup(arena, *at)}, sizeof(char *));
-    buf_append(&list, &(const char *){NULL}, sizeof(char *));
-    *ret_users = arena_dup(arena, list.data, list.size);
-    return 0;
+    size_t count = 0;
+    if (find_group(group, &entry, &text, &found) != 0 || found == NULL)
+        return NULL;
+    while (entry.gr_mem[count] != NULL)
+        count++;
+    const char **users = arena_calloc(arena, count + 1, sizeof(*users));
+    for (size_t i = 0; i < count; i++)
+        users[i] = arena_strdup(arena, entry.gr_mem[i]);
+    *ret_id = entry.gr_gid;
+    return users;
 }

@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -21,12 +22,13 @@ int users_find_person(uid_t uid, char **ret_name, struct error *err);
 // A system account is in none. -EAGAIN: the name service fails. It blocks.
 int users_keep_groups(const char *user, const char **groups, size_t *count, struct error *err);
 
-// The groups of these users, for users_list_group. It blocks.
 struct arena;
-struct user_groups;
-struct user_groups *users_find_groups(struct arena *arena, const char *const *users, size_t count);
-// Lists those whom the group's entry names, and those of `known` who are in it. The list ends with
-// NULL, and may repeat a name. It is NULL if there is no such group. -EAGAIN: the name service
-// fails. It blocks.
-int users_list_group(const char *group, const struct user_groups *known, struct arena *arena,
-                     const char ***ret_users, struct error *err);
+struct user_groups {
+    const gid_t *ids; // NULL: the user was not found
+    int count;
+};
+struct user_groups users_find_groups(struct arena *arena, const char *user); // It blocks.
+bool users_has_group(const struct user_groups *groups, gid_t id);
+// Returns the users that the group's entry lists, with a NULL at the end; or NULL if the group was
+// not found. It blocks.
+const char **users_list_group(struct arena *arena, const char *group, gid_t *ret_id);

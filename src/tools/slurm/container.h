@@ -53,10 +53,11 @@ int container_parse_mount(struct arena *arena, const char *text, struct containe
 // enroot keeps an image's configuration. Either text may be NULL.
 void container_parse_config(const char *environment, const char *rc, struct words *config);
 // Turns enroot's credentials, which are in netrc's format, into Docker's configuration. With
-// `login`, only that user's entries count. A password "$NAME" is that one of `variables`.
-// Returns NULL if there is no entry.
-const char *container_parse_credentials(const struct words *variables, const char *text,
-                                        const char *login);
+// `login`, only that user's entries count. Each password goes through `expand`. Returns NULL if
+// there is no entry.
+typedef const char *container_expand_fn(const void *ctx, const char *machine, const char *password);
+const char *container_parse_credentials(struct arena *arena, const char *text, const char *login,
+                                        container_expand_fn *expand, const void *ctx);
 // Returns the text of /etc/passwd or /etc/group with `entry` instead of the entries that have its
 // name or its id.
 const char *container_put_account(struct arena *arena, const char *text, const char *entry);

@@ -66,6 +66,32 @@ static const char *open_store(struct container_build *b, const char **ret_regist
     return path;
 }
 
+// As in enroot, a password may be $NAME, ${NAME} or $(COMMAND). Only the commands for Docker Hub
+// and the image's own registry run. A password that gives nothing stays as it is.
+static const char *expand_password(const void *ctx, const char *machine, const char *password)
+{
+    const struct container_build *b = ctx;
+    const char *value = NULL;
+    bool is_docker_hub = text_starts_with(machine, "https://");
+    if (text_starts_with(password, "$(") &&
+        (is_docker_hub || text_starts_with(b->source.reference, machine))) {
+        const char *script = arena_printf(b->arena, "printf %%s \"%s\"", password);
+        const struct program_order order = {
+            .arguments = (const char *[]){"/bin/sh", "-c", script, NULL},
+            .timeout_ns = 60 * NS_PER_S,
+            PROGRAM_FDS(-1, PROGRAM_OUTPUT, STDERR_FILENO),
+        };
+        AUTO_PROGRAM_RESULT struct program_result result = {0};
+        if (program_run(&order, &result, NULL) == 0)
+            value = arena_strdup(b->arena, result.output);
+    } else if (password[0] == '$') {
+        bool has_braces = password[1] == '{' && text_ends_with(password, "}");
+        const char *name = password + 1 + has_braces;
+        value = getenv(arena_strndup(b->arena, name, strlen(name) - has_braces));
+    }
+    return value != NULL && value[0] != '\0' ? value : password;
+}
+
 // The user's logins for enroot count before those for Docker.
 static int find_logins(const struct container_build *b, struct words *args, const char **ret_input,
                        struct error *err)
@@ -77,10 +103,9 @@ static int find_logins(const struct container_build *b, struct words *args, cons
                                 ? arena_printf(b->arena, "%s/.credentials", directory)
                                 : arena_printf(b->arena, "%s/.config/enroot/.credentials", home);
     const char *text = read_text(b->arena, of_enroot);
-    struct words variables = {.arena = b->arena};
-    for (char **at = environ; *at != NULL; at++)
-        words_add(&variables, *at);
-    const char *config = text != NULL ? container_parse_credentials(&variables, text, login) : NULL;
+    const char *config =
+        text != NULL ? container_parse_credentials(b->arena, text, login, expand_password, b)
+                     : NULL;
     if (config == NULL && login != NULL)
         return error_set(err, -EACCES,
                          "The image '%s' needs the line 'machine REGISTRY login %s password ...' "
@@ -194,7 +219,7 @@ static bool take_answer(struct container_build *b, const char *store, const char
 
 // Jobs that start together pull an image one after the other, so the registry counts one pull.
 // Returns the lock, or -1.
-static int await_turn(const struct container_build *b, const char *directory)
+static int lock_pull(const struct container_build *b, const char *directory)
 {
     enum { LOCK_COUNT = 64 }; // so that their number is bounded
     unsigned sum = 0;
@@ -219,7 +244,7 @@ static int fetch_from_registry(struct container_build *b, struct error *err)
     const char *answer = read_text(b->arena, note.data);
     if (take_answer(b, store, answer))
         return 0;
-    AUTO_CLOSE int turn = await_turn(b, directory);
+    AUTO_CLOSE int turn = lock_pull(b, directory);
     int r = pull(b, store, registry, &answer, err);
     if (r < 0)
         return r;

@@ -160,6 +160,9 @@ static struct words split_netrc(struct arena *arena, const char *text)
     struct words tokens = {.arena = arena};
     for (const char *at = text; *(at += strspn(at, " \t\r\n")) != '\0';) {
         size_t size = strcspn(at, *at == '#' ? "\n" : " \t\r\n");
+        const char *end = text_starts_with(at, "$(") ? memrchr(at, ')', strcspn(at, "\n")) : NULL;
+        if (end != NULL)
+            size = (size_t)(end + 1 - at);
         if (*at != '#')
             words_add(&tokens, arena_strndup(arena, at, size));
         at += size;
@@ -167,22 +170,9 @@ static struct words split_netrc(struct arena *arena, const char *text)
     return tokens;
 }
 
-// enroot lets a shell expand such a word. "$(COMMAND)" is not run.
-static const char *expand_secret(const struct words *variables, const char *word)
+const char *container_parse_credentials(struct arena *arena, const char *text, const char *login,
+                                        container_expand_fn *expand, const void *ctx)
 {
-    if (word[0] != '$')
-        return word;
-    bool has_braces = word[1] == '{' && text_ends_with(word, "}");
-    const char *name = word + 1 + has_braces;
-    const char *value =
-        words_get(variables, arena_strndup(variables->arena, name, strlen(name) - has_braces));
-    return value != NULL ? value : word;
-}
-
-const char *container_parse_credentials(const struct words *variables, const char *text,
-                                        const char *login)
-{
-    struct arena *arena = variables->arena;
     struct words tokens = split_netrc(arena, text), machines = {.arena = arena};
     const char *machine = NULL, *user = NULL, *password = NULL;
     AUTO_BUF struct buf out = BUF_INIT;
@@ -196,11 +186,11 @@ const char *container_parse_credentials(const struct words *variables, const cha
             user = password = NULL;
         }
         user = strcmp(key, "login") == 0 ? value : user;
-        password = strcmp(key, "password") == 0 ? expand_secret(variables, value) : password;
+        password = strcmp(key, "password") == 0 ? value : password;
         if (machine == NULL || user == NULL || password == NULL || words_has(&machines, machine) ||
             (login != NULL && strcmp(login, user) != 0))
             continue;
-        const char *pair = arena_printf(arena, "%s:%s", user, password);
+        const char *pair = arena_printf(arena, "%s:%s", user, expand(ctx, machine, password));
         AUTO_BUF struct buf basic = BUF_INIT;
         base64_encode(pair, strlen(pair), &basic);
         words_add(&machines, machine);

@@ -2,6 +2,7 @@
 """Unix groups in the queue's settings, the common limits of accounts, usage by account, and why jobs wait at a limit."""
 
 import csv
+import pathlib
 
 import pytest
 
@@ -43,6 +44,35 @@ class Course:
 @pytest.fixture(scope="module", name="course")
 def start_course(secure):
     return Course(secure)
+
+
+def test_the_first_app_of_a_member_meets_the_limit_of_her_primary_group(course):
+    course.add_group(f"interns:x:{UIDS['eve']}:")
+    course.secure.mesos("admin", "queue", "user", "@interns", "--max-cpus=1")
+    app = {"id": "first", "cmd": "sleep 1000", "cpus": 1, "instances": 3}
+    course.secure.request("eve", "POST", "/v2/apps", app, to=course.secure.service)
+
+    def count_tasks():
+        return len(course.secure.request("eve", "GET", "/v2/apps/first/tasks", to=course.secure.service).json()["tasks"])
+    assert wait_for(count_tasks, 20, "an instance") == 1
+    course.secure.request("eve", "DELETE", "/v2/apps/first?force=true", to=course.secure.service)
+    course.secure.mesos("admin", "queue", "user", "@interns", "--delete")
+
+
+def test_a_user_whom_a_lookup_misses_stays_in_her_primary_group(course):
+    def list_members():
+        return sorted(course.secure.request("admin", "GET", "/v1/queue/accounts/class", to=course.secure.service).json()["groupUsers"])
+    course.secure.mesos("admin", "queue", "account", "class", "--users=@students")
+    wait_for(lambda: list_members() == ["ann", "bob"], 20, list_members)
+    passwd = pathlib.Path(course.secure.cluster.path("passwd"))
+    whole = passwd.read_text(encoding="utf-8")
+    passwd.write_text(whole.replace("bob:x:", "away:x:"), encoding="utf-8")
+    try:
+        assert "finds no Unix group" in course.shell("admin", "mesos queue user @absent --max-cpus=1")  # after a new lookup
+        assert list_members() == ["ann", "bob"]
+    finally:
+        passwd.write_text(whole, encoding="utf-8")
+    course.secure.mesos("admin", "queue", "account", "class", "--delete")
 
 
 def test_partitions_and_reservations_admit_the_members_of_a_group(course):
@@ -107,4 +137,4 @@ def test_a_job_that_no_jobs_end_helps_says_so(course):
                       stdin='{"id": "model", "cmd": "sleep 1000", "cpus": 4}')
     job = course.shell("eve", "submit -c6 --wrap=true").split()[-1]
     course.wait("eve", f"squeue -h -j {job} -o %r", "ResourcesHeldByApps")
-    assert "no job's end helps" in course.shell("eve", f"mesos job info {job}")
+    assert "will not start when other jobs end" in course.shell("eve", f"mesos job info {job}")

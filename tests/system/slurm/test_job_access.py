@@ -90,8 +90,14 @@ def test_a_job_opens_only_the_queue_and_only_from_its_node_while_it_runs(lab):
     lab.shell("ann", f"scancel {number} {other}; ended {number}")
     assert ask(lab, "ann", task, "GET", "/v1/runs").status == 403
     assert lab.secure.request("agent", "GET", "/v1/runs", machine=lab.secure["a1"], **forged).status == 403
-    for words in f"Refused the job '{task} ann' of agent:a2", "not GET /v2/apps", "may not submit a job with secrets":
+    for words in f"Refused the job '{task} ann' of agent:a2", "not GET /v2/apps", "start a job with secrets":
         wait_for(lambda words=words: words in lab.secure.service.read_log(), what=words)
+
+
+def test_an_admins_job_with_a_priority_requeues_itself(lab):
+    script = 'echo $SLURM_RESTART_COUNT; [ -n "$SLURM_RESTART_COUNT" ] || { scontrol requeue $SLURM_JOB_ID && sleep 100; }'
+    output = lab.run_job("ada", script, "-w a1 --nice=-5")
+    assert output.splitlines()[-1] == "1", output
 
 
 def test_an_admins_job_is_a_member_and_its_jobs_stay_off_the_masters(lab):

@@ -128,8 +128,6 @@ def test_of_all_routes_and_methods_only_those_of_the_queue_are_open(job):
             path = re.sub(r"\{\w+\}", "ann", route.replace("{run}", str(other)))
             answers = {method: ask(method, path) for method in METHODS}
             opened.update({f"{method} {route}": (one.status, one.text[:100]) for method, one in answers.items() if not is_refused(one)})
-    # This route asks for no certificate, and is off here.
-    assert opened.pop("POST /dns-query")[0] == job.secure.request("stranger", "POST", "/dns-query", to=job.secure.service).status == 404
     assert {name: answer for name, answer in opened.items() if name not in OPEN[job.access]} == {}
     assert set(OPEN[job.access]) - set(opened) == set()
 

@@ -123,10 +123,11 @@ def test_an_image_that_the_node_has_costs_no_pull_and_survives_an_outage(lab):
         hub.close()
 
 
-def test_enroots_password_may_be_a_variable(lab):
+@pytest.mark.parametrize("password", ["$TOKEN", "$(echo s3 cret | tr -d [:blank:])"])
+def test_enroots_password_may_be_a_variable_or_a_command(lab, password):
     hub = serve_like_docker_hub(pulls_max=10, password="Basic YW5uOnMzY3JldA==")
     try:
-        assert lab.shell("ann", f"""mkdir enroot; echo 'machine {hub.address} login ann password $TOKEN' >enroot/.credentials
+        assert lab.shell("ann", f"""mkdir -p enroot; echo 'machine {hub.address} login ann password {password}' >enroot/.credentials
             ENROOT_CONFIG_PATH=$PWD/enroot TOKEN=s3cret srun -Q --container-image={hub.address}#app cat /of-the-image""").endswith("yes")
     finally:
         hub.close()

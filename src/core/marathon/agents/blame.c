@@ -629,7 +629,7 @@ bool blame_is_alone(const struct instance *i)
     return !work->is_cornered && work_count_refusers(work) == own;
 }
 
-const char *blame_find_refuser(const struct marathon *m, const char *app_id)
+const char *blame_find_failed_node(const struct marathon *m, const char *app_id)
 {
     const struct work *work = map_get(&m->blame->works, app_id);
     if (work != NULL)

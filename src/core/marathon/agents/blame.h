@@ -33,7 +33,7 @@ bool blame_is_hopeless(const struct instance *i, unsigned count);
 // one than its own. Call it at the launch.
 bool blame_is_alone(const struct instance *i);
 // Returns the name of a node that has failed to start the work, or NULL.
-const char *blame_find_refuser(const struct marathon *m, const char *app_id);
+const char *blame_find_failed_node(const struct marathon *m, const char *app_id);
 // Returns whether a bad agent could be the cause of that end.
 bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Makes the instance SCHEDULED again, and has its next task avoid the agent of this one.

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "marathon/api/rest_query.h"
 #include "marathon/api/routes.h"
+#include "marathon/batch/queue/order.h"
 #include "marathon/state/asker.h"
 
 static bool check_access(struct rest_call *c, const struct route *route)
@@ -91,6 +92,9 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
         return;
     }
     if (!check_access(&c, route))
+        return;
+    // A member's first app, too, must meet the limits of her groups.
+    if (request->user != NULL && !rest_is_get(&c) && !groups_await_user(&c, request->user))
         return;
     if ((route->verbs == NULL || split(&c, route)) && rest_check_request(&c))
         route->handler(&c);

@@ -308,7 +308,7 @@ int registry_get_manifest(struct registry *r, const char *version, struct buf *o
                     : 0;
 }
 
-int registry_find_digest(struct registry *r, const char *version, bool is_hasty,
+int registry_find_digest(struct registry *r, const char *version, bool has_no_retries,
                          const char **ret_digest, struct error *err)
 {
     AUTO_BUF struct buf none = BUF_INIT;
@@ -316,16 +316,17 @@ int registry_find_digest(struct registry *r, const char *version, bool is_hasty,
                                        .accept = MANIFEST_TYPES,
                                        .is_head = true,
                                        .body = &none};
-    r->line.is_hasty = is_hasty;
+    r->line.has_no_retries = has_no_retries;
     int code = get(r, &t, err);
-    r->line.is_hasty = false;
+    r->line.has_no_retries = false;
     long status = 0;
     curl_easy_getinfo(r->line.curl, CURLINFO_RESPONSE_CODE, &status);
     if (code == -EIO && (status == 0 || transfer_is_busy(status)))
         return error_wrap(err, code, "Failed to get the manifest of %s:%s", r->image->repository,
                           version);
     const char *digest = code == 0 ? transfer_header(&r->line, "Docker-Content-Digest", 0) : NULL;
-    if (digest == NULL || !digest_is_valid(digest))
+    if (digest == NULL || !digest_is_valid(digest) ||
+        (digest_is_valid(version) && strcmp(digest, version) != 0))
         return 1;
     *ret_digest = arena_strdup(r->arena, digest);
     return 0;

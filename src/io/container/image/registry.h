@@ -26,9 +26,9 @@ bool registry_has_own_login(const struct registry *registry);
 int registry_get_manifest(struct registry *registry, const char *version, struct buf *out,
                           struct error *err);
 // Asks for the digest of a tag by HEAD, which Docker Hub does not count as a pull. Returns 1 if the
-// registry does not tell it that way, and -EIO if it is unreachable or busy. With `is_hasty`, it
-// asks only once.
-int registry_find_digest(struct registry *registry, const char *version, bool is_hasty,
+// registry does not tell it that way, and -EIO if it is unreachable or busy. With `has_no_retries`,
+// it asks only once.
+int registry_find_digest(struct registry *registry, const char *version, bool has_no_retries,
                          const char **ret_digest, struct error *err);
 // Downloads a blob into the empty file and checks its digest. -EFBIG: it exceeds `size_max` bytes.
 // `watcher` may be NULL.

@@ -252,7 +252,7 @@ long transfer_run(struct transfer_line *line, struct transfer *t, struct error *
                            : status > 0 ? TRIES_BUSY_MAX
                                         : TRIES_BROKEN_MAX;
         int64_t pause_s = status > 0 ? transfer_asked_pause_s(line) : -1;
-        if (line->is_hasty || failures >= failures_max || pause_s > ASKED_PAUSE_MAX_S)
+        if (line->has_no_retries || failures >= failures_max || pause_s > ASKED_PAUSE_MAX_S)
             return status;
         if (pause_s < 0) {
             pause_s = (1 << failures) / 2;

@@ -18,7 +18,7 @@ struct transfer_line {
     const char *name; // of the registry, for progress lines
     bool is_plain;    // redirects may lead to http
     int64_t stall_timeout_s;
-    bool is_hasty; // a request is tried only once
+    bool has_no_retries; // a request is tried only once
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress
     struct buf headers; // of the last response; the owner of `curl` frees them
 };

@@ -75,7 +75,8 @@ const struct cluster_default cluster_defaults[] = {
                "`mesos app run`, up to a fifth of the cluster. Without apps they leave nothing."},
     {"marathon", "job_access", JOB_ACCESS_QUEUE,
      .effect = "On any node, a job can list, submit and cancel jobs as its user. So can root on "
-               "that node, while the job runs there."},
+               "that node, while the job runs there. A job that root submits to a master has all "
+               "of that user's rights as a member."},
     {"marathon", "job_requeue", "true",
      .effect = "A new job of sbatch starts again when its node fails, as under Slurm. A script "
                "that must not run twice needs --no-requeue."},

@@ -153,19 +153,32 @@ static void keep_off_masters(struct rest_call *c, Marathon__JobPlacement *placem
                  "another node. A member's job may use all nodes");
 }
 
-bool job_check_submission(struct rest_call *c, Marathon__Submission *given)
+// The task could start on the asking node, which would then get these things.
+static bool require_plain(struct rest_call *c, const Marathon__Submission *given)
 {
     const Marathon__Run *work = given->run;
+    if (work->n_secrets + work->n_volumes + work->n_networks == 0 && work->container == NULL &&
+        work->ucr == NULL && work->docker == NULL && given->upload == NULL)
+        return true;
+    marathon_answer_error(c->answer, 403,
+                          "On this node, a job may not submit or start a job with secrets, "
+                          "volumes, networks, uploads or a container. Do that on a master");
+    return false;
+}
+
+bool job_check_submission(struct rest_call *c, Marathon__Submission *given)
+{
     if (c->request->job.number == 0)
         return true;
-    if (work->n_secrets + work->n_volumes + work->n_networks > 0 || work->container != NULL ||
-        work->ucr != NULL || work->docker != NULL || given->upload != NULL) {
-        marathon_answer_error(c->answer, 403,
-                              "On this node, a job may not submit a job with secrets, volumes, "
-                              "networks, uploads or a container. Submit that on a master");
+    if (!require_plain(c, given))
         return false;
-    }
     if (c->request->job.is_of_admin)
-        keep_off_masters(c, work->placement);
+        keep_off_masters(c, given->run->placement);
     return true;
+}
+
+bool job_check_start(struct rest_call *c, const struct run *run)
+{
+    return c->request->job.number == 0 || job_is_in(c, run) ||
+           require_plain(c, run_load_given(run, c->arena));
 }

@@ -489,14 +489,16 @@ static bool may_requeue(struct rest_call *c, const struct run *run)
                               (unsigned long long)run->number);
         return false;
     }
-    // An admin may have given her run more than she could ask for.
-    if (asker_is_member(c) && !run_may_ask_again(c, run, given))
+    // An admin may have given her run more than she could ask for. An admin's job counts as a
+    // member's, but may requeue itself.
+    bool is_admins_own = c->request->job.is_of_admin && job_is_in(c, run);
+    if (asker_is_member(c) && !is_admins_own && !run_may_ask_again(c, run, given))
         return false;
     struct problems p = {.arena = c->arena};
     run_check_partition(c->marathon, &p, run->user, given);
     if (rest_refuse(c, &p))
         return false;
-    if (run->priority > 0 && c->request->rights != MARATHON_ADMIN)
+    if (run->priority > 0 && c->request->rights != MARATHON_ADMIN && !is_admins_own)
         return asker_refuse(c, "requeue a run with a priority above 0; lower it first");
     return run->in_active.is_in || runs_have_room(c, run->user, run->indices.count);
 }
@@ -580,8 +582,11 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
 {
     struct run *run = span->run;
     unsigned long long number = run->number;
+    bool may_start = verb == VERB_RELEASE || verb == VERB_REQUEUE || verb == VERB_UPDATE;
     if (!may_change(c, run))
         marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'", number, run->user);
+    else if (may_start && !job_check_start(c, run))
+        return;
     else if ((verb == VERB_SIGNAL || verb == VERB_MEASURE) && !c->marathon->is_subscribed)
         marathon_answer_error(c->answer, 503, "This service is not connected to a master");
     else if (verb == VERB_UPDATE && span->end - span->begin < run->indices.count)

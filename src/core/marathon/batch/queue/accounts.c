@@ -109,9 +109,9 @@ const char *account_of_run(const struct run *run)
     const char *first = NULL;
     if (run->account != NULL || share == NULL)
         return run->account;
-    ACCOUNTS_FOREACH(share, at)
-    if (first == NULL || strcmp((*at)->name, first) < 0)
-        first = (*at)->name;
+    ACCOUNTS_FOREACH (share, at)
+        if (first == NULL || strcmp((*at)->name, first) < 0)
+            first = (*at)->name;
     return first;
 }
 
@@ -141,17 +141,16 @@ static void count_holdings(const struct order *order, struct account *account)
 
 void accounts_lower_terms(const struct share *share, struct terms *terms)
 {
-    ACCOUNTS_FOREACH(share, at)
-    for (size_t i = 0; i < LIMITS; i++)
-        if ((*at)->terms.most[i] >= 0 &&
-            (terms->most[i] < 0 || (*at)->terms.most[i] < terms->most[i]))
-            terms->most[i] = (*at)->terms.most[i];
+    ACCOUNTS_FOREACH (share, at)
+        for (size_t i = 0; i < LIMITS; i++)
+            if ((*at)->terms.most[i] >= 0 &&
+                (terms->most[i] < 0 || (*at)->terms.most[i] < terms->most[i]))
+                terms->most[i] = (*at)->terms.most[i];
 }
 
 void accounts_lower_allowance(const struct share *share, struct amounts *left)
 {
-    ACCOUNTS_FOREACH(share, at)
-    {
+    ACCOUNTS_FOREACH (share, at) {
         if (!has_limits(*at))
             continue;
         count_holdings(share->order, *at);
@@ -163,8 +162,7 @@ const struct account *accounts_find_excess(const struct share *share, const stru
                                            const struct want *want, unsigned *excess)
 {
     const struct account *first = NULL;
-    ACCOUNTS_FOREACH(share, at)
-    {
+    ACCOUNTS_FOREACH (share, at) {
         if (!has_limits(*at))
             continue;
         count_holdings(share->order, *at);

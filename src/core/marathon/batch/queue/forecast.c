@@ -538,7 +538,7 @@ void forecast_show(const struct run *run, uint32_t position, struct json_writer 
         return;
     }
     JSON_KEY_U64(w, "place", entry->place);
-    // The play knows neither rests, nor when a limit gives way.
+    // The simulation ignores quarantines and limits.
     if (entry->start != NO_END && !run->meets_rest && !waits_for_limit(run))
         JSON_KEY_I64(w, "expectedStart", entry->start);
 }
@@ -600,10 +600,10 @@ static bool is_next(const struct forecast *f, const struct run *run)
     return entry->is_next;
 }
 
-static const char *find_refuser(const struct run *run)
+static const char *find_failed_node(const struct run *run)
 {
     AUTO_FREE char *app_id = run_app_id(run);
-    return blame_find_refuser(run->marathon, app_id);
+    return blame_find_failed_node(run->marathon, app_id);
 }
 
 static const char *find_queued_reason(const struct run *run)
@@ -623,7 +623,7 @@ static const char *find_queued_reason(const struct run *run)
     if (fit == FIT_CLOSED)
         return "Maintenance";
     if (run->meets_rest)
-        return find_refuser(run) != NULL ? "NodeCannotStart" : "NodeResting";
+        return find_failed_node(run) != NULL ? "NodeCannotStart" : "NodeResting";
     if (fit == FIT_NOT_NOW)
         return "Resources";
     enum closure closure = get_closure(f, run->line);
@@ -669,9 +669,9 @@ const char *forecast_explain(const struct run *run, struct arena *arena, unsigne
     if (strcmp(reason, "UserLimit") == 0)
         return explain_limit(run, arena);
     if (strcmp(reason, "NodeCannotStart") == 0)
-        return arena_printf(arena, "The node %s has failed to start it", find_refuser(run));
+        return arena_printf(arena, "The node %s has failed to start it", find_failed_node(run));
     if (strcmp(reason, "Resources") != 0 || !is_held_by_apps(run))
         return NULL;
     *ret_code = CODE_HELD_BY_APPS;
-    return "Apps or other frameworks hold what it needs, so no job's end helps";
+    return "Apps or other frameworks hold what it needs, so it will not start when other jobs end";
 }

@@ -4,24 +4,25 @@
 // names a group or a user that the last lookup has not covered. Some directories list no members,
 // and none lists those whose primary group it is. So a lookup also asks for each user's groups.
 //
-// The members are stored. So a new leader, or a name service that is away, drops no limit.
+// The members are stored, and a name that a lookup misses keeps what it had. So a new leader, or a
+// name service that is away, drops no limit.
 //
-//   queue-group/@NAME  {"users"}
+//   queue-group/@NAME  {"users": {USER: whether the group's entry lists her}}
 
 #include "marathon/batch/queue/groups.h"
 
+#include "auth/roster.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
 #include "marathon/batch/queue/accounts.h"
 
 #define LOOKUP_NS (60 * NS_PER_S)
-#define PATIENCE_NS (3 * NS_PER_S) // of a request, for a lookup
 
-enum { GROUPS_MAX = 1000, MEMBERS_MAX = 10000 };
+enum { GROUPS_MAX = 1000 };
 
 struct groups {
     struct marathon *marathon;
-    struct map members; // "@NAME" -> struct map, whose keys are the users
+    struct map members; // "@NAME" -> struct map: user -> &is_listed or &is_unlisted
     struct map named;   // the groups in the settings, as keys
     struct map asked;   // the users and groups of requests, for the next lookup
     struct map covered; // those of the last lookup -> &exists or &is_missing
@@ -29,7 +30,7 @@ struct groups {
     struct timer timer;
 };
 
-static char exists, is_missing;
+static char exists, is_missing, is_listed, is_unlisted;
 
 static bool is_group(const char *name)
 {
@@ -45,7 +46,7 @@ static bool set_members(struct groups *all, const char *group, struct map *users
     bool is_same = former != NULL && users != NULL && former->count == users->count;
     if (is_same)
         MAP_FOREACH (users, entry)
-            is_same = is_same && map_has(former, entry->key);
+            is_same = is_same && map_get(former, entry->key) == entry->value;
     if (!is_same)
         marathon_keep(all->marathon, &stored_unix_group, group);
     if (users != NULL)
@@ -150,6 +151,10 @@ static void look_up(struct timer *timer, struct instant now)
     add_keys(&names, &order_of(m)->shares);
     MAP_FOREACH (&all->members, group)
         add_keys(&names, group->value);
+    if (m->options.roster != NULL) // their frameworks send no request to this service
+        WIRE_FOREACH (roster_message(m->options.roster), accounts, one)
+            if (!is_group(one->name))
+                map_put(&names, one->user != NULL ? one->user : one->name, &names);
     if (all->asked.count > 0) // other requests may still wait for these
         add_keys(&names, &all->covered);
     map_clear(&all->asked);
@@ -162,9 +167,22 @@ static struct map *read_members(const struct json_tree *list)
 {
     struct map *users = mem_zalloc(sizeof(*users));
     JSON_TREE_FOREACH (list, one)
-        if (one->text != NULL && !is_group(one->text) && users->count < MEMBERS_MAX)
-            map_put(users, one->text, users);
+        if (one->key != NULL && !is_group(one->key))
+            map_put(users, one->key, text_is_equal(one->text, "true") ? &is_listed : &is_unlisted);
     return users;
+}
+
+// Only her own lookup tells that a user has left a group whose entry does not list her.
+static bool take_group(struct groups *all, const struct json_tree *found)
+{
+    struct map *users = read_members(found);
+    const struct map *former = map_get(&all->members, found->key);
+    if (former != NULL)
+        MAP_FOREACH (former, entry)
+            if (entry->value == &is_unlisted && !map_has(users, entry->key) &&
+                map_get(&all->covered, entry->key) != &exists)
+                map_put(users, entry->key, &is_unlisted);
+    return set_members(all, found->key, users);
 }
 
 // A directory that is away may deny that a group exists. So such a group keeps its members.
@@ -175,14 +193,12 @@ void marathon_take_groups(struct marathon *m, const struct json_tree *found, str
     m->now = now;
     all->is_looking = false;
     timer_set(&m->timers, &all->timer, now.mono + (all->asked.count > 0 ? 0 : LOOKUP_NS));
-    if (found == NULL)
-        return;
     map_clear(&all->covered);
-    JSON_TREE_FOREACH (found, one) {
+    JSON_TREE_FOREACH (found, one)
         map_put(&all->covered, one->key, one->type == JSON_TREE_NULL ? &is_missing : &exists);
-        if (one->type == JSON_TREE_ARRAY)
-            has_changed |= set_members(all, one->key, read_members(one));
-    }
+    JSON_TREE_FOREACH (found, one)
+        if (one->type == JSON_TREE_OBJECT)
+            has_changed |= take_group(all, one);
     MAP_FOREACH (&all->members, entry)
         if (!map_has(&all->covered, entry->key) && !map_has(&all->named, entry->key))
             set_members(all, entry->key, NULL);
@@ -198,10 +214,10 @@ static bool must_wait(struct rest_call *c, const char *name)
 {
     struct marathon *m = c->marathon;
     struct groups *all = order_of(m)->groups;
-    if (m->effects.look_up_groups == NULL || c->request->waited_ns >= PATIENCE_NS)
+    if (m->effects.look_up_groups == NULL)
         return false;
     // A group that was missing may have been made since.
-    if (map_get(&all->covered, name) == &is_missing && c->request->waited_ns == 0)
+    if (is_group(name) && map_get(&all->covered, name) == &is_missing && c->request->waited_ns == 0)
         map_remove(&all->covered, name);
     if (map_has(&all->covered, name))
         return false;
@@ -211,7 +227,7 @@ static bool must_wait(struct rest_call *c, const char *name)
     return true;
 }
 
-static bool put_off(struct rest_call *c)
+static bool answer_retry(struct rest_call *c)
 {
     marathon_answer_error(c->answer, 503, "The name service has not answered yet. Ask again");
     c->answer->is_provisional = true;
@@ -220,7 +236,8 @@ static bool put_off(struct rest_call *c)
 
 bool groups_await_user(struct rest_call *c, const char *user)
 {
-    return order_of(c->marathon)->groups->named.count == 0 || !must_wait(c, user) || put_off(c);
+    return order_of(c->marathon)->groups->named.count == 0 || !must_wait(c, user) ||
+           answer_retry(c);
 }
 
 bool groups_check(struct rest_call *c, const char *const *names, size_t count)
@@ -241,7 +258,7 @@ bool groups_check(struct rest_call *c, const char *const *names, size_t count)
         missing = map_get(&all->covered, names[i]) != &exists ? names[i] : missing;
     }
     if (waits)
-        return put_off(c);
+        return answer_retry(c);
     if (missing != NULL)
         marathon_answer_error(c->answer, 422,
                               "The leading service finds no Unix group '%.100s'. `getent group` "
@@ -281,10 +298,10 @@ static char *write_group(const struct marathon *m, const char *id)
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
-    DOC_OPEN_ARRAY(&w, "users");
+    DOC_OPEN_OBJECT(&w, "users");
     MAP_FOREACH (members, entry)
-        json_string(&w, entry->key);
-    json_array_close(&w);
+        json_key_bool(&w, entry->key, entry->value == &is_listed);
+    json_object_close(&w);
     json_object_close(&w);
     return buf_take(&text);
 }
