@@ -43,8 +43,8 @@ def lab():
 def pytest_runtest_makereport(item):
     """Shows the end of each machine's journal beside a failure."""
     report = (yield).get_result()
-    if report.failed and report.when == "call" and "lab" in item.funcargs:
-        for machine in item.funcargs["lab"].machines:
+    if report.failed and report.when == "call":
+        for machine in (machine for value in item.funcargs.values() if isinstance(value, Lab) for machine in value.machines):
             if machine.pid:
                 lines = [line for line in machine.read_logs().splitlines() if not NOISE.search(line)]
                 report.sections.append(("journal of " + machine.name, "\n".join(lines[-60:])))

@@ -92,7 +92,7 @@ class Machine:
             make_cgroup(group)
         variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "MACHINE": self.name,
                      "SHELF": self.shelf, "PACKAGES": self.packages, "TREES": " ".join(self.trees),
-                     "FOR_KUBELET": "yes" if self.for_kubelet else ""}
+                     "FOR_KUBELET": "yes" if self.for_kubelet else "", "SHARES": "".join(self.lab.shares)}
         enter = "".join("echo $$ >%s/cgroup.procs; " % shlex.quote(group) for group in self.groups) + 'umask 022; exec "$@"'
         self.process = subprocess.Popen(
             ["sh", "-ec", enter, "sh", "setpriv", "--pdeathsig", "KILL", *self.link.prefix, "unshare", "--mount", "--pid", "--uts", "--ipc",
@@ -228,6 +228,7 @@ class Lab:
 
     def __init__(self):
         self.machines = []
+        self.shares = []  # lines for the script `boot`
         self.stack = contextlib.ExitStack()
         self.place = self.key = self.network = None
 
@@ -249,6 +250,10 @@ class Lab:
             return
         with self.network.inside(netns.Machine(0, self.network.home)):
             yield
+
+    def share(self, folder, target, is_writable=False):
+        """Machines that start from now on have this folder of the host at `target`, as they would from a file server."""
+        self.shares.append(f"{'rw' if is_writable else 'ro'} {target} {folder}\n")
 
     def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False, has_cpuset=False, is_bare=False):
         """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE.
