@@ -63,6 +63,8 @@ NEEDS = {
     "other-debian": Need(180, call="[disks.make_disk_with_libraries(release) for release in disks.RELEASES]", after=("machines",)),
     "builder": Need(150, call="disks.make_builder(disks.read_own_release())", after=("machines",)),
     "images": Need(40, call="real_images.make_layers()", after=("machines",)),
+    "nextflow": Need(20, call="training_programs.make_nextflow()"),
+    "pytorch": Need(60, call="training_programs.make_pytorch()"),
     "static": Need(190, call="disks.try_static()", after=("machines",)),
 }
 

@@ -16,7 +16,7 @@ from runner.table import Row
 COST_MARGIN = 10  # CPU seconds
 MEDIAN_ROWS_MIN = 3
 RETRIED_ROWS_MAX = 8  # More failures than these do not come from load.
-IMPORTS = "import sys; sys.path[:1] = 'tests/machines', 'tests/system'; import disks, real_images, released; "
+IMPORTS = "import sys; sys.path[:1] = 'tests/machines', 'tests/system'; import disks, real_images, released, training_programs; "
 
 
 def find_timeout(row: Row) -> float:
