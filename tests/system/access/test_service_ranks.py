@@ -366,7 +366,7 @@ def test_a_job_holds_no_password_and_submits_jobs(secure):
     for machine in ("a1", "a2"):
         script = "export MESOS_MEMBERSHIP=%s; srun id -un; sbatch -H --parsable --wrap=true" % secure[machine].folder
         printed = shell(secure, "ann", "ended $(submit -w %s -o out --wrap='%s'); cat out" % (machine, script))
-        assert re.fullmatch(r"ann\n\d+\n" if machine == "a1" else r"ann\nsbatch: error: .*vouch.*\n", printed)
+        assert re.fullmatch(r"ann\n\d+\n" if machine == "a1" else r"ann\nsbatch: error: .*job_access.*\n", printed)
     script = "export MESOS_MEMBERSHIP=%s; srun id -un" % secure["a2"].folder
     assert shell(secure, "ann", "ended $(submit -N2 -o out --wrap='%s'); cat out" % script) == "ann\nann\n"
     secret = secure.mesos("admin", "logins", "add", "ci", "--user=ann", "-q").strip()
