@@ -10,7 +10,7 @@ import pytest
 
 from fake_agent import FakeAgent
 from harness import BIN, wait_for, wait_for_text
-from leftovers import read_proc
+from leftovers import read_proc, read_processes
 
 SECOND = 1_000_000_000
 
@@ -268,7 +268,9 @@ def test_a_wrapper_that_exits_at_once_brings_no_hangup(agent, runner, script):
     (runner.sandbox / "worker.sh").write_text("trap ': > saved; exit' TERM; echo $$ > pid; while :; do sleep 0.1; done")
     (runner.sandbox / "script").write_text(script)
     agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec bash script"))
-    read_pid(runner.sandbox / "pid", 30)
+    worker = int(read_pid(runner.sandbox / "pid", 30))
+    # `timeout` passes on no signal that comes before it waits for its child.
+    wait_for(lambda: (processes := read_processes())[processes[worker][0]][1] == "S", what="the worker's parent")
     agent.send("KILL", kill={"task_id": {"value": "t"}})
     agent.wait_state("TASK_KILLED", 30)
     assert (runner.sandbox / "saved").exists()
