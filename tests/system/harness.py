@@ -247,6 +247,8 @@ class Stream:
                 sock.shutdown(socket.SHUT_RDWR)
             except OSError:
                 pass
+        if self.status == 200:
+            self.thread.join(10)  # it closes the response too, which two threads may not do at once
         self.connection.close()
 
 
