@@ -62,7 +62,7 @@ SHARD_GROUPS: list[tuple[str, int, Callable[[Row], bool]]] = [
     ("test machines that need further disks", 1, lambda row: PARTS["machines"](row) and not FURTHER_DISKS.isdisjoint(row.needs)),
     ("test machines", 1, PARTS["machines"]),
     ("source checks, unit tests, simulator, web", 1, is_usual),
-    ("soak tests", 3, is_soak),
+    ("soak tests", 4, is_soak),
     ("system tests under sanitizers", 3, PARTS["system-asan"]),
     ("packages in new systems", 3, PARTS["package"]),
 ]
