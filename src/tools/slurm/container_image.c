@@ -244,7 +244,8 @@ static int fetch_from_registry(struct container_build *b, struct error *err)
     const char *answer = read_text(b->arena, note.data);
     if (take_answer(b, store, answer))
         return 0;
-    AUTO_CLOSE int turn = lock_pull(b, directory);
+    AUTO_CLOSE int lock = lock_pull(b, directory);
+    (void)lock;
     int r = pull(b, store, registry, &answer, err);
     if (r < 0)
         return r;
