@@ -182,6 +182,16 @@ def test_jupyterhub_starts_and_stops_a_server(ann):
         hub.check("systemctl stop hub")
 
 
+def test_a_job_submits_its_successor_at_a_shutdown(bed, ann):
+    agent = bed.machines[-1]
+    trap = 'trap "sleep 3; sbatch --nodelist=m4 --wrap=\\"touch continued\\"; exit" TERM'
+    ann.submit(f"--no-requeue --nodelist=m4 --wrap='{trap}; touch trapping; sleep 1000 & wait'")
+    ann.wait("[ -e trapping ]")
+    agent.power_off()
+    agent.start()
+    ann.wait("[ -e continued ]")
+
+
 def test_an_array_survives_a_reboot(bed, ann):
     agent = bed.machines[-1]
     array = ann.submit("--array=1-12 --gpus=1 --wrap='touch began-$SLURM_ARRAY_TASK_ID; until [ -e go ]; do sleep 1; done; "
