@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "slurm/views.h"
 
 enum { ARRAY_SIZE_MAX = 1000001 };
@@ -320,6 +322,15 @@ static int hold_for_user(struct slurm *s, const struct slurm_id *id, struct erro
     return r < 0 && s->cli.status == 422 ? slurm_act(s, id, "hold", NULL, err) : r;
 }
 
+// An array's first task has the array's own number. In that task, $SLURM_JOB_ID means the task.
+static void narrow_to_own_task(struct slurm_id *id)
+{
+    const char *own = getenv("SLURM_JOB_ID");
+    if (id->indices == NULL && own != NULL && strtoll(own, NULL, 10) == id->number &&
+        text_is_equal(own, getenv("SLURM_ARRAY_JOB_ID")))
+        id->indices = getenv("SLURM_ARRAY_TASK_ID");
+}
+
 static int change(struct slurm *s, const char *verb, const char *word, struct error *err)
 {
     struct slurm_id id;
@@ -327,6 +338,8 @@ static int change(struct slurm *s, const char *verb, const char *word, struct er
     if (!slurm_parse_id(s->arena, word, &id) || id.step != NULL)
         return error_set(err, -EINVAL, "Invalid job id specified: %s", word);
     bool requeues = strncmp(verb, "requeue", strlen("requeue")) == 0;
+    if (requeues)
+        narrow_to_own_task(&id);
     int r = slurm_get_run(s, id.number, &run, err);
     if (r == 0 && requeues && slurm_label(run, "no-requeue")[0] != '\0')
         r = error_set(err, -EPERM, "Requested operation is presently disabled");

@@ -61,6 +61,17 @@ def test_a_job_requeues_itself(lab):
     assert [line for line in lab.run_job("ann", REQUEUES).splitlines() if "CANCELLED" not in line] == ["attempt 0", "attempt 1"]
 
 
+def test_an_arrays_first_task_requeues_only_itself(lab):
+    first = "until [ -e second ]; do sleep 0.1; done; [ -n \"$SLURM_RESTART_COUNT\" ] || { scontrol requeue $SLURM_JOB_ID; sleep 100; }"
+    script = f"if [ $SLURM_ARRAY_TASK_ID = 1 ]; then {first}; touch again; else touch second; until [ -e again ]; do sleep 0.1; done; fi"
+    shown = lab.shell("ann", f"job=$(submit -W -a 1-2 --mem=64M --wrap='{script}'); scontrol show job $job | grep -o 'Restarts=[0-9]*'")
+    assert shown.split() == ["Restarts=1", "Restarts=0"]
+
+
+def test_a_job_reads_itself_with_the_command_mesos(lab):
+    assert "running" in lab.run_job("ann", "mesos job info $SLURM_JOB_ID").lower()
+
+
 def test_a_job_opens_only_the_queue_and_only_from_its_node_while_it_runs(lab):
     number, task = start_job(lab, "ann")
     of_bob, _ = start_job(lab, "bob", "a2")

@@ -73,8 +73,8 @@ static int find_job(struct cli *cli, struct json_tree **ret_job, struct error *e
     if (!cli_is_run_id(word))
         return get_job(cli, ret_job, err);
     int r = get_job(cli, &job, err);
-    if (r != 0)
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+    if (r != 0) // a running job may not ask for cron jobs
+        return r == CLI_ERROR_NOT_FOUND || cli->status == 403 ? 0 : r;
     r = cli_run_get(cli, word, "embed=definition", &run, err);
     bool has_run = r == 0;
     if (!has_run && r != CLI_ERROR_NOT_FOUND && cli->status != 400) // 400: no run has such a number
