@@ -67,7 +67,8 @@
     X(94, HAS_RUN, "has_run")           /* likewise */                                             \
     X(95, STOPPED_BY_USER, "stopped_by_user")                                                      \
     X(96, EXITED, "exited")             /* how its command has ended, then ": " and the cause */   \
-    X(97, HELD_BY_APPS, "held_by_apps") /* or by other frameworks */
+    X(97, HELD_BY_APPS, "held_by_apps") /* or by other frameworks */                               \
+    X(98, WAITS_FOR, "waits_for")       /* it explains the reason of a pending job */
 
 enum code {
     CODE_NONE = 0, // the sender has given no code

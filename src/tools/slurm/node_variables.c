@@ -150,6 +150,8 @@ static void make_facts(struct node *node, const struct words *addresses)
     words_addf(all, "SLURM_JOB_END_TIME=%" PRId64, now + (limit > 0 ? limit : NO_LIMIT_S));
     if (getenv("MESOS_JOB_PARTITION") != NULL)
         words_addf(all, "SLURM_JOB_PARTITION=%s", node_getenv("MESOS_JOB_PARTITION"));
+    if (getenv("MESOS_JOB_ACCOUNT") != NULL)
+        words_addf(all, "SLURM_JOB_ACCOUNT=%s", node_getenv("MESOS_JOB_ACCOUNT"));
     words_addf(all, "HOSTNAME=%s", node->host);
     if (node->key_file == NULL)
         words_addf(all, SLURM_KEY "=%s", node->key);

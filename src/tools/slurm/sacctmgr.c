@@ -176,7 +176,8 @@ static const char *limits_of(const struct slurm_association *one, const struct j
 static const char *value_of(const void *ctx, int what)
 {
     const struct slurm_association *one = ctx;
-    const struct json_tree *limits = json_tree_get(one->entry, "limits");
+    bool is_account = json_tree_has(one->entry, "account");
+    const struct json_tree *limits = is_account ? one->entry : json_tree_get(one->entry, "limits");
     switch (what) {
     case QOS_NAME:
         return json_tree_has(one->entry, "qos") ? json_tree_text(one->entry, "qos") : "normal";

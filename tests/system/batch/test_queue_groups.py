@@ -99,6 +99,7 @@ def test_a_groups_limit_holds_for_each_member_and_names_the_job_in_the_way(cours
     course.shell("eve", "sbatch -a 1-3 --wrap='sleep 1000'")
     course.wait("ann", "squeue -h -t R -o %u | sort", "ann bob bob eve eve eve")
     assert f"It waits behind job {jobs[1]}," in course.shell("ann", f"mesos job info {jobs[2]}")
+    assert "The limit of the user 'ann' is 2 CPUs" in course.shell("ann", f"mesos job info {jobs[1]}")
     assert course.shell("ann", f"squeue -h -j {jobs[2]} -o '%r %S'") == "AssociationResourceLimit N/A\n"
     course.secure.mesos("admin", "queue", "user", "bob", "--max-cpus=3")
     course.wait("bob", "squeue -h -t R --me -o %u", "bob bob bob")
@@ -115,7 +116,9 @@ def test_an_accounts_limit_is_common_also_after_a_restart_and_usage_sums_by_acco
     job = course.shell("bob", "submit -a 1-4 --wrap='sleep 1000'").strip()
     course.shell("eve", "sbatch -A thesis --wrap='sleep 1000'")
     course.wait("ann", "squeue -h -t R -o %u | sort", "ann ann bob eve")
-    assert "the account 'class' are at their common limit" in course.shell("bob", f"scontrol show job {job}_4")
+    assert "the account 'class' are at their common limit of 3 CPUs" in course.shell("bob", f"scontrol show job {job}_4")
+    assert "limit. The users of the account 'class'" in course.shell("bob", f"mesos job info {job}")
+    assert "class||cpu=3" in course.shell("bob", "sacctmgr -nP show assoc format=account,user,grptres").split()
     course.shell("ann", "scancel --me")
     course.wait("ann", "squeue -h -t R -o %u | sort", "bob bob bob eve")
     course.clear()
@@ -130,6 +133,15 @@ def test_an_accounts_limit_is_common_also_after_a_restart_and_usage_sums_by_acco
     master.restart()
     course.secure.masters.wait_leader()
     wait_for(lambda: count_tasks() == expected, 20, count_tasks)
+
+
+def test_a_job_without_an_account_shows_its_users_account(course):
+    course.secure.mesos("admin", "queue", "account", "class", "--users=@students")
+    job = course.shell("ann", "submit -W -o account --wrap='echo $SLURM_JOB_ACCOUNT'").strip()
+    assert course.shell("ann", f"cat account; sacct -nXP -A class -j {job} -o Account").split() == ["class", "class"]
+    assert "There is no account 'clas'" in course.shell("ann", "sbatch -A clas --hold --wrap=true")
+    assert "no account" not in course.shell("eve", "sbatch -A thesis --hold --wrap=true")
+    course.clear()
 
 
 def test_a_job_that_no_jobs_end_helps_says_so(course):

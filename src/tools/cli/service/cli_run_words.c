@@ -155,6 +155,8 @@ static const char *tell_reason(struct cli *cli, const struct json_tree *element)
     const char *message = cli_run_text(cli, element, "message");
     if (code_of_message(element) == CODE_MAY_HAVE_RUN)
         return arena_printf(cli->arena, "%s, and may have run after the backup", text);
+    if (code_of_message(element) == CODE_WAITS_FOR || code_of_message(element) == CODE_HELD_BY_APPS)
+        return arena_printf(cli->arena, "%s. %s", text, message);
     if (cli_run_is_doubted(element) || strcmp(find_reason(cli, element), "FilesNodeDown") == 0)
         return arena_printf(cli->arena, "%s. %s", text, message);
     return arena_printf(cli->arena, "%s, after: %s", text, message);

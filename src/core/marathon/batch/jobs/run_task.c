@@ -87,6 +87,9 @@ static void set_variables(struct making *t)
     set(t, "MESOS_JOB_NAME", run->name);
     if (run->partition != NULL)
         set(t, "MESOS_JOB_PARTITION", run->partition);
+    const char *account = run->marathon->runs->listener->find_account(run);
+    if (account != NULL)
+        set(t, "MESOS_JOB_ACCOUNT", account);
     set_number(t, "MESOS_JOB_INDEX", t->index);
     set_number(t, "MESOS_JOB_ELEMENT_ID", run->number + t->instance->position);
     set_number(t, "MESOS_JOB_COUNT", run->indices.count);

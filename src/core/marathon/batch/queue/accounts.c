@@ -115,6 +115,19 @@ const char *account_of_run(const struct run *run)
     return first;
 }
 
+const char *account_warn_unknown(const struct run *run, struct arena *arena)
+{
+    const struct order *order = order_of(run->marathon);
+    const struct share *share = map_get(&order->shares, run->user);
+    if (run->account == NULL || map_has(&order->accounts, run->account) || share == NULL ||
+        share->account_count == 0)
+        return NULL;
+    return arena_printf(arena,
+                        "There is no account '%.100s'. The job's usage is recorded under that "
+                        "name, and not under your account '%s'",
+                        run->account, share->accounts[0]->name);
+}
+
 // ---- limits ----
 
 static bool has_limits(const struct account *account)

@@ -31,6 +31,8 @@ void account_put(const struct account *account,
                  struct json_writer *w); // its members
 // The account that the run's use is recorded for: its own, or else its user's first; or NULL.
 const char *account_of_run(const struct run *run);
+// Returns a warning if the run names an undefined account although its user has one; or NULL.
+const char *account_warn_unknown(const struct run *run, struct arena *arena);
 
 // These three apply the limits of the user's accounts.
 void accounts_lower_terms(const struct share *share, struct terms *terms);

@@ -645,9 +645,13 @@ static const char *explain_limit(const struct run *run, struct arena *arena)
     const struct account *account =
         accounts_find_excess(run->share, NULL, &run->line->want, &excess);
     if (account != NULL)
-        return arena_printf(arena, "The users of the account '%s' are at their common limit",
-                            account->name);
-    if (share_find_excess(run->share, &run->line->want) != 0 || !waits_for_limit(run))
+        return arena_printf(arena, "The users of the account '%s' are at their common limit of %s",
+                            account->name, terms_tell_excess(&account->terms, excess, arena));
+    excess = share_find_excess(run->share, &run->line->want);
+    if (excess != 0)
+        return arena_printf(arena, "The limit of the user '%s' is %s", run->user,
+                            terms_tell_excess(&run->share->in_force, excess, arena));
+    if (!waits_for_limit(run))
         return NULL;
     return arena_printf(arena, "It waits behind job %llu, which is at that limit",
                         (unsigned long long)line_head(first)->number);
@@ -665,7 +669,7 @@ static bool is_held_by_apps(const struct run *run)
 const char *forecast_explain(const struct run *run, struct arena *arena, unsigned *ret_code)
 {
     const char *reason = find_queued_reason(run);
-    *ret_code = CODE_OTHER;
+    *ret_code = CODE_WAITS_FOR;
     if (strcmp(reason, "UserLimit") == 0)
         return explain_limit(run, arena);
     if (strcmp(reason, "NodeCannotStart") == 0)

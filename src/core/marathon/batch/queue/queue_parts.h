@@ -261,6 +261,8 @@ struct terms share_terms(const struct order *order, const struct share *share);
 // Returns a bit for each limit that one more element would exceed, beside those that run.
 unsigned terms_find_excess(const struct terms *terms, const struct amounts *running,
                            int64_t running_count, const struct want *want);
+// Returns the first of those limits for a message, such as "4 GPUs".
+const char *terms_tell_excess(const struct terms *terms, unsigned excess, struct arena *arena);
 // Returns false if the run is exclusive, and its user's limits allow no such whole nodes.
 bool share_allows_node(const struct run *run, const struct node *node);
 bool share_forbids_nodes(const struct run *run); // that holds for some node

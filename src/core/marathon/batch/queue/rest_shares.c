@@ -735,7 +735,8 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
         return "The run cannot start: an exclusive job counts as all CPUs and GPUs that jobs can "
                "have on its nodes, and those exceed its user's limit";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
-        return booking != NULL ? tell_later_booking(run, booking, arena) : NULL;
+        return booking != NULL ? tell_later_booking(run, booking, arena)
+                               : account_warn_unknown(run, arena);
     if (booking != NULL)
         return arena_printf(
             arena,

@@ -484,6 +484,16 @@ unsigned terms_find_excess(const struct terms *terms, const struct amounts *runn
     return excess;
 }
 
+const char *terms_tell_excess(const struct terms *terms, unsigned excess, struct arena *arena)
+{
+    static const char *const units[LIMITS] = {"CPUs", "MB of memory", "GPUs", "running tasks"};
+    for (size_t i = 0; i < LIMITS; i++)
+        if ((excess & 1U << i) && terms->most[i] >= 0)
+            return arena_printf(arena, "%.10g %s",
+                                (double)terms->most[i] / (i == LIMIT_RUNNING ? 1 : 1000), units[i]);
+    return "resources";
+}
+
 // Her limit counts each GPU that she shares as whole, unless the task can join such a GPU.
 static struct amounts count_against(const struct share *share, const struct want *want)
 {
