@@ -61,7 +61,7 @@ def outlive(host, victim, other):
     other.wait(f"mesos agent list | grep -w {other.name} | grep -w active")
     other.check(f"rm -f second; sbatch --wait --nodelist={other.address} --wrap='touch second'; test -O second", "ann")
     host.wait("mesos group status | grep '2 of 3 voters answer'")
-    assert "no majority" in refusal(host, "leave --yes")
+    assert "no quorum" in refusal(host, "leave --yes")
     victim.start()
     wait_whole(victim)
     victim.wait("squeue -h -j 1 -t R | grep .", "ann")

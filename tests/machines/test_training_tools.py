@@ -51,7 +51,7 @@ def make_bed(lab, folder):
     install_driver(agent, folder)
     agent.check("mesos cluster join " + re.search(r"meseta\d+-\S+", login.check("mesos user add bob; mesos cluster token agent"))[0])
     login.wait("sinfo -h -n m4 -o %G | grep gpu", "bob")
-    assert "may not vouch" in agent.run("squeue", "ann")[1]
+    assert "is no login node" in agent.run("squeue", "ann")[1]
     login.put(os.path.join(disks.HERE, "training"), "/srv")
     login.check("sbatch --array=1-1000 --exclude=m4 --time=10 --output=/dev/null --wrap='sleep 30'", "bob")
     login.wait("squeue -h -t PD -o %r | grep -x Resources", "bob")

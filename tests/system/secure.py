@@ -136,7 +136,7 @@ class Machine:
             assert self.door.is_running(), self.door.read_log()
             with contextlib.suppress(OSError):
                 return self.ask_pass(0).status == 403
-        wait_for(serves, what="the door of " + self.name)
+        wait_for(serves, what="mesos-door on " + self.name)
         return self.door
 
     def start_master(self, **flags):

@@ -177,7 +177,7 @@ def test_answers_that_make_no_sense(cluster, silly, status, answer, location, co
 
 
 @pytest.mark.parametrize("words, answer, code, text", [
-    ("app list", b"{}", FAILED, "The service's answer holds no apps"),
+    ("app list", b"{}", FAILED, "mesos-marathon's answer holds no apps"),
     ("app rollback x", b'{"a": {}, "b": {}}', NOT_FOUND, "The pod has no former version"),
 ])
 def test_services_that_make_no_sense(cluster, silly, words, answer, code, text):

@@ -198,7 +198,7 @@ def test_what_locks_out_an_executor_with_tls_is_refused(world):
     world.launch_foreign("tls")
     world.refuse("it speaks only TLS, which is turned off", {})
     world.refuse("it has no certificate, and LIBPROCESS_SSL_REQUIRE_CLIENT_CERT is set", world.tls(REQUIRE_CERT="true"))
-    world.refuse("it trusts the authority /CN=authority", world.tls("other-ca"))
+    world.refuse("it trusts the CA /CN=authority", world.tls("other-ca"))
     world.change(world.tls(world.certificates.sign("renewed")))
     world.finish()
 

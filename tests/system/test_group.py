@@ -339,7 +339,7 @@ def test_a_member_whose_file_is_moved_does_not_count(cluster):
     second = next(other for other in masters.others(masters.wait_leader()) if other is not member)
     os.rename(second.flags["work_dir"], cluster.path("second"))
     masters.set_weight("kept", 2)
-    wait_for(lambda: shows("only 1 without a problem. That is no majority"), 30, "the status to tell of both")
+    wait_for(lambda: shows("only 1 without a problem. That is no quorum"), 30, "the status to tell of both")
     os.rename(cluster.path("second"), second.flags["work_dir"])
     home.symlink_to(aside)  # the path leads to the file again
     masters.set_weight("more", 4)

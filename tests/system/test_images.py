@@ -170,7 +170,7 @@ def test_archives_in_a_folder(registry, store, tmp_path):
     assert os.listdir(store.layer(record, 1, "data")) == ["above"]
     other = Store(tmp_path / "other", docker_registry=tmp_path / "images")
     assert "team/none.tar': No such file" in other.refuse("team/none")
-    assert "leads out of the folder" in other.refuse("../images/team/saved:1")
+    assert "leads out of the directory" in other.refuse("../images/team/saved:1")
 
 
 @pytest.mark.parametrize("name, words", [

@@ -128,7 +128,7 @@ def test_a_job_that_fits_no_agent(cluster, marathon, master):
     warning = errors("job add -", make_job("big", "true", cpus=64))
     assert "cannot start: " + why in warning and "each for at most 3600 s" in warning
     assert "cannot start: " + why in errors("job add -", {"name": "old", "command": "true", "cpus": 64, "schedule": "R/2099-01-01T00:00:00Z/P1D"})
-    assert "The run cannot start: " + why in errors("job run big")
+    assert "The job cannot start: " + why in errors("job run big")
     [run] = marathon.get("/v1/jobs/big/runs")
     assert run["status"] == "STARTING" and why in run["message"]
     assert why in cli("job info job:big") and why in cli("job runs big")

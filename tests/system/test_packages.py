@@ -154,7 +154,7 @@ def test_a_service_that_fails_in_the_midst(cluster):
     with FakeService(answers) as service:
         result = cli.Cli(cluster).run(["package", "uninstall", "shop", "--yes", service.flag])
     assert "PUT /v2/apps/shop/store" in service.asked and "DELETE /v2/groups/shop" not in service.asked
-    assert result.returncode == cli.FAILED and b"The service refuses" in result.stderr, result
+    assert result.returncode == cli.FAILED and b"mesos-marathon refuses" in result.stderr, result
 
 
 def test_a_dry_run_is_one_for_marathon_too(cluster, catalogue):

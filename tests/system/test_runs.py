@@ -149,7 +149,7 @@ def test_commands(cluster, monkeypatch):
     assert mesos("job submit -n 3 --after=each:1 --stdout=100%.{index} -- echo {index}") == "4\n"
     assert [(row["RUN"], row["NAME"], row["STATE"]) for row in mesos.rows("job list")] == [("1", "prog", "pending"), ("4", "echo", "pending")]
     mesos("job release 1")
-    assert "1_1: failed, exit code 1" in mesos.fails("job wait 1", FAILED, "Run 1: 2 completed, 1 failed")
+    assert "1_1: failed, exit code 1" in mesos.fails("job wait 1", FAILED, "Job 1: 2 completed, 1 failed")
     mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, its condition could not come true")
     assert (folder / "100%.2").read_text() == "2\n"
     assert mesos("job logs 1") == "input 0\n-- red\ninput 2\n-- red\n"
@@ -167,10 +167,10 @@ def test_commands(cluster, monkeypatch):
     assert mesos("job logs 7") == "input 2\nx blue\n" and "workDir" not in mesos.json("job info 7")
 
     assert "may have removed $MESOS_JOB_INDEX from 'in.'" in mesos.run("job submit -n 5 --cpus=99 ./prog in.").stderr.decode()
-    assert mesos("job cancel 8 -i 1-3") == "Done for 3 elements\n"
+    assert mesos("job cancel 8 -i 1-3") == "Done for 3 tasks\n"
     assert [one["state"] for one in mesos.json("job runs 8")] == ["PENDING"] + 3 * ["CANCELLED"] + ["PENDING"]
     assert mesos("job runs --state=active -q") == "8\n"
     mesos.fails("job submit ./missing", USAGE, "no program")
     mesos.fails("job submit --after=soon true", USAGE, "--after")
-    mesos.fails("job submit --after=99 true", FAILED, "there is no run 99")
+    mesos.fails("job submit --after=99 true", FAILED, "there is no job 99")
     mesos.fails("job wait 99", NOT_FOUND, "no run")

@@ -28,7 +28,8 @@ int access_find_person(const struct access *a, const char *name,
     }
     if (account->secret_hash != NULL)
         return error_set(err, -EACCES,
-                         "'%s' is a named login, not a person: it logs in with its secret", name);
+                         "'%s' is a service account, not a person: it logs in with its secret",
+                         name);
     *ret_account = account;
     return 0;
 }
@@ -271,15 +272,15 @@ int access_check_voucher(const struct access *a, const struct access_pass_wish *
 {
     bool is_master = text_starts_with(wish->principal, PRINCIPAL_MASTER_PREFIX);
     if (!is_master && !text_starts_with(wish->principal, PRINCIPAL_AGENT_PREFIX))
-        return error_set(err, -EACCES, "Only a machine of the cluster can ask for a pass");
+        return error_set(err, -EACCES, "Only a machine of the cluster can ask for a certificate");
     const Meseta__Access__Machine *machine;
     int r = access_find_holder(a, wish->principal, wish->key, &machine, err);
     if (r < 0)
         return r;
     if (!is_master && !machine->may_vouch)
         return error_set(err, -EACCES,
-                         "The machine '%s' may not vouch for its users: work on a master, or ask "
-                         "an admin to run 'mesos machine vouch %s'",
+                         "The machine '%s' is no login node: work on a master, or ask an admin to "
+                         "run 'mesos machine vouch %s'",
                          machine->name, machine->name);
     return 0;
 }

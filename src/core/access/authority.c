@@ -49,7 +49,7 @@ int access_found(struct access *a, const Meseta__Access__Founding *founding, str
     const Meseta__Access__Machine *machine = founding->machine;
     CHECK(access_cluster(a) == NULL);
     if (cluster->n_authorities != 1 || cluster->authorities[0]->key == NULL)
-        return error_set(err, -EINVAL, "it needs one authority with its key");
+        return error_set(err, -EINVAL, "it needs one CA with its key");
     if (machine->master == NULL || machine->address == NULL || machine->n_hosts == 0)
         return error_set(err, -EINVAL, "its machine is no master");
     int r = access_check_lifetime(cluster->lifetime_seconds, err);
@@ -100,8 +100,8 @@ static int check_same_key(const struct access *a, bool is_at_once, struct error 
 {
     if (is_at_once || access_signer(a)->is_exposed)
         return error_set(err, -EEXIST,
-                         "This authority has the key of the present one, so it would shut nobody "
-                         "out: make one with a new key");
+                         "This CA has the key of the present one, so it would shut nobody out: "
+                         "make one with a new key");
     return 0;
 }
 
@@ -129,8 +129,8 @@ int access_replace_authority(struct access *a, const Meseta__Access__Authority *
             continue;
         if (count == AUTHORITIES_MAX)
             return error_set(err, -EPERM,
-                             "%d authorities are still trusted: wait until the machines have "
-                             "renewed, or drop the old ones with --now",
+                             "%d CAs are still trusted: wait until the machines have renewed, or "
+                             "drop the old ones with --now",
                              AUTHORITIES_MAX);
         if (former->key != NULL) {
             former->key = NULL;

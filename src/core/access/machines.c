@@ -548,7 +548,8 @@ int access_set_vouching(struct access *a, const char *name, bool may_vouch, int6
     if (r < 0)
         return r;
     if (known->master != NULL && !may_vouch)
-        return error_set(err, -EPERM, "'%s' is a master, and a master always vouches", name);
+        return error_set(err, -EPERM, "'%s' is a master, and a master is always a login node",
+                         name);
     const char *key = known->agent->fingerprint;
     if (known->may_vouch && !may_vouch)
         access_revoke_voucher(a, key, now + ACCESS_PASS_LIFETIME_S);

@@ -229,8 +229,7 @@ int access_loaded(struct access *a, struct error *err)
     if (a->arenas.count == 0)
         return 0;
     if (cluster == NULL || cluster->n_authorities == 0 || cluster->authorities[0]->key == NULL)
-        return error_set(err, -EBADMSG,
-                         "The registry lists members, but no authority: restore a backup");
+        return error_set(err, -EBADMSG, "The registry lists members, but no CA: restore a backup");
     return 0;
 }
 

@@ -9,8 +9,8 @@ enum { TOKENS_MAX = 20000, TOKENS_OF_PERSON_MAX = 100, TTL_MAX_S = 366 * ACCESS_
 
 // A newcomer knows a master only by the authority, and would give its secret to a false one.
 static const char exposed[] =
-    "A removed master knows the authority's key, and could pose as a master to whoever joins: "
-    "first run 'mesos cluster authority replace' with a new key, or with --own";
+    "A removed master knows the CA's key, and could pose as a master to whoever joins: first run "
+    "'mesos cluster authority replace' with a new key, or with --own";
 
 static int check_person_wish(const struct access *a, const Meseta__Access__NewToken *wish,
                              struct error *err)
@@ -109,7 +109,7 @@ static struct flaw find_flaw(const struct access *a, const Meseta__Access__Token
     if (now >= token->expires)
         return (struct flaw){"expired", "The token has expired"};
     if (strcmp(token->authority, access_signer(a)->fingerprint) != 0)
-        return (struct flaw){"outdated", "The token is older than the cluster's authority"};
+        return (struct flaw){"outdated", "The token is older than the cluster's CA"};
     if (access_signer(a)->is_exposed)
         return (struct flaw){"outdated", "The token is older than the removal of a master"};
     return (struct flaw){"valid", NULL};

@@ -59,7 +59,7 @@ static int index_message(struct roster *roster, struct error *err)
 {
     const Meseta__Roster__Roster *message = roster->message;
     if (message->n_authorities == 0 || message->n_masters == 0)
-        return error_set(err, -EINVAL, "it names no authority, or no master");
+        return error_set(err, -EINVAL, "it names no CA, or no master");
     for (size_t i = 0; i < message->n_accounts; i++) {
         const char *name = message->accounts[i]->name;
         if (map_put(&roster->accounts, name, message->accounts[i]) != NULL)

@@ -286,7 +286,7 @@ static bool refuse(struct group *g, struct request *request)
         group_request_end(g, request, -EPERM, "%s is the only member with a vote", removed);
     else if (removed != NULL && near <= voters / 2)
         group_request_end(g, request, -EPERM,
-                          "Without %s, only %zu of %zu voters would answer, which is no majority",
+                          "Without %s, only %zu of %zu voters would answer, which is no quorum",
                           removed, near, voters);
     else if (removed != NULL && strcmp(removed, g->address) == 0)
         group_lead_leave(g);

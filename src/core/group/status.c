@@ -106,8 +106,8 @@ const char *group_trouble_text(const struct group *g, enum group_trouble trouble
             "it belongs to another group, and joins this one only if it starts " AFRESH,
         [GROUP_STUCK] = "its disk is full or does not answer",
         [GROUP_MISPLACED] =
-            "its file was moved or deleted while it ran. Put the file and its -wal back. Or "
-            "take a backup, and restart this member while a majority has no problem",
+            "its file was moved or deleted while it ran. Put the file and its -wal back. Or take a "
+            "backup, and restart this member while a quorum has no problem",
         [GROUP_SLOW] = "its answers take too long for a leader to serve",
         [GROUP_BEHIND] = "its disk lacks the latest changes",
         [GROUP_LEFT] =

@@ -98,7 +98,7 @@ void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *rep
     master_clocks_forget(m, a->id);
     if (troubles_take_report(m->troubles, &source, (const char *)report->data, report->len, m->now,
                              &err) < 0)
-        log_warning("Ignoring the troubles of agent %s: %s", a->id, err.text);
+        log_warning("Ignoring the problems of agent %s: %s", a->id, err.text);
 }
 
 // 0: the window has no end.
@@ -420,7 +420,7 @@ int master_take_report(struct master *m, const char *framework_id, const char *s
                       "A report needs the 'framework_id' and the 'Mesos-Stream-Id' of a "
                       "subscription");
     if (!master_is_service(f))
-        return REFUSE(403, err, "Only a mesos-marathon of an admin may report troubles");
+        return REFUSE(403, err, "Only a mesos-marathon of an admin may report problems");
     struct reporter reporter = {f, .is_trusted = is_clusters_service(f)};
     if (!is_default_service(f)) {
         reporter.name = f->info->name;

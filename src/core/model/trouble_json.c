@@ -344,7 +344,7 @@ static int read_item(const struct json_tree *json, struct arena *arena, struct t
 {
     const char *name = json_tree_text(json, "kind");
     if (name[0] == '\0')
-        return error_set(err, -EINVAL, "Each trouble needs a 'kind'");
+        return error_set(err, -EINVAL, "Each problem needs a 'kind'");
     double since_ms = json_tree_number(json, "since"), more = json_tree_number(json, "more");
     if (!(more >= 0 && more <= MORE_MAX))
         return error_set(err, -EINVAL, "'more' must be from 0 to %d", MORE_MAX);
@@ -359,7 +359,7 @@ static int read_item(const struct json_tree *json, struct arena *arena, struct t
         size_t count = 0;
         JSON_TREE_FOREACH (json_tree_get(json, "values"), value) {
             if (value->type != JSON_TREE_TEXT)
-                return error_set(err, -EINVAL, "The 'values' of a trouble must be texts");
+                return error_set(err, -EINVAL, "The 'values' of a problem must be texts");
             if (count < TROUBLE_VALUES_MAX)
                 trouble.values[count++] = value->text;
         }
@@ -384,7 +384,7 @@ int troubles_take_report(struct troubles *set, const struct trouble_source *sour
     if (list->type != JSON_TREE_ARRAY)
         return error_set(err, -EINVAL, "A report needs the array 'troubles'");
     if (list->count > source->count_max)
-        return error_set(err, -EINVAL, "A report may have at most %zu troubles", source->count_max);
+        return error_set(err, -EINVAL, "A report may have at most %zu problems", source->count_max);
     struct trouble *troubles = arena_calloc(arena, list->count, sizeof(*troubles));
     size_t count = 0;
     JSON_TREE_FOREACH (list, item) {

@@ -419,8 +419,7 @@
       "leading mesos-marathon says why.",                                                          \
       "mesos framework list")                                                                      \
     K(STATE_LOST, "state_lost", CRITICAL, "service",                                               \
-      "{0} has lost its state, and noticed that at {1}. Its earlier apps, jobs, schedules and "    \
-      "waiting runs are gone. Their tasks may run on.",                                            \
+      "{0} has lost its state, and noticed that at {1}. Its earlier apps, cron jobs and pending batch jobs are gone. Their tasks may run on.",                                            \
       "An admin restores a backup from before the loss with `mesos group restore --marathon`. "    \
       "That ends this, and drops all that was defined or submitted since. Or she restores the "    \
       "definitions from JSON, as docs/troubleshooting/lost-state.md shows. Once all that is needed " \
@@ -442,7 +441,7 @@
       "Ask again in a moment.",                                                                    \
       "")                                                                                          \
     K(APP_DOWN_CRASHES, "app_down_crashes", CRITICAL, "app",                                       \
-      "{0} is down, with none of {2} instances ready, since its tasks keep ending ({3}).",         \
+      "{0} is down, with 0 of {2} instances ready, since its tasks keep ending ({3}).",         \
       "Fix what its last failure or its output shows. Then deploy or "       \
       "restart it. If an earlier definition has worked, go back with `mesos app rollback`.",       \
       "mesos app info {0}")                                                                        \
@@ -452,7 +451,7 @@
       "restart it. If an earlier definition has worked, go back with `mesos app rollback`.",       \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_UNHEALTHY, "app_down_unhealthy", CRITICAL, "app",                                   \
-      "{0} is down, with none of {2} instances ready, since they fail their health checks.",       \
+      "{0} is down, with 0 of {2} instances ready, since they fail their health checks.",       \
       "Fix the program or its health check, and deploy it. If an earlier definition has "          \
       "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
@@ -462,7 +461,7 @@
       "worked, go back with `mesos app rollback`.",                                                \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_NO_ROOM, "app_down_no_room", CRITICAL, "app",                                       \
-      "{0} is down, with none of {2} instances ready, since they find no room: {3}.",              \
+      "{0} is down, with 0 of {2} instances ready, since they find no room: {3}.",              \
       "Add or reactivate an agent that fits, or end other work. Or let the app ask for less.",     \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_NO_ROOM, "app_short_no_room", WARNING, "app",                                      \
@@ -475,7 +474,7 @@
       "with `mesos queue user`.", \
       "mesos app info {0}") \
     K(APP_DOWN_AGENT_AWAY, "app_down_agent_away", CRITICAL, "app",                                 \
-      "{0} is down, with none of {2} instances ready, since an agent with its tasks or volumes "   \
+      "{0} is down, with 0 of {2} instances ready, since an agent with its tasks or volumes "   \
       "is away: {3} ({4}).",                                                                       \
       "Start or reactivate that agent. If the app has no volumes, `mesos node drain` with that "   \
       "name starts it elsewhere, though its task may still run there. If a restore of the "        \
@@ -493,7 +492,7 @@
       "node has a new agent. That cannot be undone, and its instances get new, empty volumes.",    \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
-      "{0} is down, with none of {2} instances ready, since a volume of it is on {3} ({4}), "      \
+      "{0} is down, with 0 of {2} instances ready, since a volume of it is on {3} ({4}), "      \
       "which is drained or deactivated.",                                                          \
       "When the work on that machine is done, give its name to `mesos node "                       \
       "resume`. It then takes all kinds of work again.",                                           \
@@ -512,7 +511,7 @@
       "fill that volume with `mesos volume import --replace`.",                                    \
       "mesos volume list")                                                                         \
     K(APP_DOWN_NOT_READY, "app_down_not_ready", CRITICAL, "app",                                   \
-      "{0} is down, with none of {2} instances ready, since they take long to become ready.",      \
+      "{0} is down, with 0 of {2} instances ready, since they take long to become ready.",      \
       "Fix what they wait for: an image, a download or a check. Then restart the app.",            \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_NOT_READY, "app_short_not_ready", WARNING, "app",                                  \
@@ -535,11 +534,11 @@
       "No action is needed while it makes progress.",                                              \
       "mesos app info {0}")                                                                        \
     K(APP_RECOVERING, "app_recovering", UNKNOWN, "app",                                            \
-      "{0} is down, with none of {2} instances ready. It may still recover by itself.",            \
+      "{0} is down, with 0 of {2} instances ready. It may still recover by itself.",            \
       "Ask again in half a minute. If it is still down then, the status names the cause.",         \
       "mesos app info {0}")                                                                        \
     K(APP_NOT_JUDGED, "app_not_judged", UNKNOWN, "app",                                            \
-      "{0} is below its number, and mesos-marathon's new leader does not know yet why.",           \
+      "{0} has too few instances, and mesos-marathon's new leader does not know yet why.",           \
       "Ask again in half a minute.",                                                               \
       "mesos app info {0}")                                                                        \
     K(VOLUME_UNDECIDED, "volume_undecided", CRITICAL, "app",                                       \

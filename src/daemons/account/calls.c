@@ -47,12 +47,11 @@ static void tell_refusal(const char *path)
     snprintf(last, sizeof(last), "%s", path);
     pthread_mutex_unlock(&lock);
     if (is_new)
-        log_warning(
-            "This daemon has given up root, and may not use '%s'. Root opens only the files "
-            "that the settings name, and none in a folder that the daemon's user can "
-            "change. Give that user access. Or run the daemon as root: remove "
-            "/etc/mesos/user or MESETA_USER, and restart it",
-            path);
+        log_warning("This daemon has given up root, and may not use '%s'. Root opens only the "
+                    "files that the settings name, and none in a directory that the daemon's user "
+                    "can change. Give that user access. Or run the daemon as root: remove "
+                    "/etc/mesos/user or MESETA_USER, and restart it",
+                    path);
 }
 
 struct question {

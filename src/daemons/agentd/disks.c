@@ -77,9 +77,9 @@ static void name_strays(const struct disk_check *check, const char *folder, int 
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         if (depth == VOLUME_DEPTH) {
-            log_warning("The folder %s holds data of a persistent volume that this agent does not "
-                        "know. It is kept. Copy the data into a new volume, and then delete the "
-                        "folder: see docs/troubleshooting/corruption.md",
+            log_warning("The directory %s holds data of a persistent volume that this agent does "
+                        "not know. It is kept. Copy the data into a new volume, and then delete "
+                        "the directory: see docs/troubleshooting/corruption.md",
                         folder);
             break;
         }

@@ -581,7 +581,7 @@ static int check_unused_folders(const struct agent_flags *f, struct error *err)
             closedir(folder);
         if (!is_empty)
             return error_set(err, -ENOTSUP,
-                             "--%s is not supported yet, unless it names an empty folder",
+                             "--%s is not supported yet, unless it names an empty directory",
                              row->name);
     }
     return 0;

@@ -139,9 +139,9 @@ static const char *find_contradiction(const struct tls_settings *tls)
     if (tls->cert_file != NULL || tls->key_file != NULL)
         return "ssl_cert_file and ssl_key_file would replace the machine's own certificate";
     if (tls->ca_file != NULL || tls->ca_dir != NULL)
-        return "ssl_ca_file and ssl_ca_dir would admit other authorities than the cluster's";
+        return "ssl_ca_file and ssl_ca_dir would admit other CAs than the cluster's";
     if (tls->require_client_cert)
-        return "ssl_require_client_cert would shut out new machines and named logins";
+        return "ssl_require_client_cert would shut out new machines and service accounts";
     if (tls->enable_tls_v1_0 || tls->enable_tls_v1_1)
         return "ssl_enable_tls_v1_0 and ssl_enable_tls_v1_1 would allow weak versions of TLS";
     return NULL;
@@ -165,7 +165,7 @@ int daemon_flags_read_member_tls(struct daemon_flags *flags, const bool *tls_giv
     if (flags->membership[0] == '\0')
         return error_set(err, -EINVAL,
                          "Flag 'membership' is empty, so nobody would need a login. Give it a "
-                         "folder, or leave it out");
+                         "directory, or leave it out");
     flags->tls.enabled = flags->tls.enabled || !tls_given[0];
     flags->tls.is_of_member = true;
     int r = tls_settings_read(&flags->tls, tls_given, environment, err);

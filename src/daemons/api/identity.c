@@ -151,7 +151,7 @@ int identity_check_file_login(const struct roster *roster, const char *name, str
         return 0;
     return error_set(err, -EACCES,
                      "'%s' is an account of this cluster, so a password from a file does not count "
-                     "for it: leave the login out, or ask an admin for a named login",
+                     "for it: leave the login out, or ask an admin for a service account",
                      name);
 }
 
@@ -164,7 +164,8 @@ static int check_account(const struct roster *roster, const char *principal, str
     AUTO_FREE char *name = mem_strndup(principal, strcspn(principal, ":"));
     const Meseta__Roster__Roster__Account *account = roster_find_account(roster, name);
     if (account == NULL || account->secret_hash != NULL)
-        return error_set(err, -EACCES, "'%s' is a named login, so no pass counts for it", name);
+        return error_set(err, -EACCES, "'%s' is a service account, so no certificate counts for it",
+                         name);
     return 0;
 }
 
@@ -175,8 +176,8 @@ static int check_person(const struct roster *roster, const struct tls_peer *peer
         return r;
     if (roster_refuses_voucher(roster, peer->voucher))
         return error_set(err, -EACCES,
-                         "Your machine no longer vouches for its users: work on a master, or ask "
-                         "an admin for `mesos machine vouch`");
+                         "Your machine is no longer a login node: work on a master, or ask an "
+                         "admin for `mesos machine vouch`");
     return 0;
 }
 
@@ -192,7 +193,7 @@ int identity_check_standing(const struct roster *roster, const struct tls_peer *
     if (peer->problem != NULL)
         return 0; // it has never counted, and the client may have a login
     if (peer->era != roster_message(roster)->era)
-        return error_set(err, -EACCES, "The cluster's authority was just replaced: connect again");
+        return error_set(err, -EACCES, "The cluster's CA was just replaced: connect again");
     return strcmp(peer->kind, TLS_KIND_PERSON) == 0 ? check_person(roster, peer, err) : 0;
 }
 

@@ -544,7 +544,7 @@ static bool check_password(struct login *login, struct http_request *r, enum api
     if (login->takes_only_viewers &&
         roster_find_standing(membership_roster(), named->name).rank != RANK_VIEWER)
         return refuse_member(login, r, realm,
-                             "An agent takes only the named logins of viewers: ask through the "
+                             "An agent takes only the service accounts of viewers: ask through the "
                              "master, at /agent/AGENT_ID/");
     *ret_principal = named;
     return true;
@@ -572,7 +572,7 @@ static bool check_member(struct login *login, struct http_request *r, enum api_r
     else
         error_set(&err, -EACCES,
                   "You have shown neither a certificate nor a login: use `mesos` on a machine of "
-                  "the cluster, or ask an admin for a token or a named login");
+                  "the cluster, or ask an admin for a token or a service account");
     if (*ret_principal == NULL && err.cause != CODE_NONE)
         http_add_answer_header(r, CODE_HEADER, code_name(err.cause));
     return *ret_principal != NULL || refuse_member(login, r, realm, err.text);

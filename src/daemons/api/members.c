@@ -408,7 +408,7 @@ const struct api_route api_members_routes[] = {
     {"/members/replace", ACTION_START_MAINTENANCE, "POST", replace,
      "Replaces a member: member=HOST:PORT&with=HOST:PORT."},
     {"/members/recover", ACTION_START_MAINTENANCE, "POST", recover,
-     "Founds a new group from this member, when a majority is lost for good."},
+     "Founds a new group from this member, when a quorum is lost for good."},
     {MEMBER_LINK_PATH, ACTION_ANYBODY, NULL, accept_link,
      "Where members connect, with the login of --group_credential."},
     {0},

@@ -131,7 +131,7 @@ const struct prometheus_row prometheus_rows[] = {
     COUNTER("members/leader_changes", "mesos_members_leader_changes_total",
             "Leaders that this process has learned of."),
     COUNTER("members/lease_lapses", "mesos_members_lease_lapses_total",
-            "How often this leader had to wait for a majority."),
+            "How often this leader had to wait for a quorum."),
     COUNTER("members/messages_dropped", "mesos_members_messages_dropped_total",
             "Messages for a member whose connection was down or full."),
 
@@ -282,9 +282,9 @@ const struct prometheus_row prometheus_rows[] = {
 
     // ---- troubles ----
     GAUGE("troubles/{severity}", "mesos_troubles",
-          "Troubles that this daemon lists. The leading master has those of the whole cluster."),
+          "Problems that this daemon lists. The leading master has those of the whole cluster."),
     GAUGE("troubles/{severity}/{part}/{kind}", "mesos_troubles_of_kind",
-          "The same by kind. A kind without troubles is left out."),
+          "The same by kind. A kind without problems is left out."),
     GAUGE("disk/size_bytes", "mesos_work_dir_size_bytes", "The size of the disk of --work_dir."),
     GAUGE("disk/free_bytes", "mesos_work_dir_free_bytes", "What users can still write there."),
     GAUGE("disk/files", "mesos_work_dir_files", "How many files that disk can hold."),

@@ -107,12 +107,12 @@ void agent_feed_accept(struct door *door, struct http_request *r, uid_t uid)
 {
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
     if (!agent_feed_is_agent(door, r, uid)) {
-        http_respond_text(r, 403, "Only this node's agent may open a link to the door\n");
+        http_respond_text(r, 403, "Only this node's agent may open a link to mesos-door\n");
         return;
     }
     // A standby gets its roster from its door, which therefore depends on no agent.
     if (door->machine.kind == MEMBER_KIND_MASTER || door->feed != NULL) {
-        http_respond_text(r, 409, "This door belongs to a master, or has a link already\n");
+        http_respond_text(r, 409, "This mesos-door belongs to a master, or has a link already\n");
         return;
     }
     AUTO_FREE struct agent_feed *feed = mem_zalloc(sizeof(*feed));

@@ -28,9 +28,9 @@ int caller_find(int fd, struct caller *ret_caller, struct error *err)
     struct socket_owner owner;
     int r = socket_owner_of_peer(fd, &owner);
     if (r == -ENOTCONN)
-        return error_set(err, r, "The door finds no open socket of the caller");
+        return error_set(err, r, "mesos-door finds no open socket of the caller");
     if (r < 0)
-        return error_errno(err, r, "The kernel does not tell the door who calls (sock_diag)");
+        return error_errno(err, r, "The kernel does not tell mesos-door who calls (sock_diag)");
     *ret_caller = (struct caller){.uid = owner.uid, .cgroup = owner.cgroup};
     return 0;
 }
@@ -156,7 +156,7 @@ int caller_check_cgroup(uint64_t cgroup, struct error *err)
     AUTO_BUF struct buf path = BUF_INIT;
     buf_puts(&path, mount);
     if (!search(&path, cgroup, 0))
-        return error_set(err, -EPERM, "The door cannot find the caller's cgroup");
+        return error_set(err, -EPERM, "mesos-door cannot find the caller's cgroup");
     AUTO_FREE char *own_cgroups = NULL;
     size_t size;
     (void)file_read("/proc/self/cgroup", OWN_FILE_SIZE_MAX, &own_cgroups, &size, NULL);

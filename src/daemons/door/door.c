@@ -92,8 +92,8 @@ void door_rely_on_agent(struct door *door, bool relies)
 {
     if (relies == door->relies_on_agent || (relies && waits_for_lock(door)))
         return;
-    log_info("%s", relies ? "The door gets the roster through the agent"
-                          : "The door gets the roster from the masters");
+    log_info("%s", relies ? "mesos-door gets the roster through the agent"
+                          : "mesos-door gets the roster from the masters");
     door->relies_on_agent = relies;
     watch_masters(door);
     follower_ask_again(door->follower);
@@ -218,7 +218,7 @@ static int lock_folder(struct door *door, struct error *err)
         return error_errno(err, -errno, "Failed to open '%s'", folder);
     // Files that another user writes would be closed to the daemons.
     if (status.st_uid != geteuid())
-        return error_set(err, -EPERM, "Run the door as the owner of %s, the user %u", folder,
+        return error_set(err, -EPERM, "Run mesos-door as the owner of %s, the user %u", folder,
                          (unsigned)status.st_uid);
     return membership_lock(folder, &door->lock_fd, err);
 }
@@ -244,10 +244,10 @@ static int read_folder(struct door *door, struct error *err)
     const char *folder = door->options->membership;
     int r = membership_read_roster(folder, &door->roster, err);
     if (r == -ENOENT)
-        return error_set(err, r,
-                         "%s is no member's folder. Run `mesos cluster init` or `mesos cluster "
-                         "join` first",
-                         folder);
+        return error_set(
+            err, r,
+            "%s is no member's directory. Run `mesos cluster init` or `mesos cluster join` first",
+            folder);
     if (r == 0)
         r = lock_folder(door, err);
     if (r == 0)
@@ -278,7 +278,7 @@ int door_new(struct env *env, const struct door_options *options, struct door **
         door_free(door);
         return r;
     }
-    log_info("This is the door of %s, at %s", door->machine.name, door->machine.address);
+    log_info("This is mesos-door on %s, at %s", door->machine.name, door->machine.address);
     door->locksmith = locksmith_new(env, &door->locksmith_address);
     door->is_removed = membership_has_removal(DOOR_FOLDER);
     if (door->is_removed)

@@ -113,7 +113,7 @@ static void take_roster(struct follower *f, const char *text)
         return;
     }
     if (!is_newer)
-        log_warning("The leader has an older roster, as after a restore. The door takes it");
+        log_warning("The leader has an older roster, as after a restore. mesos-door takes it");
     if (door_take_roster(door, roster, text, &err) < 0)
         take_failure(f, err.text);
     else

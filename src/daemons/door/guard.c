@@ -19,10 +19,10 @@ const char *guard_find_page(const struct http_request *r)
 {
     // Sec-Fetch-Mode is no sign, since Node.js sends it too.
     static const char *const signs[] = {"Origin", "Referer", "Sec-Fetch-Site", "Sec-Fetch-Dest"};
-    static const char *const no_browsers = "The door serves no browsers. Use `mesos dashboard`";
+    static const char *const no_browsers = "mesos-door serves no browsers. Use `mesos dashboard`";
     const char *host = http_get_header(r, "Host");
     if (host != NULL && !is_loopback(host))
-        return "The door serves only the names localhost, 127.0.0.1 and [::1]";
+        return "mesos-door serves only the names localhost, 127.0.0.1 and [::1]";
     for (size_t i = 0; i < ARRAY_COUNT(signs); i++)
         if (http_get_header(r, signs[i]) != NULL)
             return no_browsers;

@@ -82,7 +82,7 @@ static void on_chore(struct env_work *work)
     l->has_failed = l->has_failed && l->child == NULL && !chore->is_done;
     if (chore->is_done && chore->may_remove) {
         if (chore->err.code != 0)
-            log_warning("%s. It holds the authority's key, so remove it yourself", chore->err.text);
+            log_warning("%s. It holds the CA's key, so remove it yourself", chore->err.text);
         return;
     }
     if (chore->is_done && l->child != NULL)

@@ -125,7 +125,8 @@ static void on_result(void *ctx, const struct errand_result *result)
     struct error err;
     user->errand = NULL;
     if (result->status == 0) {
-        error_set(&err, -1, "The door gets no pass from a leading master: %s", result->text);
+        error_set(&err, -1, "mesos-door gets no certificate from a leading master: %s",
+                  result->text);
         end_attempt(user, 503, err.text);
     } else if (result->status == 401) {
         renewer_on_refusal(door->renewer);
@@ -203,8 +204,9 @@ static void on_lookup_limit(struct timer *timer, struct instant now)
 {
     (void)now;
     struct user *user = CONTAINER_OF(timer, struct user, lookup_limit);
-    answer_all(user, 503,
-               "This machine's name service does not answer, so the door cannot tell who you are");
+    answer_all(
+        user, 503,
+        "This machine's name service does not answer, so mesos-door cannot tell who you are");
     env_timer_set(user->passes->door->env, timer, LOOKUP_NS);
 }
 

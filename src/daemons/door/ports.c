@@ -69,7 +69,7 @@ struct guest {
 static void refuse_caller(struct guest *guest, const char *why)
 {
     http_respond_text(guest->request, 403,
-                      "%s, so it gets no pass. Send a login from `mesos logins add`\n", why);
+                      "%s, so it gets no certificate. Send a login from `mesos logins add`\n", why);
 }
 
 static void on_pass(struct pass_waiter *waiter, const struct pass *pass, int status,
@@ -88,7 +88,7 @@ static void send_as_caller(struct guest *guest)
     if (guest->caller.uid != 0 || door->machine.kind != MEMBER_KIND_MASTER)
         passes_get(door->passes, guest->caller.uid, &guest->waiter);
     else if (!door->options->admit_root)
-        refuse_caller(guest, "The caller is root, and the door has --no-admit_root");
+        refuse_caller(guest, "The caller is root, and mesos-door has --no-admit_root");
     else
         member_relay_send(guest->relay, guest->request, door->own_trust);
 }
@@ -167,10 +167,10 @@ static bool answers_for_master(struct http_request *r)
                       (program != NULL && text_starts_with(program, "libprocess/"));
     if (is_drivers) {
         http_respond_text(r, 501,
-                          "The door does not relay the messages of Apache's libmesos. Use "
+                          "mesos-door does not relay the messages of Apache's libmesos. Use "
                           "Meseta's libmesos, or the HTTP API\n");
     } else if (strcmp(path, LEADER_PATH) == 0) {
-        http_respond_text(r, 404, "The door finds the leader by itself\n");
+        http_respond_text(r, 404, "mesos-door finds the leader by itself\n");
     } else if (strcmp(path, "/redirect") == 0 || strcmp(path, "/master/redirect") == 0) {
         const struct http_header header = {
             "Location", host != NULL ? arena_printf(http_arena(r), "//%s", host) : "/"};
@@ -254,7 +254,7 @@ static bool listen_at(struct port *port, const char *ip, struct error *trouble)
     if (r == 0 || r == -EADDRNOTAVAIL || r == -EAFNOSUPPORT)
         return true;
     error_set(trouble, r,
-              "Old clients do not reach the door: %s. Stop what listens there, or set --%s",
+              "Old clients do not reach mesos-door: %s. Stop what listens there, or set --%s",
               err.text, port->target == RELAY_MASTER ? "master_port" : "service_port");
     return false;
 }
@@ -275,7 +275,7 @@ static void listen_all(struct relay_ports *ports)
     if (ports->trouble.code != 0 && !had_trouble)
         log_error("%s", ports->trouble.text);
     if (ports->trouble.code == 0 && had_trouble)
-        log_info("The door now has its ports");
+        log_info("mesos-door now has its ports");
 }
 
 static void on_listen_due(struct timer *timer, struct instant now)
@@ -301,7 +301,7 @@ struct relay_ports *relay_ports_new(struct door *door)
     struct relay_ports *ports = mem_zalloc(sizeof(*ports));
     ports->door = door;
     ports->map = (struct relay_map){
-        .env = door->env, .name = "The door", .roster = door->roster, .says_goodbye = true};
+        .env = door->env, .name = "mesos-door", .roster = door->roster, .says_goodbye = true};
     ports->listen.run = on_listen_due;
     list_init(&ports->guests);
     ports->ports[RELAY_MASTER].number = (uint16_t)door->options->master_port;

@@ -295,7 +295,7 @@ static void check_address(struct renewer *n)
         error_set(
             &n->lack, -1,
             "The certificate lacks this machine's address %s, which another machine holds, or the "
-            "site's authority forbids: see `mesos machine list` and `mesos cluster authority`",
+            "site's CA forbids: see `mesos machine list` and `mesos cluster authority`",
             door->machine.address);
     if (is_new)
         log_warning("%s", n->lack.text);

@@ -98,7 +98,7 @@ static void on_saved(struct env_work *work)
     if (s->parts != 0 && !had_trouble)
         log_error("%s", saver->trouble.text);
     if (s->parts == 0 && had_trouble)
-        log_info("The folder can be written again");
+        log_info("The directory can be written again");
     if (saver->parts != 0)
         env_timer_set(saver->door->env, &saver->timer, s->parts != 0 ? RETRY_NS : 0);
     drop(work);

@@ -147,7 +147,7 @@ static void on_request(void *ctx, struct http_request *r)
         return;
     }
     if (strcmp(http_path(r), "/pass") != 0 || strcmp(http_method(r), "GET") != 0) {
-        http_respond_text(r, 404, "The door's socket serves only GET /pass\n");
+        http_respond_text(r, 404, "mesos-door's socket serves only GET /pass\n");
         return;
     }
     visitor->waiter.on_pass = on_pass;

@@ -14,10 +14,10 @@
 
 #define SCHEMAS_PATH "/v1/schemas"
 #define LEFT_OUT                                                                                   \
-    "These routes are for the service's own page, members and packages, and are not described: "   \
-    "/ /assets /ui /page /page/sign-out /agent /shell /dns-query /package /members /members/add "  \
-    "/members/remove /members/replace /members/recover /members/link /members/backup "             \
-    "/troubles/own"
+    "These routes are for mesos-marathon's own page, members and packages, and are not "           \
+    "described: / /assets /ui /page /page/sign-out /agent /shell /dns-query /package /members "    \
+    "/members/add /members/remove /members/replace /members/recover /members/link "                \
+    "/members/backup /troubles/own"
 
 int description_write(const char *name, struct buf *out, struct error *err)
 {

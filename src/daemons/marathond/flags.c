@@ -108,9 +108,9 @@ static const struct flag rows[] = {
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "
         "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
     ROW(job_access, FLAG_TEXT, JOB_ACCESS_SELF, FLAG_CLUSTER,
-        "Not in Marathon. What a job may do on a node that does not vouch for its users: 'self' "
-        "to read and requeue itself, or 'queue' to also list, submit and change jobs as its user. "
-        "`mesos cluster init` sets queue."),
+        "Not in Marathon. What a job may do on a node that is no login node: 'self' to read and "
+        "requeue itself, or 'queue' to also list, submit and change jobs as its user. `mesos "
+        "cluster init` sets queue."),
     ROW(job_requeue, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Marathon. A new job of sbatch starts again when its node fails, unless it has "
         "--no-requeue. `mesos cluster init` sets it."),
@@ -125,10 +125,10 @@ static const struct flag rows[] = {
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
     ROW(run_order, FLAG_TEXT, "fair", FLAG_CLUSTER | FLAG_NOT_EMPTY,
-        "Not in Marathon. The order in which submitted runs start: 'fair' between users, with "
+        "Not in Marathon. The order in which batch jobs start: 'fair' between users, with "
         "backfill, or by 'arrival'."),
     ROW(run_history_age, FLAG_DURATION, "7days", FLAG_CLUSTER,
-        "Not in Marathon. How long a submitted run is kept after its end."),
+        "Not in Marathon. How long a batch job is kept after its end."),
     ROW(run_history_size, FLAG_BYTES, "64MB", FLAG_CLUSTER,
         "Not in Marathon. How much memory such runs may take. The oldest go first."),
     ROW(app_log_size, FLAG_BYTES, "0B", FLAG_CLUSTER,

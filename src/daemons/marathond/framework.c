@@ -149,8 +149,8 @@ static bool has_login(const struct marathon_server *server)
 // admin's, who may name the principal. The ACLs go by that principal all the same.
 static void subscribe_by_key(struct marathon_server *server, const char *why)
 {
-    log_warning("The master refuses the login '%s', so the service tries its machine's key. Each "
-                "master's --credentials should have that login: %s",
+    log_warning("The master refuses the login '%s', so mesos-marathon tries its machine's key. "
+                "Each master's --credentials should have that login: %s",
                 server->flags->principal, why);
     marathon_disconnected(server->core, env_now(server->env));
     server->uses_key = server->is_refused = true;
@@ -442,8 +442,8 @@ static int require_id(struct marathon_server *server, struct error *err)
                          "It has tasks, but lacks the record 'framework'. Start once with "
                          "--take_over_framework=ID, with the whole id from 'mesos framework list'. "
                          "See docs/troubleshooting/corruption.md");
-    log_warning("The state lacks the record 'framework'. The service goes on as framework %s, as "
-                "--take_over_framework asks",
+    log_warning("The state lacks the record 'framework'. mesos-marathon goes on as framework %s, "
+                "as --take_over_framework asks",
                 id);
     marathon_restore_framework(server->core, id);
     return 0;

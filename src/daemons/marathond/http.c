@@ -142,26 +142,25 @@ void http_drop_answer(struct held_answer *held)
 
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held)
 {
-    const char *text = "The service cannot write its state, and its log says why. This change is "
-                       "made when it can, unless it is started anew before";
+    const char *text = "mesos-marathon cannot write its state, and its log says why. This change "
+                       "is made when it can, unless it is started anew before";
     if (held->repeated_run != 0) // it may have been confirmed, or be cancelled yet
-        text = arena_printf(http_arena(held->request),
-                            "The service cannot write its state, and its log says why. This "
-                            "request came before, and made run %llu. Look at that run before you "
-                            "start another",
-                            (unsigned long long)held->repeated_run);
+        text = arena_printf(
+            http_arena(held->request),
+            "mesos-marathon cannot write its state, and its log says why. This request came "
+            "before, and made job %llu. Look at that job before you start another",
+            (unsigned long long)held->repeated_run);
     http_respond_error(server, held->request, 503, text);
     free_answer(held);
 }
 
 void http_refuse_run(struct marathon_server *server, struct held_answer *held, uint64_t run)
 {
-    const char *text =
-        arena_printf(http_arena(held->request),
-                     "The service cannot write its state, and its log says why. The run is "
-                     "refused. Only if the service restarts before it has stored that too, "
-                     "it may have been kept, as run %llu",
-                     (unsigned long long)run);
+    const char *text = arena_printf(
+        http_arena(held->request),
+        "mesos-marathon cannot write its state, and its log says why. The job is refused. Only if "
+        "mesos-marathon restarts before it has stored that too, it may have been kept, as job %llu",
+        (unsigned long long)run);
     http_respond_error(server, held->request, 503, text);
     free_answer(held);
 }
@@ -179,7 +178,7 @@ bool http_is_ready(struct marathon_server *server, struct http_request *r)
     if (!server->leads)
         forward_request(server, r);
     else if (!server->recovered || server->failed)
-        http_respond_error(server, r, 503, "The service is starting: its state is being read");
+        http_respond_error(server, r, 503, "mesos-marathon is starting: its state is being read");
     else if (server->is_displaced)
         http_respond_error(server, r, 503,
                            "Another service has subscribed with this one's framework id. Use that "
@@ -290,9 +289,9 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         return;
     }
     if (!is_looking && !server_can_write(server)) {
-        http_respond_error(server, r, 503,
-                           "The service cannot write its state, and its log says why. Nothing was "
-                           "changed");
+        http_respond_error(
+            server, r, 503,
+            "mesos-marathon cannot write its state, and its log says why. Nothing was changed");
         free_answer(held);
         return;
     }
@@ -650,8 +649,8 @@ const struct route http_routes[] = {
      "Not in Marathon. For standby services, with the key from the election: a DNS query.",
      FOR_ANYBODY, .serve = name_server_serve, .methods = "POST"},
     {"/troubles/own",
-     "Not in Marathon. For the leading service: the troubles of a standby's machine.", FOR_ANYBODY,
-     .serve = service_troubles_serve_own, .methods = "GET"},
+     "Not in Marathon. For the leading mesos-marathon: the problems of a standby's machine.",
+     FOR_ANYBODY, .serve = service_troubles_serve_own, .methods = "GET"},
     {"/package",
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
      "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "
@@ -709,12 +708,13 @@ const struct route http_routes[] = {
           QUERY(events_query)})},
     {"/v2/info", "This service and its settings.", FOR_READERS, .serve = info,
      .methods = "GET,HEAD", .section = "service",
-     OPERATIONS({"getInfo", "GET", "/v2/info", "Shows the leading service and its settings.",
+     OPERATIONS({"getInfo", "GET", "/v2/info", "Shows the leading mesos-marathon and its settings.",
                  ANSWER(info)})},
     {"/v2/leader", "Who leads; DELETE ends that.", FOR_READERS, .serve = leader,
      .section = "service",
-     OPERATIONS({"getLeader", "GET", "/v2/leader", "Names the leading service.", ANSWER(leader)},
-                {"abdicate", "DELETE", "/v2/leader", "Ends the leading service.", ANSWER(notice)})},
+     OPERATIONS(
+         {"getLeader", "GET", "/v2/leader", "Names the leading mesos-marathon.", ANSWER(leader)},
+         {"abdicate", "DELETE", "/v2/leader", "Ends the leading mesos-marathon.", ANSWER(notice)})},
     {"/v2/plugins", "There are none.", FOR_READERS, .serve = plugins, .methods = "GET,HEAD",
      .section = "service",
      OPERATIONS({"listPlugins", "GET", "/v2/plugins", "Lists no plugins, for Marathon's clients.",

@@ -21,10 +21,10 @@ static void note_peer(void *ctx, const char *address)
     struct peers *peers = ctx;
     peers->count++;
     if (api_locking_find_machine(address, true) == NULL)
-        buf_printf(&peers->strangers,
-                   "The service %s has not joined. It must run on a master's machine when that "
-                   "joins\n",
-                   address);
+        buf_printf(
+            &peers->strangers,
+            "mesos-marathon %s has not joined. It must run on a master's machine when that joins\n",
+            address);
 }
 
 // The group may know a machine by a name that the roster lacks. So the number decides.

@@ -65,7 +65,7 @@ static void find_numbers(const struct marathon_server *server, struct numbers *n
         {"marathon.instances.running.gauge", false, counts.running, "Instances that run."},
         {"marathon.instances.staged.gauge", false, counts.instances - counts.running,
          "The other instances."},
-        {"marathon.uptime.gauge.seconds", false, (uint64_t)uptime, "Since the service began."},
+        {"marathon.uptime.gauge.seconds", false, (uint64_t)uptime, "Since mesos-marathon began."},
         {"marathon.tasks.launched.counter", true, counts.launched, "Tasks that were launched."},
         {"marathon.tasks.ended.counter", true, counts.ended, "Tasks that have ended."},
     };

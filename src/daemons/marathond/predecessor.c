@@ -75,7 +75,7 @@ static bool is_predecessor(const struct marathon_server *server,
 
 static const char has_instances[] =
     "this service has started instances of its own. To take that framework over, save the "
-    "definitions, delete all apps and pods, end all runs, and restart. That destroys the volumes "
+    "definitions, delete all apps and pods, end all jobs, and restart. That destroys the volumes "
     "that this service has made. Otherwise remove the flag";
 static const char is_unlisted[] =
     "the master does not list that framework. Compare the whole id with 'mesos framework list'. A "

@@ -147,10 +147,9 @@ void server_answer_later(struct marathon_server *server, struct held_answer *hel
 
 static void refuse_read(struct marathon_server *server, struct held_answer *held)
 {
-    http_respond_error(
-        server, held->request, 503,
-        "The service cannot write its state, and its log says why. It shows no change "
-        "that a restart could undo, so until then it lists only tasks");
+    http_respond_error(server, held->request, 503,
+                       "mesos-marathon cannot write its state, and its log says why. It shows no "
+                       "change that a restart could undo, so until then it lists only tasks");
     marathon_answer_free(&held->answer);
     mem_free(held);
 }
@@ -420,7 +419,7 @@ static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_se
                   leader != NULL ? "another service leads" : replica_loss(server->replica));
         server_give_up(server);
     } else if (is_self && !server->leads) {
-        log_info("Elected as the leading service");
+        log_info("Elected as the leading mesos-marathon");
         server->leads = true;
         server->pieces.store = server->store;
         replica_load(server->replica, on_loaded, server);

@@ -404,7 +404,7 @@ void shell_serve(void *ctx, struct http_request *r)
     struct marathon_server *server = ctx;
     const char *id = strstr(http_path(r), "/shell/");
     if (!server->leads || !server->recovered) {
-        http_respond_error(server, r, 503, "Ask the service that leads");
+        http_respond_error(server, r, 503, "Ask the leading mesos-marathon");
         return;
     }
     if (id == NULL) {

@@ -253,12 +253,12 @@ static void put_work(const struct work_figures *f, struct buf *out)
     put_gauge(out, "jobs", "Defined jobs.", f->jobs);
     put_gauge(out, "job_runs_pending", "Runs of defined jobs that wait for an agent.",
               f->job_runs_waiting);
-    put_gauge(out, "elements_running", "Elements of submitted runs that run.", f->elements_running);
-    put_gauge(out, "elements_pending", "Elements of submitted runs that wait, for any reason.",
+    put_gauge(out, "elements_running", "Batch jobs and array tasks that run.", f->elements_running);
+    put_gauge(out, "elements_pending", "Batch jobs and array tasks that wait, for any reason.",
               f->elements_pending);
-    put_gauge(out, "elements_queued", "Pending elements that wait only for their turn.",
+    put_gauge(out, "elements_queued", "Pending jobs and array tasks that wait only for their turn.",
               f->elements_queued);
-    put_gauge(out, "queue_longest_wait_seconds", "The longest wait of a run with such elements.",
+    put_gauge(out, "queue_longest_wait_seconds", "The longest wait among those jobs.",
               (uint64_t)f->longest_wait_ms / 1000);
 }
 

@@ -438,7 +438,7 @@ static int check_values(const struct master_flags *f, const bool *given, struct 
     int r = master_place_check(f, err);
     if (r == 0 && daemon_flags_is_given(tables, given, "quorum") && f->quorum == 0)
         r = error_set(err, -EINVAL,
-                      "Invalid value for --quorum: Must be at least 1, the majority of one master");
+                      "Invalid value for --quorum: Must be at least 1, the quorum of one master");
     if (r == 0 &&
         (f->daemon.zk_session_timeout < NS_PER_S || f->daemon.zk_session_timeout > 3600 * NS_PER_S))
         r = error_set(err, -EINVAL, "Flag 'zk_session_timeout' must be from 1secs to 1hrs");

@@ -51,13 +51,13 @@ int users_check_uid(uid_t uid, uid_t first_uid, struct error *err)
 {
     if (uid == 0)
         return error_set(err, -EPERM,
-                         "Root gets no pass. Run this as an ordinary user, or as root on a master "
-                         "machine");
+                         "Root gets no certificate. Run this as an ordinary user, or as root on a "
+                         "master machine");
     bool is_reserved = uid >= RESERVED_UID_FIRST && uid <= RESERVED_UID_LAST;
     if (uid < first_uid || is_reserved || uid >= NFS_NOBODY_UID)
         return error_set(err, -EPERM,
-                         "The user %u is a system account, and gets no pass. An admin can make a "
-                         "login for it with `mesos logins add`",
+                         "The user %u is a system account, and gets no certificate. An admin can "
+                         "make a login for it with `mesos logins add`",
                          (unsigned)uid);
     return 0;
 }
@@ -68,8 +68,8 @@ int users_check_person(uid_t uid, struct error *err)
     AUTO_FREE char *lock = mem_printf("/run/systemd/dynamic-uid/%u", (unsigned)uid);
     if (access(lock, F_OK) == 0)
         return error_set(err, -EPERM,
-                         "The user %u is a dynamic user of systemd, and gets no pass. An admin can "
-                         "make a login for it with `mesos logins add`",
+                         "The user %u is a dynamic user of systemd, and gets no certificate. An "
+                         "admin can make a login for it with `mesos logins add`",
                          (unsigned)uid);
     AUTO_FREE char *login_defs = NULL;
     size_t size;
@@ -89,10 +89,12 @@ int users_find_person(uid_t uid, char **ret_name, struct error *err)
         return error_set(err, -EAGAIN, "This machine's name service cannot look up the user %u: %s",
                          (unsigned)uid, strerror(code));
     if (found == NULL)
-        return error_set(err, -EPERM, "The user %u has no name on this machine, and gets no pass",
+        return error_set(err, -EPERM,
+                         "The user %u has no name on this machine, and gets no certificate",
                          (unsigned)uid);
     if (strcmp(entry.pw_name, "root") == 0 || strcmp(entry.pw_name, "nobody") == 0)
-        return error_set(err, -EPERM, "A user with the name '%s' gets no pass", entry.pw_name);
+        return error_set(err, -EPERM, "A user with the name '%s' gets no certificate",
+                         entry.pw_name);
     *ret_name = mem_strdup(entry.pw_name);
     return 0;
 }

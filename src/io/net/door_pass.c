@@ -81,7 +81,7 @@ static int read_pass(const struct buf *body, struct door_pass *ret_pass, struct 
     struct json_tree *json;
     if (json_tree_read(arena, body->data, body->size, &json, NULL) < 0 ||
         json_tree_text(json, "key")[0] == '\0' || json_tree_text(json, "certificate")[0] == '\0')
-        return error_set(err, -EAGAIN, "The answer of mesos-door holds no pass");
+        return error_set(err, -EAGAIN, "The answer of mesos-door holds no certificate");
     double expires = json_tree_number(json, "expires");
     *ret_pass = (struct door_pass){
         .key = mem_strdup(json_tree_text(json, "key")),

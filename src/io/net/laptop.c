@@ -196,7 +196,7 @@ static int take_renewal(const char *text, struct papers *p, struct error *err)
         r = roster_parse(roster_text.data, roster_text.size, &roster, err);
     }
     if (r < 0)
-        return error_wrap(err, r, "The master's answer holds no pass");
+        return error_wrap(err, r, "The master's answer holds no certificate");
     roster_replace(p->roster, roster);
     mem_free(p->certificate);
     p->certificate = mem_strdup(json_tree_text(json, "certificate"));
@@ -237,7 +237,7 @@ static int ask_for_pass(struct papers *p, const struct outline *outline, struct 
             err, -EACCES,
             "The cluster has removed this laptop, or your account. Run `mesos logout`, "
             "and `mesos login` with a new token from an admin");
-    return error_set(err, -EINPROGRESS, "No master can renew your pass now: %s",
+    return error_set(err, -EINPROGRESS, "No master can renew your certificate now: %s",
                      text != NULL ? text_trim(text) : why.text);
 }
 

@@ -28,10 +28,10 @@ int membership_lock(const char *folder, int *ret_fd, struct error *err)
         return error_errno(err, -errno, "Cannot open %s", path);
     // A refused command removes the file.
     if (flock(fd, LOCK_EX | LOCK_NB) < 0 || fstat(fd, &status) < 0 || status.st_nlink == 0)
-        return error_set(err, -EBUSY,
-                         "Another door, or `mesos cluster`, is using %s. Wait for its end, or "
-                         "stop it",
-                         folder);
+        return error_set(
+            err, -EBUSY,
+            "Another mesos-door, or `mesos cluster`, is using %s. Wait for its end, or stop it",
+            folder);
     *ret_fd = TAKE_FD(fd);
     return 0;
 }

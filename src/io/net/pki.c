@@ -376,11 +376,11 @@ static int try_authority(X509 *authority, EVP_PKEY *key, const char *const *host
         .kind = MEMBER_KIND_AGENT, .name = "trial", .hosts = hosts, .host_count = count};
     if (trial_key == NULL || !begin_certificate(trial, trial_key, now - 1, now + 1) ||
         !describe_member(trial, authority, &order) || !sign(trial, authority, key))
-        return fail(err, "sign with this authority");
+        return fail(err, "sign with this CA");
     int r = verify(trial, authority, X509_PURPOSE_SSL_CLIENT, now, err);
     if (r == 0)
         r = verify(trial, authority, X509_PURPOSE_SSL_SERVER, now, err);
-    return r < 0 ? error_wrap(err, r, "what the authority signs would be refused") : 0;
+    return r < 0 ? error_wrap(err, r, "what the CA signs would be refused") : 0;
 }
 
 static bool limits_names(const X509 *authority)
@@ -430,12 +430,12 @@ int pki_issue(const char *authority_certificate, const char *authority_key,
     OWNED(EVP_PKEY) *key = parse_key(authority_key);
     OWNED(X509_REQ) *request = parse_request(order->request);
     if (issuer == NULL || key == NULL || request == NULL)
-        return refuse(err, "the authority or the signing request is damaged");
+        return refuse(err, "the CA or the signing request is damaged");
     int64_t until = read_time(X509_get0_notAfter(issuer));
     if (until <= order->now)
-        return error_set(err, -EKEYEXPIRED,
-                         "the cluster's authority has expired: run 'sudo mesos cluster authority "
-                         "replace' on a master");
+        return error_set(
+            err, -EKEYEXPIRED,
+            "the cluster's CA has expired: run 'sudo mesos cluster authority replace' on a master");
     if (order->now + order->lifetime_s < until)
         until = order->now + order->lifetime_s;
     AUTO_FREE const char **hosts = mem_realloc_array(NULL, order->host_count + 1, sizeof(*hosts));
@@ -449,8 +449,7 @@ int pki_issue(const char *authority_certificate, const char *authority_key,
         return fail(err, "issue a certificate");
     if (limits_names(issuer) &&
         verify(certificate, issuer, X509_PURPOSE_SSL_CLIENT, order->now, NULL) < 0)
-        return error_set(err, -EINVAL,
-                         "The name constraints of the site's authority forbid the name '%s'",
+        return error_set(err, -EINVAL, "The name constraints of the site's CA forbid the name '%s'",
                          order->name);
     *ret_certificate = print_certificate(certificate);
     return 0;
@@ -491,7 +490,7 @@ int pki_read_x509(const X509 *certificate, struct pki_facts *ret_facts, struct e
         return refuse(err, "the certificate names no master, agent or person");
     if (facts.kind == MEMBER_KIND_PERSON &&
         !read_attribute(certificate, NID_serialNumber, facts.voucher, sizeof(facts.voucher)))
-        return refuse(err, "the certificate does not say who has vouched for the person");
+        return refuse(err, "the certificate does not name the person's login node");
     int r = pki_fingerprint_x509(certificate, facts.key, err);
     if (r == 0)
         *ret_facts = facts;
@@ -553,7 +552,7 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
         !add_extension(own, own, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
         !add_extension(own, own, NID_key_usage, "critical,keyCertSign,cRLSign") ||
         !sign(own, own, key))
-        return fail(err, "make an authority");
+        return fail(err, "make a CA");
     return describe_authority(own, key, ret_authority, err);
 }
 
@@ -574,17 +573,18 @@ int pki_check_authority(const char *certificate, const char *key, int64_t now,
     OWNED(X509) *authority = parse_certificate(certificate);
     OWNED(EVP_PKEY) *own = parse_key(key);
     if (authority == NULL)
-        return refuse(err, "the authority's certificate is not in PEM format");
+        return refuse(err, "the CA's certificate is not in PEM format");
     if (own == NULL)
-        return refuse(err, "the authority's key is not in PEM format, or it has a passphrase");
+        return refuse(err, "the CA's key is not in PEM format, or it has a passphrase");
     if (X509_check_private_key(authority, own) != 1)
-        return refuse(err, "the key does not belong to the authority's certificate");
+        return refuse(err, "the key does not belong to the CA's certificate");
     if (X509_check_ca(authority) != 1)
-        return refuse(err, "the certificate is no authority: it needs CA:TRUE and keyCertSign");
+        return refuse(err,
+                      "the certificate is no CA certificate: it needs CA:TRUE and keyCertSign");
     if (EVP_PKEY_get_security_bits(own) < SECURITY_BITS_MIN)
-        return refuse(err, "the authority's key is too weak: take RSA with 2048 bits, or P-256");
+        return refuse(err, "the CA's key is too weak: take RSA with 2048 bits, or P-256");
     if (read_time(X509_get0_notAfter(authority)) < now + DAY_S)
-        return refuse(err, "the authority has expired, or expires within a day");
+        return refuse(err, "the CA has expired, or expires within a day");
     int r = try_authority(authority, own, NULL, 0, now, err);
     return r < 0 ? r : describe_authority(authority, own, ret_authority, err);
 }

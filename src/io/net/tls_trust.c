@@ -170,7 +170,7 @@ static int add_authority(struct trust *trust, const char *pem, struct error *err
     X509 *authority = PEM_read_bio_X509(bio, NULL, NULL, NULL);
     BIO_free(bio);
     if (authority == NULL)
-        return error_set(err, -EINVAL, "The certificate of an authority cannot be read");
+        return error_set(err, -EINVAL, "The certificate of a CA cannot be read");
     X509_STORE_add_cert(trust->authorities, authority);
     // So a browser does not offer its user's other certificates.
     SSL_CTX_add_client_CA(trust->base.context, authority);

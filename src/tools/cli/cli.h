@@ -228,8 +228,8 @@ void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_ans
 #define CLI_MASTER_LOGIN "set master.principal and master.secret with `mesos config KEY VALUE`"
 #define CLI_AGENT_LOGIN                                                                            \
     "set agent.principal and agent.secret with `mesos config KEY VALUE`. But in a secure "         \
-    "cluster, give an agent no named login except a viewer's. Use a person's account, or read "    \
-    "sandboxes at the master, below /agent/AGENT_ID/"
+    "cluster, give an agent no service account except a viewer's. Use a person's account, or "     \
+    "read sandboxes at the master, below /agent/AGENT_ID/"
 #define CLI_SERVICE_LOGIN                                                                          \
     "set marathon.principal and marathon.secret with `mesos config`, or "                          \
     "MARATHON_HTTP_CREDENTIALS=user:password"

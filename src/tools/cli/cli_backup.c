@@ -320,16 +320,17 @@ static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
     if (every != NULL && plan->every_ns < NS_PER_S)
         return error_set(err, CLI_ERROR_USAGE, "--every must be at least 1secs");
     if ((keep != NULL || every != NULL) && !plan->is_folder) {
-        error_set(err, CLI_ERROR_USAGE,
-                  "--every and --keep need a folder, and %s is none. Make it: install -d -m 700 %s",
-                  plan->path, plan->path);
+        error_set(
+            err, CLI_ERROR_USAGE,
+            "--every and --keep need a directory, and %s is none. Make it: install -d -m 700 %s",
+            plan->path, plan->path);
         if (!isatty(STDERR_FILENO)) // under cron, the folder has gone
             tell_master(cli, plan, err->text);
         return CLI_ERROR_USAGE;
     }
     if (text_ends_with(plan->path, "/") && !plan->is_folder)
         return error_set(err, CLI_ERROR_USAGE,
-                         "There is no folder %s. Make it: install -d -m 700 %s", plan->path,
+                         "There is no directory %s. Make it: install -d -m 700 %s", plan->path,
                          plan->path);
     // SQLite has that file beside a database that is open, or was not closed.
     if (access(arena_printf(cli->arena, "%s-wal", plan->path), F_OK) == 0)

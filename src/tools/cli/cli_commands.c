@@ -254,17 +254,24 @@ const char *cli_command_word(const struct cli_command *command)
     return space != NULL ? space + 1 : command->name;
 }
 
-const struct cli_command *cli_command_find(const struct cli_group *group, const char *word)
+static const struct cli_command *find_by_word(const struct cli_group *group, const char *word)
 {
-    static const char *const dockers[][2] = {{"ls", "list"}, {"rm", "remove"}, {"inspect", "info"}};
-    bool is_dockers =
-        group->commands == cli_volume_commands || group->commands == cli_secret_commands;
-    for (size_t i = 0; is_dockers && i < ARRAY_COUNT(dockers); i++)
-        word = strcmp(word, dockers[i][0]) == 0 ? dockers[i][1] : word;
     for (const struct cli_command *one = group->commands; one->name != NULL; one++)
         if (strcmp(cli_command_word(one), word) == 0)
             return one;
     return NULL;
+}
+
+// Also takes the words that Docker has for a command.
+const struct cli_command *cli_command_find(const struct cli_group *group, const char *word)
+{
+    static const char *const aliases[][2] = {
+        {"ls", "list"}, {"ps", "list"}, {"rm", "remove"}, {"rm", "delete"}, {"inspect", "info"}};
+    const struct cli_command *found = find_by_word(group, word);
+    for (size_t i = 0; found == NULL && i < ARRAY_COUNT(aliases); i++)
+        if (strcmp(word, aliases[i][0]) == 0)
+            found = find_by_word(group, aliases[i][1]);
+    return found;
 }
 
 // Scripts read the plain output of the other commands, also where the configuration asks for JSON.

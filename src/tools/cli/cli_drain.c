@@ -117,7 +117,7 @@ static int ask(struct cli *cli, struct waiting *w, struct findings *f, struct er
         if (r != 0)
             return r;
         if (json_tree_get(json, "apps")->type != JSON_TREE_ARRAY)
-            return error_set(err, CLI_ERROR_FAILED, "The service's answer holds no apps");
+            return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer holds no apps");
         mem_free(w->framework_id);
         w->framework_id = mem_strdup(json_tree_text(json, "frameworkId"));
         JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
@@ -276,15 +276,16 @@ static int do_without(struct cli *cli, const struct cli_drain *drain, int code, 
                          "Not drained, since --service cannot move instances: it is Marathon, an "
                          "older release, or no service. " WAY_OUT);
     if (lacks_route) { // no drain could be better, and scripts rely on the command
-        fprintf(stderr, "Warning: the service is Marathon or an older release, and cannot start "
+        fprintf(stderr, "Warning: mesos-marathon is Marathon or an older release, and cannot start "
                         "replacements first. Its instances there end now\n");
         return 0;
     }
     // Scripts for earlier releases have no login at the service, and have neither of these flags.
     if (lacks_login && !cli_has_flag(cli, "service") && !cli_has_flag(cli, "timeout")) {
-        fprintf(stderr, "Warning: without a writer's login at the service, a drain kills its "
-                        "instances before their replacements start. Set "
-                        "MARATHON_HTTP_CREDENTIALS to move them first\n");
+        fprintf(
+            stderr,
+            "Warning: without a writer's login at mesos-marathon, a drain kills its instances "
+            "before their replacements start. Set MARATHON_HTTP_CREDENTIALS to move them first\n");
         return 0;
     }
     return cli_wrap(err, code == CLI_ERROR_NOT_FOUND ? CLI_ERROR_UNREACHABLE : code,

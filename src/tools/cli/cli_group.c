@@ -152,7 +152,7 @@ static void put_margin(const struct json_tree *view)
     else if (margin == 0)
         cli_print(". The group stops if one of them fails.\n");
     else
-        cli_print(". That is no majority, so the group may store no change.\n");
+        cli_print(". That is no quorum, so the group may store no change.\n");
 }
 
 static void put_view(struct cli *cli, const struct json_tree *view)
@@ -220,7 +220,7 @@ static int run_status(struct cli *cli, struct error *err)
     const char *why = json_tree_text(view, "obstacle");
     return error_set(err, CLI_ERROR_UNREACHABLE, "No member serves, as %s sees it: %s",
                      cli_clean(cli->arena, json_tree_text(view, "name")),
-                     why[0] != '\0' ? cli_clean(cli->arena, why) : "it waits for a majority");
+                     why[0] != '\0' ? cli_clean(cli->arena, why) : "it waits for a quorum");
 }
 
 // ---- changing ----

@@ -263,7 +263,11 @@ static const char *find_synonym(const char *line)
         {"mesos app stop", "app scale APP 0"},
         {"mesos app up", "app deploy"},
         {"mesos app down", "app delete STACK"},
-        {"mesos app ps", "app list"},
+        {"mesos ps", "app list` or `mesos job list"},
+        {"mesos ls", "app list` or `mesos job list"},
+        {"mesos up", "app deploy --wait"},
+        {"mesos down", "app delete STACK"},
+        {"mesos version", "--version"},
         {"mesos app config", "app check compose.yaml"},
         {"mesos app cp",
          "app exec APP cat FILE >COPY` or `mesos app exec APP sh -c 'cat >FILE' <COPY"},
@@ -306,6 +310,8 @@ static const char *guess_command(const struct parse *p, const char *line, const 
         return "; `mesos app` takes Compose files. For up: `mesos app deploy --wait`. "
                "For ps, logs and down: `mesos app info`, `logs` and `delete`, with the stack's "
                "name";
+    if (text_is_equal(p->group->name, "secret") && words_have("get show cat", word))
+        return "; only its owner's tasks can read a secret. `mesos secret list` shows the names";
     if (synonym != NULL)
         return arena_printf(arena, "; is `mesos %s` meant?", synonym);
     if (others != NULL)

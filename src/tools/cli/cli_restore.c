@@ -212,13 +212,13 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
     struct stat folder;
     if (stat(t->work_dir, &folder) != 0 || !S_ISDIR(folder.st_mode))
         return error_set(err, CLI_ERROR_NOT_FOUND,
-                         "There is no folder %s. Give the daemon's --work_dir, or make it first",
+                         "There is no directory %s. Give the daemon's --work_dir, or make it first",
                          t->work_dir);
     const struct target other = target_of(!is_service, t->work_dir);
     if (has_files_of(cli, &other) && !has_files_of(cli, t))
         return error_set(err, CLI_ERROR_FAILED,
-                         "%s is the folder of %s. Give the --work_dir of %s. If both use this one, "
-                         "first: touch %s. Remove that file again if you do not restore",
+                         "%s is the directory of %s. Give the --work_dir of %s. If both use this "
+                         "one, first: touch %s. Remove that file again if you do not restore",
                          t->work_dir, other.daemon, t->daemon, path_in(cli, t, t->file_name, ""));
     if (is_running(cli, t))
         return error_set(err, CLI_ERROR_FAILED,
@@ -312,7 +312,7 @@ static int make_folder(struct cli *cli, const struct target *t, const char *even
     strftime(text, sizeof(text), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
     char *folder = arena_printf(cli->arena, "%s/before-%s-%s-XXXXXX", t->work_dir, event, text);
     if (mkdtemp(folder) == NULL)
-        return error_errno(err, -errno, "Cannot make a folder in %s", t->work_dir);
+        return error_errno(err, -errno, "Cannot make a directory in %s", t->work_dir);
     *ret_folder = folder;
     return 0;
 }
@@ -355,7 +355,7 @@ int cli_restore_write(const struct backup *backup, const char *work_dir, const c
         r = file_replace(path, data, size, 0600, err);
     if (r == 0 && geteuid() == 0 && stat(work_dir, &owner) == 0 &&
         lchown(path, owner.st_uid, owner.st_gid) != 0)
-        r = error_errno(err, -errno, "Cannot give %s to the owner of its folder", path);
+        r = error_errno(err, -errno, "Cannot give %s to the owner of its directory", path);
     return r;
 }
 
@@ -408,7 +408,7 @@ int cli_group_restore(struct cli *cli, struct error *err)
         cli_field(cli, "Former files", kept);
         cli_print("\nThe backup is in %s, and counts from the daemon's next start.\n", t.work_dir);
         if (!is_service && cli_has_flag(cli, "forget-masters"))
-            cli_print("Restore the service too, and then run `mesos cluster start --alone`.\n");
+            cli_print("Restore mesos-marathon too, and then run `mesos cluster start --alone`.\n");
         else
             cli_print("In a group, nothing is restored unless you 1. stop ALL members, 2. restore "
                       "on each, "

@@ -30,7 +30,7 @@ static void on_answer(void *ctx, int tag, int status, const char *text)
     r->is_under_way = false;
     // A master of an earlier release answers 404.
     if (status >= 400 && status != 404 && status != r->status)
-        log_warning("The master refuses the report of troubles (%d): %s", status, text);
+        log_warning("The master refuses the report of problems (%d): %s", status, text);
     r->status = status;
     env_timer_set(r->env, &r->repeat, r->is_outdated ? 0 : REPEAT_NS);
 }

@@ -224,7 +224,7 @@ static int ask_master_instead(struct slurm *s, int code, struct slurm_node **ret
         return code;
     if (ask_master(s, ret_nodes, ret_count, &ignored) != 0)
         return code;
-    slurm_say(s, "warning: these are the master's agents, since the service does not tell: %s",
+    slurm_say(s, "warning: these are the master's agents, since mesos-marathon does not tell: %s",
               err->text);
     return 0;
 }

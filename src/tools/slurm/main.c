@@ -158,7 +158,7 @@ int slurm_main(int argc, char **argv)
             command = commands[i];
     if (command == NULL) {
         fputs("mesos-slurm is sbatch, squeue and Slurm's other commands. Call it by their links, "
-              "in the folder slurm beside it.\n",
+              "in the directory slurm beside it.\n",
               stderr);
         return 2;
     }

@@ -122,6 +122,6 @@ int slurm_edit_partition(struct slurm *s, const char *verb, const struct words *
                 : put(s, target.data, &settings, slurm_is(verb, "create"), err);
     if (r != 0 && s->cli.status == 405)
         return error_set(err, r,
-                         "The service is of an earlier release, which stores no partitions");
+                         "mesos-marathon is of an earlier release, which stores no partitions");
     return r;
 }

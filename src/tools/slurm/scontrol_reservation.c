@@ -108,7 +108,8 @@ static int change(struct slurm *s, const char *method, const char *name,
 {
     int r = slurm_change(s, method, target_of(s->arena, name), body, NULL, err);
     if (r != 0 && s->cli.status == 405)
-        return error_set(err, r, "The service is of an earlier release, which has no reservations");
+        return error_set(err, r,
+                         "mesos-marathon is of an earlier release, which has no reservations");
     return r;
 }
 

@@ -334,7 +334,7 @@ static const struct slurm_option options[] = {
     {"account", 'A', SLURM_LIST, .help = "only jobs of these accounts",
      .variable = "SQUEUE_ACCOUNT"},
     {"all", 'a', SLURM_SWITCH, .help = "all partitions, as always"},
-    {"array", 'r', SLURM_SWITCH, .help = "a line for each pending element of an array"},
+    {"array", 'r', SLURM_SWITCH, .help = "a line for each pending array task"},
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"format", 'o', SLURM_VALUE, .help = "the columns, as in \"%.18i %t\""},
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in JobID:.18,State"},

@@ -87,7 +87,7 @@ static int measure_batch(struct slurm *s, const struct slurm_job *job, size_t mo
     int r = slurm_ask(s, arena_printf(job->arena, "/v1/runs/%s/actions/measure", id), body, &answer,
                       err);
     if (r == CLI_ERROR_NOT_FOUND)
-        return error_set(err, r, "The service is of an earlier release, which measures no jobs");
+        return error_set(err, r, "mesos-marathon is of an earlier release, which measures no jobs");
     if (r == 0)
         *ret_batch =
             (struct batch){json_tree_copy(s->arena, json_tree_get(answer, "elements")), last};

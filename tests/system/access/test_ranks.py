@@ -233,7 +233,7 @@ def test_a_framework_with_a_named_login(world):
         scheduler.wait_update("sparks", "TASK_RUNNING")
         output = "/files/download?path=%s/stdout" % world.sandbox("spark", "sparks")
         wait_for(lambda: "bob\n" in world.master.get("/agent/" + world.agent_id + output, login=login).text, what="its output")
-        wait_for(lambda: "only the named logins of viewers" in world.agent.get(output, login=login).text, what="the agent's refusal")
+        wait_for(lambda: "only the service accounts of viewers" in world.agent.get(output, login=login).text, what="the agent's refusal")
     assert (find()["principal"], scheduler.framework_id[-4:]) == ("spark", ".bob")
 
     secure.mesos("admin", "logins", "remove", "spark")

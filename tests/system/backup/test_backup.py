@@ -187,7 +187,7 @@ def test_a_new_member_forgets_the_cluster_that_it_led_alone(cluster):
 def test_backups_on_a_schedule(cluster):
     master = cluster.start_master(registry="replicated_log")
     cli, folder = command_line.Cli(cluster, master), pathlib.Path(cluster.path("back[ups]"))
-    cli.fails(["group", "backup", "--keep=2", str(folder)], command_line.USAGE, "need a folder")
+    cli.fails(["group", "backup", "--keep=2", str(folder)], command_line.USAGE, "need a directory")
     cli.fails(["group", "backup", "%s/" % folder], command_line.USAGE, "Make it: install -d")
     folder.mkdir()
     cli.fails(["group", "backup", "--keep=0", str(folder)], command_line.USAGE, "greater than 0")
@@ -241,7 +241,7 @@ def test_a_folder_of_the_other_daemon_takes_no_backup(cluster):
         path = pathlib.Path(daemon.flags["work_dir"], name)
         restore = ["group", "restore", "--yes", *flags, "--work-dir=%s" % path.parent, cluster.path(name)]
         refused = cli.run(restore)
-        assert refused.returncode == command_line.FAILED and b"is the folder of" in refused.stderr and not path.exists()
+        assert refused.returncode == command_line.FAILED and b"is the directory of" in refused.stderr and not path.exists()
         path.touch()
         assert cli.json(restore)["restored"]
 

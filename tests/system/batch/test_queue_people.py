@@ -55,7 +55,7 @@ def test_a_removed_sandbox_hides_no_other_output(secure):
     done = secure.run("ann", "mesos", "job", "logs", run)
     assert (done.returncode, done.stdout) == (1, "out 1\n") and "--gc_delay" in done.stderr, done
     done = secure.run("bob", "mesos", "job", "logs", run)
-    assert done.stdout == "" and done.stderr == "mesos: Run %s is another user's, so you may not read its output\n" % run
+    assert done.stdout == "" and done.stderr == "mesos: Job %s is another user's, so you may not read its output\n" % run
 
 
 def test_an_admins_hold(secure):

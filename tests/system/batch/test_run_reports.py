@@ -88,15 +88,15 @@ def test_one_command_names_each_error(mesos):
 For the whole output: mesos job logs 1 --stderr --state=failed
 To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --wait
 """
-    assert report in said and said.endswith("mesos: Run 1: 2 completed, 6 failed\n")
+    assert report in said and said.endswith("mesos: Job 1: 2 completed, 6 failed\n")
     assert re.search(r"^Peak memory: [\d.]+[KM]B of 64MB asked, in 1_\d; [\d.]+[KM]B on average \(only the largest .*$", said, re.M)
     info = mesos("job info 1")
     assert report in info and "Peak memory:" in info and re.search(r"Longest: +\ds, in 1_6", info)
     end, = json.loads(mesos("job wait 1 -o json", FAILED))
     assert [(one["count"], one["lines"][1]) for one in end["summary"]["causes"][0]["endings"]] == [
         (3, "FileNotFoundError: data/in.1"), (2, "ValueError: 'x' is no number")]
-    assert mesos.run("job wait 1 -q").stderr == b"mesos: Run 1: 2 completed, 6 failed\n"
-    assert mesos.run("job wait 1_7").stderr.endswith(b"Element 1_7: completed\n")
+    assert mesos.run("job wait 1 -q").stderr == b"mesos: Job 1: 2 completed, 6 failed\n"
+    assert mesos.run("job wait 1_7").stderr.endswith(b"Job 1_7: completed\n")
 
     # "failed" is the same in each list, filter and action, and the executor's lines stay out.
     failed = mesos.rows("job runs 1 --state=failed")
@@ -115,9 +115,9 @@ To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --w
     mesos.fails("job requeue 1 --state=faild", FAILED, "no state")
     mesos.fails("job requeue 1 --failed --state=running", USAGE, "exclude each other")
     again = mesos.run("job requeue 1 --state=FAILED,node_fail --wait")
-    assert again.stdout == b"Done for 5 elements\n" and again.stderr.endswith(b"Run 1: 5 completed, 3 failed\n")
+    assert again.stdout == b"Done for 5 tasks\n" and again.stderr.endswith(b"Job 1: 5 completed, 3 failed\n")
     again = mesos.run("job requeue 1 --failed --wait")
-    assert again.stdout == b"Done for 3 elements\n" and again.stderr.endswith(b"Run 1: 6 completed, 2 failed\n")
+    assert again.stdout == b"Done for 3 tasks\n" and again.stderr.endswith(b"Job 1: 6 completed, 2 failed\n")
 
 
 def test_an_error_outside_the_last_lines_is_shown(mesos):
@@ -141,20 +141,20 @@ def test_cancelled_dependents_are_named(mesos):
     assert mesos("job submit --cpus=0.1 --after=failure:1_0 -- true") == "8\n"
     mesos("job cancel 5_0 7")
     mesos("job release 1")
-    own = """Run 3 has 1 element that its condition (each:success:1) has cancelled.
+    own = """Job 3 has 1 task that its condition (each:success:1) has cancelled.
   Once what it waits for was requeued: mesos job requeue 3 --state=cancelled
 """
-    mixed = """Run 5 has 1 element that its condition (success:1) has cancelled.
+    mixed = """Job 5 has 1 task that its condition (success:1) has cancelled.
   A person has cancelled others, so requeue it with --indices. To see which: mesos job runs 5 --state=cancelled
 """
-    assert own + mixed + "mesos: Run 1:" in mesos.run("job wait 1").stderr.decode()
+    assert own + mixed + "mesos: Job 1:" in mesos.run("job wait 1").stderr.decode()
     assert mesos.run("job requeue 1 --failed").stderr.decode() == own + mixed
     mesos("job wait 1", FAILED)
     pathlib.Path("mended").touch()
-    assert mesos.run("job requeue 1 --failed --wait").stderr.decode().endswith(own + mixed + "Run 1: 2 completed\n")
+    assert mesos.run("job requeue 1 --failed --wait").stderr.decode().endswith(own + mixed + "Job 1: 2 completed\n")
     assert mesos.run("job requeue 3 --failed").stderr.decode() == own and own in mesos("job info 3")
     mesos("job requeue 3 --state=cancelled --wait")
-    assert "Run 3" not in mesos("job info 1")
+    assert "Job 3" not in mesos("job info 1")
 
 
 def test_a_frozen_master_does_not_hold_up_a_report(mesos, master):
@@ -173,7 +173,7 @@ def test_output_in_files_of_a_shared_file_system(mesos):
     assert {json.loads(line)["index"] for line in mesos("job logs 1 -o json").splitlines()} == {1, 3}
     mesos.fails("job logs -f 1_3", FAILED, "/out.3 on 127.0.0.1. Use `tail`")
     os.utime("out.1", (0, 0))
-    mesos.fails("job logs 1_1", FAILED, "is older than the run")
+    mesos.fails("job logs 1_1", FAILED, "is older than the job")
     os.remove("out.3")
     os.mkfifo("out.3")
     assert "its output cannot be read: it is in %s/out.3, which is no file" % os.getcwd() in mesos("job info 1")
@@ -214,7 +214,7 @@ def test_a_requeue_just_before_the_summary(mesos):
             act(mesos.service, 1, "requeue", hold=True) if "summary" in path else act(mesos.service, 1, "cancel")
 
     with proxy_of(mesos.service.address, look) as proxy:
-        mesos.fails("job wait 1_2 --service=" + proxy, FAILED, "Element 1_2: cancelled")
+        mesos.fails("job wait 1_2 --service=" + proxy, FAILED, "Job 1_2: cancelled")
 
 
 def test_the_master_lists_its_agents_once(cluster, master, mesos):
@@ -258,7 +258,7 @@ def test_progress_and_why_a_run_waits(cluster, mesos):
     assert "it needs 64 CPUs on a node, and no agent for it has more than 4" in mesos("job info 4")
     assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked.*only the largest process", mesos("job info 1"))
     never = mesos.terminal("job wait 4").wait("pending: fits on no agents")
-    assert never.text.count("Warning: The run cannot start: it needs 64 CPUs") == 1
+    assert never.text.count("Warning: The job cannot start: it needs 64 CPUs") == 1
     never.signal(signal.SIGINT).wait("The run goes on. To wait again: mesos job wait 4").wait_end()
     while not re.fullmatch(rb"1 completed, 1 running \(50% after \d+s\)\n", piped.stderr.readline()):
         assert piped.poll() is None

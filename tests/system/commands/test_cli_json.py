@@ -199,7 +199,7 @@ def test_the_configuration_changes_nothing_that_scripts_read(cluster, master, ag
     assert mesos("job submit --sandbox --cpus=0.1 -- sh -c".split() + ["echo result; exit 3"]) == "1\n"
     waited = mesos.run("job wait 1")
     assert (waited.returncode, waited.stdout) == (FAILED, b"") and b"1: failed, exit code 3" in waited.stderr
-    assert mesos("job logs 1") == "result\n" and mesos("job cancel 1") == "Done for 0 elements\n"
+    assert mesos("job logs 1") == "result\n" and mesos("job cancel 1") == "Done for 0 tasks\n"
     assert json.loads(mesos("job info 1"))["number"] == 1 and mesos.json("job cancel 1") == [{"run": "1", "changed": 0}]
     mesos("app deploy -", input=b'{"id": "web", "cmd": "true", "instances": 0}')
     assert "(deployment " in mesos("app scale web 0 --force")

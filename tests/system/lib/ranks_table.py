@@ -27,7 +27,7 @@ WATCHERS = OWNER | {"viewer"}
 ROOT = {"root"}
 
 # What a command says when it fails for lack of rights.
-REFUSED = "may not|may only|only an admin|a viewer|belongs to|vouch|is no user|gets no pass|refuses /flags|There is no task"
+REFUSED = "may not|may only|only an admin|a viewer|belongs to|vouch|is no user|is no login node|gets no certificate|refuses /flags|There is no task"
 
 
 def rows(who, names, prefix=""):
@@ -141,7 +141,7 @@ COMMANDS = {
     "role list": (PEOPLE, ""), "quota list": (PEOPLE, ""), "quota set": (ADMIN, "web --limit=cpus:1"), "quota remove": (ADMIN, "web"),
     "weight list": (PEOPLE, ""), "weight set": (ADMIN, "web 2"), "offer list": (PEOPLE, ""),
     "state": (PEOPLE, ""), "events": (PEOPLE, ""), "usage": (PEOPLE, ""), "cluster-id": (PEOPLE, ""), "whoami": (PEOPLE, ""),
-    "status": (PEOPLE, "--timeout=20secs", "Troubles: "),
+    "status": (PEOPLE, "--timeout=20secs", "Problems: "),
     "flags": (ADMIN, ""), "log-level": (ADMIN, "0"), "move": (ADMIN, ""), "dashboard": (PEOPLE, ""),
     "maintenance status": (PEOPLE, ""), "maintenance schedule": (ADMIN, "spare/127.0.0.9"),
     "maintenance start": (ADMIN, "spare/127.0.0.9 --yes"), "maintenance stop": (ADMIN, "spare/127.0.0.9"),

@@ -194,7 +194,7 @@ def test_harmless_flags_are_taken(cluster):
     assert cluster.scheduler(master).run("true")[1]["state"] == "TASK_FINISHED"
     agent.stop()
     write(cluster.path("empty", "provider.json"), "{}")
-    assert refusal_of(agent).count("unless it names an empty folder") >= len(folders)
+    assert refusal_of(agent).count("unless it names an empty directory") >= len(folders)
 
 
 @pytest.mark.parametrize("has_election", [False, pytest.param(True, marks=with_zookeeper)])

@@ -162,8 +162,8 @@ def test_an_agent_rebuilds_the_volumes_of_its_tasks_and_names_the_others(cluster
         agent.start()
         cluster.wait_registered(agent, master, 20)
         assert used.name in str(master.state()["slaves"][0]["reserved_resources_full"]) and is_running(pid)
-        wait_for_text(agent.log_path, "The folder %s holds data" % idle)
-    assert "The folder %s" % used not in agent.read_log()
+        wait_for_text(agent.log_path, "The directory %s holds data" % idle)
+    assert "The directory %s" % used not in agent.read_log()
 
     # The page's way to a new volume leaves that folder alone.
     assert service.ask("PUT", "/v2/apps/idle?force=true", {"instances": 1}).status == 200

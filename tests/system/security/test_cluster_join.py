@@ -138,14 +138,14 @@ def leave(secure, machine, *flags):
 def test_an_agent_leaves_and_keeps_its_keys(secure):
     machine = secure.join("agent")
     machine.start_door()
-    assert "Another door" in leave(secure, machine, "--yes").stderr
+    assert "Another mesos-door" in leave(secure, machine, "--yes").stderr
     machine.door.stop()
     before = read_all(machine.folder)
     assert "--yes" in leave(secure, machine).stderr
     assert "mesos node remove " + machine.name in leave(secure, machine, "--yes").stdout
     (aside,) = glob.glob(machine.folder + "*")
     assert aside != machine.folder and read_all(aside) == before
-    assert "no member's folder" in leave(secure, machine, "--yes").stderr
+    assert "no member's directory" in leave(secure, machine, "--yes").stderr
     secure.mesos("admin", "node", "remove", machine.name, "--yes")
     assert machine.name not in secure.mesos("admin", "node", "list", "-q").split()
 
@@ -172,7 +172,7 @@ def test_the_newcomer_checks_whom_it_joins_and_the_clock(secure):
 def test_a_master_removes_itself_or_stays(secure):
     removed, forced, orderly = (secure.join("master") for _ in range(3))
     secure["m1"].door.stop()
-    assert "no majority" in leave(secure, secure["m1"]).stderr  # before the question, since tasks end after it
+    assert "no quorum" in leave(secure, secure["m1"]).stderr  # before the question, since tasks end after it
     secure["m1"].start_door()
     secure["m1"].master.stop()
     try:

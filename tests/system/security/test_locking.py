@@ -262,7 +262,7 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     service.change("POST", "/v2/apps", {"id": "web", "cmd": "sleep 600", "cpus": 0.1, "mem": 32}, 201)
     service.kill()
     restart(master)
-    wait_for(lambda: "The service of the framework marathon" in operator.fail("cluster", "lock", "--check"), 30, "its report")
+    wait_for(lambda: "mesos-marathon of the framework marathon" in operator.fail("cluster", "lock", "--check"), 30, "its report")
 
 
 def test_the_check_foresees_what_would_break(cluster, secure, certificates, speak_tls):
@@ -458,13 +458,13 @@ def test_the_way_on_with_zookeeper(zk, cluster, secure):
 
     m2.start_door()
     wait_for(lambda: "is open, or down" not in operator.fail("cluster", "lock", "--check"), 60, "both masters")
-    wait_for(lambda: "has no authority. If the lock had ended" in operator.fail("cluster", "lock", "--check"), 60, "a locked leader")
+    wait_for(lambda: "has no CA. If the lock had ended" in operator.fail("cluster", "lock", "--check"), 60, "a locked leader")
     assert "cannot be opened again" in operator.fail("cluster", "lock", "--undo", "--yes", machine=a1)
     leader = next(m for m in masters if secure.request("admin", "GET", "/meseta/lock", to=m).status == 200)
     for records in "", [1], {"access/cluster": "!"}, {"access/cluster": "AAAA"}, {"agents/x": ""}, {}:
         body = json.dumps(records) if records != "" else ""
         assert secure.request("admin", "POST", "/meseta/lock", body, to=leader).status == 400
-    wait_for(lambda: "no authority" not in operator.fail("cluster", "lock", "--wait=1secs"), 60, "the authority")
+    wait_for(lambda: "no CA" not in operator.fail("cluster", "lock", "--wait=1secs"), 60, "the authority")
     wait_for(lambda: operator.fail("cluster", "lock", "--check").count("has not come back, and may be open") == 2, 60, "a1")
 
     # This door finds the locksmith gone, and asks the masters.

@@ -46,7 +46,7 @@ class TestOneMaster:
         m1 = secure["m1"]
         assert secure.request("ann", "GET", "/meseta/whoami").json()["principal"] == "ann"
         assert m1.ask_pass(BOB).json()["key"] == m1.ask_pass(BOB).json()["key"] != m1.ask_pass(ANN).json()["key"]
-        for uid, text in ((0, "Root gets no pass"), (1, "system account"), (65534, "system account"), (41999, "has no name"),
+        for uid, text in ((0, "Root gets no certificate"), (1, "system account"), (65534, "system account"), (41999, "has no name"),
                           (UIDS["eve"], "mesos user add")):
             answer = m1.ask_pass(uid)
             assert answer.status == 403 and text in answer.text, (uid, answer.text)
@@ -69,7 +69,7 @@ class TestOneMaster:
         assert self.ask(secure, 0).json()["role"] == "admin"
         assert self.ask(secure, 0, headers={"Meseta-For": "bob"}).json()["principal"] == "master:m1"
         assert self.ask(secure, 1).status == 403
-        assert "Root gets no pass" in self.ask(secure, 0, secure["a1"].door.address).text
+        assert "Root gets no certificate" in self.ask(secure, 0, secure["a1"].door.address).text
         assert self.ask(secure, 0, path="/redirect").headers["Location"] == "//" + door.address
 
     def test_ipv6(self, secure, door):
@@ -180,8 +180,8 @@ class TestOneMaster:
         machine.door.stop()
 
     def test_a_door_refuses_a_folder_that_is_not_its_own(self, secure, door):
-        for who, folder, text in (("admin", secure["m1"].folder, "Another door"), ("ann", secure["m1"].folder, "as the owner"),
-                                  ("admin", secure.home("admin"), "no member's folder")):
+        for who, folder, text in (("admin", secure["m1"].folder, "Another mesos-door"), ("ann", secure["m1"].folder, "as the owner"),
+                                  ("admin", secure.home("admin"), "no member's directory")):
             done = secure.run(who, "mesos-door", "--membership=" + folder, "--master_port=0", "--service_port=0")
             assert done.returncode == 1 and text in done.stderr
 

@@ -264,7 +264,7 @@ def test_the_services_follow_the_roster(folders, removes_leader):
 @pytest.mark.parametrize("program,flag,words", [
     ("master", "--no-authenticate_agents", "cannot be false"), ("agent", "--no-authenticate_http_readonly", "cannot be false"),
     ("master", "--no-ssl_enabled", "clear text"), ("agent", "--ssl_support_downgrade", "clear text"),
-    ("agent", "--ssl_ca_file=/x", "other authorities"), ("marathon", "--ssl_cert_file=/x", "own certificate"),
+    ("agent", "--ssl_ca_file=/x", "other CAs"), ("marathon", "--ssl_cert_file=/x", "own certificate"),
     ("marathon", "--http_tls=optional", "only TLS"), ("marathon", "--ssl_keystore_path=/x", "own certificate"),
     ("master", "--quiet", "mesos cluster join")])
 def test_flags_that_contradict_a_membership(cluster, program, flag, words):

@@ -141,7 +141,7 @@ def test_tasks_outlive_the_authority(secure):
     secure["a1"].door.stop()
     second, first = listed(secure, "cluster", "authority", "replace")["authorities"]
     assert second["signs"] and first["machines"] == 2
-    assert "older than the cluster's authority" in ask_to_join(secure, token, "late").text
+    assert "older than the cluster's CA" in ask_to_join(secure, token, "late").text
     assert listed(secure, "machine", "list")[1]["certificate"] == "outdated"
     assert secure.request("agent", "GET", "/meseta/whoami").status == 200
 
@@ -190,7 +190,7 @@ def test_masters_come_and_go(secure):
     # m1 leads, and has made the first authority.
     old, at_m2 = secure["m1"], {"machine": secure["m2"]}
     before, = listed(secure, "cluster", "authority")["authorities"]
-    assert "The authority is new" in secure.mesos("admin", "machine", "remove", "m1", "--yes", **at_m2)
+    assert "The CA is new" in secure.mesos("admin", "machine", "remove", "m1", "--yes", **at_m2)
     after, = listed(secure, "cluster", "authority", **at_m2)["authorities"]
     assert after["fingerprint"] != before["fingerprint"]
     secure.masters.members.remove(old.master)

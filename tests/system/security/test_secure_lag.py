@@ -108,5 +108,5 @@ def test_an_old_token_names_a_removed_master_that_still_runs(secure):
     assert "`mesos task exec`" in refusal(secure, "machine", "remove", "m2")
     said = secure.mesos("admin", "machine", "remove", "m2", "--yes")
     refused = refusal(secure, "cluster", "join", token, *Machine(secure, "late").flags(False))
-    assert "the authority was replaced" in refused and "`mesos node remove`" in refused
+    assert "the CA was replaced" in refused and "`mesos node remove`" in refused
     assert "m2 could still answer them" in said

@@ -145,7 +145,7 @@ def test_an_agents_passes(secure, connect):
     assert there().status == 200
     secure.mesos("admin", "machine", "vouch", "n1", "--off")
     assert there() is None
-    assert "no longer vouches" in connect(context)().text
+    assert "no longer a login node" in connect(context)().text
     assert agent().status == at_home().status == 200
     secure.mesos("admin", "machine", "vouch", "n1")
     assert connect(get_pass())().status == 200
@@ -352,7 +352,7 @@ def test_a_machine_that_moves_beyond_a_sites_authority(secure):
     wait_renewed(secure)
     wait_for(lambda: secure.run("admin", "openssl", "verify", "-partial_chain", "-CAfile", secure.cluster.path("site.pem"),
                                 path).returncode == 0, 20, door.read_log)
-    assert "the site's authority forbids" in door.read_log()
+    assert "the site's CA forbids" in door.read_log()
 
 
 def test_name_constraints_are_not_for_people(secure, connect):

@@ -36,7 +36,7 @@ def test_repeats_while_a_write_stalls(cluster, master):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             asked = [pool.submit(marathon.ask, "POST", "/v1/runs", {"run": LONG}, headers=key("run")) for _ in range(2)]
         for one in asked:
-            assert one.result().status == 503 and "The run is refused" in one.result().text, one.result().text
+            assert one.result().status == 503 and "The job is refused" in one.result().text, one.result().text
         assert "This change is made when it can" in marathon.ask("POST", "/v2/apps", app, headers=key("app")).text
         assert "Nothing was changed" in marathon.ask("POST", "/v2/apps", app, headers=key("new")).text
         marathon.kill()

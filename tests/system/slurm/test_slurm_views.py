@@ -137,7 +137,7 @@ def test_a_running_job_gets_a_new_limit_and_a_refusal_says_why(slurm):
             "scontrol: error: update of job ID: Priority takes only 0",
             "scontrol: error: update of job ID: Invalid TimeLimit value: '+UNLIMITED'",
             "scontrol: error: Nice takes no -=", "14:00", "scontrol: error: delete is not for jobs: use scancel",
-            "scontrol: error: update of job ID: The service refuses:", "scontrol: error: 'NumNodes=2' is not supported. These a",
+            "scontrol: error: update of job ID: mesos-marathon refuses:", "scontrol: error: 'NumNodes=2' is not supported. These a",
             "scontrol: error: update needs JobId=JOB or ReservationName=NAME.",
             "scontrol: error: update of job 99999999: Invalid job id specified", "new", "(null) -9 BeginTime", "0 JobHeldUser",
             "scontrol: error: update of job ID: Job has already finished"]

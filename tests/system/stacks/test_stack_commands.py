@@ -238,3 +238,21 @@ def test_a_passed_health_check_does_not_hide_a_crash(lab):
     done = lab.run("ann", "mesos", "app", "deploy", "-", "--wait", "--watch=1", stdin=json.dumps(app))
     assert (done.returncode, "keeps failing" in done.stderr) == (1, True), done.stderr
     lab.mesos("ann", "app", "delete", "crash", "--yes", "--wait")
+
+
+def test_lists_take_an_owner_and_another_members_stack_is_named_as_hers(lab):
+    write(lab, "ann", {"compose.yaml": "name: blog\nservices: {web: {image: plain, init: true, command: [sleep, '1000']}}"})
+    deploy(lab, "ann")
+    job = lab.mesos("ann", "job", "submit", "--hold", "--label=team=red", "-q", "true").strip()
+    assert json.loads(lab.mesos("ann", "job", "info", job, "-o", "json"))["labels"]["team"] == "red"
+    for who, flag, is_shown in ("ann", "--me", True), ("bob", "--me", False), ("bob", "--user=ann", True), ("ann", "--project=x", False):
+        assert ("/ann/blog/web" in lab.mesos(who, "app", "ls", flag)) == is_shown
+        assert (f"run:{job}" in lab.mesos(who, "job", "ls", flag, "-o", "json")) == is_shown
+    assert "/ann/blog/web" in lab.mesos("bob", "app", "info", "/ann/blog")
+    for words in ["delete", "--yes"], ["rollback"]:
+        done = lab.run("bob", "mesos", "app", *words, "/ann/blog")
+        assert done.returncode != 0 and "'ann'" in done.stderr and "not exist" not in done.stderr, done.stderr
+    lab.mesos("ann", "app", "rm", "--yes", "blog")
+    lab.mesos("ann", "job", "cancel", job)
+    assert "`mesos app deploy --wait`" in lab.run("ann", "mesos", "up").stderr
+    assert "only its owner's tasks" in lab.run("ann", "mesos", "secret", "get", "x").stderr

@@ -322,7 +322,7 @@ static void test_an_old_authority_stays_while_it_is_needed(void **state)
     OK(access_replace_authority(a, authority("second", false), false, now, &err));
     assert_string_equal(roster_message(roster)->authorities[0], "second");
     assert_null(access_cluster(a)->authorities[1]->key);
-    REFUSED(join("agents", "a2", "2", "a2", 0), "older than the cluster's authority");
+    REFUSED(join("agents", "a2", "2", "a2", 0), "older than the cluster's CA");
     OK(renew("master-1", NULL));
     OK(renew("agent-1", NULL));
     assert_int_equal(tidy_at(START + 1000), 2);
@@ -405,8 +405,8 @@ static void test_who_vouches_for_whom(void **state)
     OK(pass("agent:a1", "ann"));
     assert_string_equal(granted, "person ann:member by agent-a1");
     OK(put_account("{'name':'ci','is_login':true,'user':'builder'}"));
-    REFUSED(pass("master:m1", "ci"), "named login");
-    REFUSED(put_account("{'name':'ci'}"), "named login");
+    REFUSED(pass("master:m1", "ci"), "service account");
+    REFUSED(put_account("{'name':'ci'}"), "service account");
     REFUSED(put_account("{'name':'root'}"), "root cannot");
     REFUSED(put_account("{'name':'ci','is_login':true,'user':'root'}"), "Only an admin");
     REFUSED(put_account("{'name':'bob','user':'ann'}"), "as herself");
@@ -683,7 +683,7 @@ static void test_a_bad_invitation_makes_no_account(void **state)
     REFUSED(invite("code", "'name':'@staff'"), "not for a group");
     REFUSED(invite("code", "'name':'root'"), "root cannot");
     OK(put_account("{'name':'ci','is_login':true}"));
-    REFUSED(invite("code", "'name':'ci'"), "named login");
+    REFUSED(invite("code", "'name':'ci'"), "service account");
 }
 
 static void test_sessions_end_with_what_they_rely_on(void **state)

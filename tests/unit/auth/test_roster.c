@@ -84,7 +84,7 @@ static void test_refusing(void **state)
         const char *text;
         const char *error;
     } rows[] = {
-        {"{\"version\":1}", "it names no authority, or no master"},
+        {"{\"version\":1}", "it names no CA, or no master"},
         {HEAD ",\"accounts\":[{\"name\":\"a\",\"role\":\"viewer\"},"
               "{\"name\":\"a\",\"role\":\"admin\"}]}",
          "it lists the account 'a' twice"},

@@ -209,7 +209,7 @@ static void check_shown(struct comeback *c, const struct world_task *task)
     if (!is_defined)
         world_get(w, "/v2/apps");
     const char *text = w->answer.body.data; // a warning names only the first few
-    EXPECT(c, strstr(text, task->id) != NULL || strstr(text, "run unlisted") != NULL,
+    EXPECT(c, strstr(text, task->id) != NULL || strstr(text, "are orphaned") != NULL,
            "%s runs, and is not shown", task->id);
 }
 

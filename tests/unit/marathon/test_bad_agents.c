@@ -157,7 +157,8 @@ static void a_user_ends_a_rest(void **state)
     open_world(&w, 2, state);
     submit(&w, ",'cpus':4", ",'array':'1-100'");
     play(&w, 10, FAULTS(EXITS), 0);
-    expect_answer(&w, "DELETE", "/v2/rests/a1", "", 404, "No agent with the id 'a1' rests");
+    expect_answer(&w, "DELETE", "/v2/rests/a1", "", 404,
+                  "No agent with the id 'a1' is quarantined");
     expect_answer(&w, "DELETE", "/v2/rests", "", 405, "");
     expect_answer(&w, "DELETE", "/v2/rests/a0?work=/x", "", 400, "Nothing was changed");
     expect_answer(&w, "DELETE", "/v2/rests/a0", "", 204, "");
@@ -662,7 +663,7 @@ static void the_limit_of_messages_hides_no_failed_start(void **state)
         count += json_tree_is_true(e, "notStarted");
     assert_int_equal(count, 210);
     expect_at(&w, "/v1/runs/1_210?embed=elements",
-              "{'elements':[{'message':'Not started: the run has too many different messages'}]}");
+              "{'elements':[{'message':'Not started: the job has too many different messages'}]}");
     world_close(&w);
 }
 

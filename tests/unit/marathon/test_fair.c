@@ -613,7 +613,7 @@ static void test_her_small_runs_do_not_starve_her_large_one_at_her_limit(void **
     open_world(&w, 2, state);
     put(&w, "users/ann", "{'maxCpus':3}");
     unsigned never = job(&w, "ann", 4, 0, "");
-    assert_non_null(strstr(json_tree_text(w.json, "warning"), "exceeds its user's limit"));
+    assert_non_null(strstr(json_tree_text(w.json, "warning"), "more than its user's limit"));
     job(&w, "ann", 1, 0, ",'array':'1-3'");
     unsigned large = job(&w, "ann", 3, 0, ""), small = job(&w, "ann", 1, 0, MANY);
     world_turn(&w, 3);

@@ -20,7 +20,7 @@ static void a_crash_loop_is_named_without_a_gap(void **state)
             NAMES(&w, "app_down_crashes /web");
         }
         SAYS(&w, "text",
-             "/web is down, with none of 2 instances ready, since its tasks keep ending (exit "
+             "/web is down, with 0 of 2 instances ready, since its tasks keep ending (exit "
              "status 3).");
         assert_int_equal(inspection_figures(inspection)->instances_missing, 2);
         put_app(&w, "web", "'cmd':'serve'");
@@ -105,7 +105,7 @@ static void a_port_outside_the_range_is_not_just_called_taken(void **state)
     put_app(&w, "web", "'cmd':'serve','requirePorts':true,'portDefinitions':[{'port':8081}]");
     play(&w, 35);
     SAYS(&w, "text",
-         "/web is down, with none of 1 instances ready, since they find no room: its ports are "
+         "/web is down, with 0 of 1 instances ready, since they find no room: its ports are "
          "taken, or outside the nodes' range.");
     finish(&w);
 }

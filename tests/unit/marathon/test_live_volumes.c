@@ -570,7 +570,7 @@ static void test_an_app_that_was_created_again_with_other_volumes(void **state)
         if (has_more) {
             change(&s, "PUT", "/v2/apps/db?force=true", two, 200);
         } else {
-            assert_non_null(find_warning(w, "run unlisted")); // it lacks the backup's volumes
+            assert_non_null(find_warning(w, "are orphaned")); // it lacks the backup's volumes
             change(&s, "DELETE", "/v2/apps/db", NULL, 200);
             change(&s, "POST", "/v2/apps", DB, 201);
         }

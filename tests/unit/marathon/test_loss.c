@@ -414,7 +414,7 @@ static void a_run_after_a_loss_gets_a_distant_number_and_a_warning(void **state)
         } else {
             marathon_note_predecessor(w.core, "former", true);
         }
-        expect_answer(&w, "POST", "/v1/runs", run, 201, "this run is forgotten");
+        expect_answer(&w, "POST", "/v1/runs", run, 201, "this job is forgotten");
         int64_t first = json_tree_integer(doc_parse(w.arena, w.answer.body.data), "number");
         assert_in_range(first, 100000000, INT32_MAX);
         play(&w, 5);

@@ -151,7 +151,7 @@ static void test_surplus_tasks_stay_until_a_user_acts(void **state)
     story_restore(&s);
     story_pass(&s, 1800);
     assert_int_equal(count_killed(w), 0);
-    assert_non_null(strstr(show(&s, "/v2/apps/web"), "run unlisted"));
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "are orphaned"));
     world_end_task(w, world_task(w, "/web", 0), TASK(FAILED));
     story_pass(&s, 5);
     assert_int_equal(w->task_count, 5); // one of them has taken the place
@@ -289,7 +289,7 @@ static void test_an_unlisted_pod_takes_one_place(void **state)
     story_restore(&s);
     story_pass(&s, 30);
     assert_int_equal(world_count(w, NULL), 4);
-    assert_non_null(strstr(show(&s, "/v2/pods/p::status"), "run unlisted"));
+    assert_non_null(strstr(show(&s, "/v2/pods/p::status"), "are orphaned"));
     story_end(&s);
 }
 
@@ -319,7 +319,7 @@ static void test_a_master_that_does_not_list_tasks(void **state)
     s.is_refused = true;
     story_restore(&s);
     assert_int_equal(world_count(w, "/web"), 2);
-    assert_non_null(strstr(show(&s, "/v2/apps/web"), "run unlisted"));
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "are orphaned"));
     change(&s, "DELETE", "/v2/apps/web", NULL, 200);
     assert_int_equal(world_count(w, "/web"), 0);
     story_end(&s);

@@ -719,7 +719,7 @@ static void test_who_may_use_a_reservation(void **state)
     job(&w, "cid", 1, 0, "");
     world_turn(&w, 3);
     reserve(&w, "r", MINUTE, HOUR, "'hosts':['a0'],'users':['bob']");
-    assert_non_null(strstr(w.answer.warning, "1 task of other runs"));
+    assert_non_null(strstr(w.answer.warning, "1 task of other jobs"));
     expect_answer(&w, "POST", "/v1/runs", "{'reservation':'r','run':{'cmd':'x','user':'ann'}}", 422,
                   "is not for the user");
     expect_answer(&w, "POST", "/v1/runs", "{'reservation':'s','run':{'cmd':'x','user':'bob'}}", 422,

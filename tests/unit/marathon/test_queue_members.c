@@ -38,7 +38,7 @@ static void test_only_an_admin_releases_an_admins_hold(void **state)
     act_as(&w, "bob", "1_70", "release", "", 403, "an admin has held");
     act_as(&w, "bob", "1_70", "hold", "{'releasable':true}", 200, "'changed':0");
     act_as(&w, "bob", "1", "release", "", 200, "'changed':127");
-    expect_warning(&w, "1 element stays held");
+    expect_warning(&w, "1 array task stays held");
     act_as(&w, "bob", "1_70", "cancel", "", 200, "'changed':1");
     act_as(&w, "bob", "1_70", "requeue", "", 200, "'changed':1");
     w.login = "ann"; // it is part of the outline

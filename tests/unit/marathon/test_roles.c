@@ -85,7 +85,8 @@ static void expect_ways_out(struct world *w, const char *method, const char *pat
 {
     ask(w, method, path, body, 422);
     AUTO_FREE char *text = doc_print(w->json);
-    assert_non_null(strstr(text, "Leave 'role' out, or start the service with --mesos_role='old'"));
+    assert_non_null(
+        strstr(text, "Leave 'role' out, or start mesos-marathon with --mesos_role='old'"));
 }
 
 static void test_nothing_gains_the_former_role(void **state)

@@ -365,7 +365,8 @@ static void test_each_user_leaves_room_for_the_next(void **state)
     submit_as(&w, "dan", 1000000, 201);
     submit_as(&w, "cid", 1000000, 201);
     submit_as(&w, "zoe", 1000000, 429);
-    assert_non_null(strstr(w.answer.body.data, "add 500000 elements now, not 1000000. Wait until"));
+    assert_non_null(
+        strstr(w.answer.body.data, "add 500000 array tasks now, not 1000000. Wait until"));
     submit_as(&w, "zoe", 1, 201);
     world_close(&w);
 }

@@ -452,7 +452,7 @@ static void test_refusals(void **state)
         {",'array':'0-999999:2,0-999999:3'", "overlap"},
         {",'array':'2147483648'", "/array"},
         {",'array':'0-1000000'", "more than 1000000"},
-        {",'after':[{'run':9}]", "no run 9"},
+        {",'after':[{'run':9}]", "no job 9"},
         {",'array':'0-2','after':[{'run':1,'each':true}]", "index 2"},
         {",'after':[{'run':1,'on':'x'}]", "/on"},
         {",'workDir':'here'", "absolute"},

@@ -119,7 +119,7 @@ static void test_only_a_stamp_tells_of_a_task_that_was_given_up(void **state)
         story_pass(&s, 30);
         assert_int_equal(w->tasks[0].is_killed, has_stamp);
         assert_int_equal(count_killed(w), has_stamp);
-        assert_int_equal(strstr(show(&s, "/v2/apps/web"), "run unlisted") == NULL, has_stamp);
+        assert_int_equal(strstr(show(&s, "/v2/apps/web"), "are orphaned") == NULL, has_stamp);
         story_end(&s);
     }
 }
@@ -157,7 +157,7 @@ static void test_a_newer_task_without_a_stamp_waits_for_a_person(void **state)
     story_restart(&s);
     story_pass(&s, 60);
     assert_true(w->task_count == 2 && !w->tasks[1].is_killed);
-    assert_non_null(strstr(show(&s, "/v2/apps/web"), "run unlisted"));
+    assert_non_null(strstr(show(&s, "/v2/apps/web"), "are orphaned"));
     change(&s, "POST", "/v2/apps/web/restart", NULL, 200);
     assert_true(w->task_count == 3 && w->tasks[1].is_killed);
     story_end(&s);

@@ -507,7 +507,7 @@ static void a_command_goes_to_the_service_that_has_the_trouble(void **state)
         subscribe_service(c, &c->s, "ada", "lab", cases[i][0]);
         report_as_service(c, c->s.id, DOWN("ann"));
         assert_string_equal(first(c, "command"), cases[i][1]);
-        assert_true(text_ends_with(first(c, "text"), " This is from the service lab."));
+        assert_true(text_ends_with(first(c, "text"), " This is from mesos-marathon lab."));
     }
 }
 

@@ -102,8 +102,7 @@ static void test_refused(void **state)
         const char *word;
         const char *text;
     } cases[] = {
-        {"--quorum=0",
-         "Invalid value for --quorum: Must be at least 1, the majority of one master"},
+        {"--quorum=0", "Invalid value for --quorum: Must be at least 1, the quorum of one master"},
         {"--quorum=-1", NULL},
         {"--quorum=some", NULL},
         {"--agent_ping_timeout=1ms",

@@ -129,7 +129,7 @@ static void test_the_authority_of_a_site(void **state)
     assert_string_equal(own.fingerprint, authority.fingerprint);
     pki_authority_free(&own);
     check_refused(authority.certificate, other.key, NOW, "does not belong");
-    check_refused(leaf, key, NOW, "is no authority");
+    check_refused(leaf, key, NOW, "is no CA certificate");
     check_refused(authority.certificate, authority.key, authority.expires, "has expired");
     check_refused(authority.certificate, authority.key, -DAY, "not yet valid"); // it begins in 1970
     check_refused(key, key, NOW, "not in PEM format");

@@ -300,7 +300,7 @@ static void test_what_members_tell(void **state)
     assert_int_equal(metric_of(leader, "total"), 4);
     assert_int_equal(metric_of(leader, "voters"), 3);
     assert_int_equal(metric_of(leader, "reachable"), 3);
-    assert_non_null(strstr(member_loss(leader->member), "majority"));
+    assert_non_null(strstr(member_loss(leader->member), "quorum"));
 }
 
 // ---- disks ----
@@ -315,7 +315,7 @@ static void test_a_write_waits_for_the_disk(void **state)
     WAIT_FOR(metric_of(node, "unwritten_bytes") > 0);
     run_ms(50);
     assert_false(written.is_done);
-    assert_non_null(strstr(member_loss(node->member), "majority")); // it has not hung for long
+    assert_non_null(strstr(member_loss(node->member), "quorum")); // it has not hung for long
     node->is_hanging = false;
     WAIT_FOR(written.is_done);
 }

@@ -91,8 +91,8 @@ static void begin_rest(struct blame *all, struct streak *s, const char *agent_id
 {
     s->rests_since_ms = marathon_now_ms(all->marathon);
     blame_keep(all);
-    log_warning("The agent %s (%s) rests from %s: %u tasks in a row have failed there. "
-                "The last was %s: %s",
+    log_warning("The agent %s (%s) is quarantined for %s: %u tasks in a row have failed there. The "
+                "last was %s: %s",
                 host_of(all, agent_id), agent_id, what, s->count, s->task_id, s->message);
 }
 
@@ -103,8 +103,8 @@ static void end_rest(struct blame *all, struct streak *s, const char *agent_id, 
         return;
     s->rests_since_ms = 0;
     blame_keep(all);
-    log_info("The agent %s (%s) no longer rests from %s: %s", host_of(all, agent_id), agent_id,
-             what, why);
+    log_info("The agent %s (%s) is no longer quarantined for %s: %s", host_of(all, agent_id),
+             agent_id, what, why);
     queue_want_offers(all->marathon);
 }
 

@@ -100,7 +100,8 @@ void rest_rests(struct rest_call *c)
     else if (blame_pardon(c->marathon, tail + 1))
         c->answer->status = 204;
     else
-        marathon_answer_error(
-            c->answer, 404, "No agent with the id '%.200s' rests. GET " PATH " lists those that do",
-            tail + 1);
+        marathon_answer_error(c->answer, 404,
+                              "No agent with the id '%.200s' is quarantined. GET " PATH
+                              " lists those that do",
+                              tail + 1);
 }

@@ -32,7 +32,7 @@ static const struct placeholder {
     {"jobId", "A job's id.", NULL, "report"},
     {"runId", "The id of a job's run.", NULL, "20260131103000Ab3dE"},
     {"scheduleId", "The id of a job's schedule.", NULL, "nightly"},
-    {"run", "A run's number, or an element: 17 or 17_3.", "^[0-9]+(_[0-9]+)?$", "1"},
+    {"run", "A job's number, or an array task: 17 or 17_3.", "^[0-9]+(_[0-9]+)?$", "1"},
     {"user", "A user's name. * stands for all who have no settings.", NULL, "ann"},
     {"name", "Its name.", NULL, "physics"},
     {"schema", "app, pod, group, job, run or chronos.", NULL, "app"},
@@ -55,7 +55,7 @@ static const struct error_kind {
     {"429", "TooMany", "A limit is reached."},
     {"502", "NoLeader", "This service stands by, and cannot reach a leader."},
     {"503", "Unavailable",
-     "The service cannot answer now. The message tells the fate of a change."},
+     "mesos-marathon cannot answer now. The message tells the fate of a change."},
 };
 
 struct description {
@@ -335,7 +335,7 @@ static void put_aliases(const struct route *routes, struct buf *text)
 static void put_info(const struct openapi_parts *parts, struct json_writer *w)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    buf_puts(&text, "The API of mesos-marathon, which runs apps, pods, jobs and submitted runs. "
+    buf_puts(&text, "The API of mesos-marathon, which runs apps, pods, cron jobs and batch jobs. "
                     "Later releases may add members to answers. In a secure cluster, answers have "
                     "only the outlines of other users' work.");
     put_aliases(marathon_routes, &text);

@@ -14,6 +14,7 @@
 #include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/event.h"
+#include "model/stack_label.h"
 
 // ---- reading ----
 
@@ -24,8 +25,8 @@ static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_w
     const char *selector = rest_query(c, "label");
     struct error err;
     bool matches = true;
-    if (!asker_reads(c, app_user(app)) &&
-        (doc_filled(cmd) != NULL || doc_filled(selector) != NULL)) {
+    bool selects_hidden = doc_filled(selector) != NULL && strcmp(selector, STACK_LABEL) != 0;
+    if (!asker_reads(c, app_user(app)) && (doc_filled(cmd) != NULL || selects_hidden)) {
         *ret_is_wanted = false; // a search would tell what the outline hides
         return true;
     }

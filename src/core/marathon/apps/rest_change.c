@@ -285,17 +285,17 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
     if (id == NULL || change->definition == NULL || app_find(c->marathon, change->id) != NULL)
         return;
     if (c->marathon->predecessor_has_tasks)
-        rest_warn(c,
-                  "%s: the former framework %s had tasks, and was not taken over. If this app "
-                  "still runs there, it runs twice. Once the service has instances, a restart "
-                  "with --take_over_framework has no effect. "
-                  "`mesos status` tells an admin what to do",
-                  change->id, id);
+        rest_warn(
+            c,
+            "%s: the former framework %s had tasks, and was not taken over. If this app still runs "
+            "there, it runs twice. Once mesos-marathon has instances, a restart with "
+            "--take_over_framework has no effect. `mesos status` tells an admin what to do",
+            change->id, id);
     if (volumes_have_persistent(change->definition))
         rest_warn(c,
                   "%s: it gets new, empty volumes, and none of the former framework %s. If you "
                   "need those, save the definitions. Delete all apps and pods, which destroys "
-                  "their volumes. Then restart the service with --take_over_framework=%s",
+                  "their volumes. Then restart mesos-marathon with --take_over_framework=%s",
                   change->id, id, id);
 }
 

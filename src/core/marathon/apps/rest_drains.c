@@ -94,7 +94,7 @@ static struct verdict judge(struct app *app, const struct share *here)
     else if (is_fresh)
         v.state = "spare";
     else
-        v.why = "the service asks the master about the other agents";
+        v.why = "mesos-marathon asks the master about the other agents";
     return v;
 }
 

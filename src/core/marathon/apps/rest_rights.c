@@ -72,7 +72,9 @@ bool rights_check_group(struct rest_call *c, const char *id)
         return asker_refuse(c, "use the group '%s', which enforces a role", top);
     MAP_FOREACH (&c->marathon->apps->by_id, entry)
         if (id_is_in(entry->key, top) && !asker_reads(c, app_user(entry->value)))
-            return asker_refuse(c, "use '%s', since '%s' is another user's", top, entry->key);
+            return asker_refuse(c, "use '%s', since '%s' belongs to '%s'", top, entry->key,
+                                app_user(entry->value) != NULL ? app_user(entry->value)
+                                                               : "the admins");
     return true;
 }
 

@@ -295,14 +295,14 @@ static void end_given(struct rest_call *c)
             return;
         if (asker_is_member(c) && inherit_is_unlisted(c->marathon, one->text)) {
             asker_refuse(
-                c, "end the unlisted task %s here, but only her own ones with `mesos task kill`",
+                c, "end the orphaned task %s here, but only her own ones with `mesos task kill`",
                 one->text);
             return;
         }
         if (selection.is_wiping && inherit_is_unlisted(c->marathon, one->text)) {
             marathon_answer_error(c->answer, 409,
-                                  "Task %s runs unlisted, so a wipe does not reach it. End "
-                                  "it without a wipe, and wipe the instance that gets its volumes",
+                                  "Task %s is orphaned, so a wipe does not reach it. End it "
+                                  "without a wipe, and wipe the instance that gets its volumes",
                                   one->text);
             return;
         }

@@ -143,11 +143,10 @@ static void warn_of_doubt(struct rest_call *c, const struct app *app)
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         count += health_is_spared(i);
     if (count > 0)
-        rest_warn_of(
-            c, CODE_HEALTH_CHECKS_FAIL,
-            "%s: all health checks fail at once, so the service spares %zu of its instances "
-            "for now; check that it can reach their ports",
-            app->id, count);
+        rest_warn_of(c, CODE_HEALTH_CHECKS_FAIL,
+                     "%s: all health checks fail at once, so mesos-marathon spares %zu of its "
+                     "instances for now; check that it can reach their ports",
+                     app->id, count);
 }
 
 // This is no entry of `healthCheckResults`, because clients would take the task for unhealthy.
@@ -342,7 +341,7 @@ void warn_of_orphans(struct rest_call *c)
     size_t count = inherit_put_orphans(c->marathon, &ids);
     if (count > 0)
         rest_warn(c,
-                  "Tasks that the stored state lacks run unlisted, %zu in all: %s. POST "
+                  "Tasks that the stored state lacks are orphaned, %zu in all: %s. POST "
                   "/v2/tasks/delete ends them",
                   count, ids.data);
     warn_of_strays(c, NULL);
@@ -354,24 +353,24 @@ static void warn_of_unlisted(struct rest_call *c, const struct app *app)
     inherit_put_ids(deployed_find(c->marathon, app->id), &ids);
     if (ids.foreign.size > 0)
         rest_warn(c,
-                  "%s: tasks of another user run unlisted under this id, and the app does not "
+                  "%s: tasks of another user are orphaned under this id, and the app does not "
                   "replace them: %.500s. That user or an admin ends them with `mesos task kill`",
                   app->id, ids.foreign.data);
     if (ids.untold.size > 0)
         rest_warn(c,
-                  "%s: tasks that the stored state lacks run unlisted: %.500s. The master has not "
+                  "%s: tasks that the stored state lacks are orphaned: %.500s. The master has not "
                   "told their user, so no change of the app replaces them. If this lasts, end them "
                   "with `mesos task kill`",
                   app->id, ids.untold.data);
     if (ids.left.size > 0)
         rest_warn(c,
-                  "%s: tasks that the stored state lacks run unlisted: %.500s. A change or a "
+                  "%s: tasks that the stored state lacks are orphaned: %.500s. A change or a "
                   "restart of the app replaces them, unless their volumes are in doubt%s",
                   app->id, ids.left.data,
                   app->scheduled_count > 0 ? ". As many of its instances wait until then" : "");
     if (ids.outdated.size > 0)
         rest_warn(c,
-                  "%s: tasks that the stored state lacks run unlisted until they are replaced. If "
+                  "%s: tasks that the stored state lacks are orphaned until they are replaced. If "
                   "their successors cannot start, `mesos task list` shows them, and POST "
                   "/v2/tasks/delete ends them",
                   app->id);

@@ -210,8 +210,8 @@ void definition_check_role(struct problems *p, const struct definition_rules *ru
                             ? arena_printf(p->arena, ", or '%s', as its top group is called", group)
                             : "";
     problem_add_member(p, at, "role",
-                       "must be '%s', as --mesos_role says%s. Leave 'role' out, or start the "
-                       "service with --mesos_role='%.200s'",
+                       "must be '%s', as --mesos_role says%s. Leave 'role' out, or start "
+                       "mesos-marathon with --mesos_role='%.200s'",
                        rules->role, other, role);
 }
 

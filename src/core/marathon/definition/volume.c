@@ -201,7 +201,7 @@ void volumes_check_residence(struct problems *p, const Marathon__App *app, const
     if (strcmp(app->role, "*") == 0)
         problem_add_member(p, at, "role",
                            "must not be '*' with persistent volumes, which are reserved for it: "
-                           "start the service with --mesos_role");
+                           "start mesos-marathon with --mesos_role");
     if (!takes_unreserved)
         problem_add_member(p, is_pod ? PLACE(scheduling, "placement") : at, "acceptedResourceRoles",
                            "must have '*' with persistent volumes, for which unreserved resources "

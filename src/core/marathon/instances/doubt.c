@@ -59,8 +59,8 @@ bool doubt_spares(struct app *app, int64_t failing_since)
     if (!is_in_doubt(app, failing_since))
         return false;
     if (!app->doubt.is_told)
-        log_warning("%s: all health checks fail at once, so the service spares its instances for "
-                    "now. Check that it can reach their ports",
+        log_warning("%s: all health checks fail at once, so mesos-marathon spares its instances "
+                    "for now. Check that it can reach their ports",
                     app->id);
     app->doubt.is_told = true;
     return true;

@@ -140,7 +140,7 @@ struct offer *sticky_choose(struct placing *p, struct instance *i)
     if (!has_wish(i))
         return NULL;
     if (blame_rests(p, i->wish->agent_id)) {
-        end_wait(i, "that one rests");
+        end_wait(i, "that agent is quarantined");
         return NULL;
     }
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {

@@ -444,9 +444,10 @@ void inherit_note_answered(struct marathon *m)
             task->awaits_list = false;
             queue_want_offers(m); // its app's launches have waited for the list
             if (!task->is_killed && !inherit_is_taking_over(m))
-                log_warning("Task %s is newer than the stored state, or has no stamp. It runs "
-                            "unlisted until its app is changed, or `mesos task kill` ends it",
-                            entry->key);
+                log_warning(
+                    "Task %s is newer than the stored state, or has no stamp. It keeps running as "
+                    "an orphaned task until its app is changed, or `mesos task kill` ends it",
+                    entry->key);
         }
         if (tasks->count > 0)
             touch(m, app->key);

@@ -245,7 +245,7 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
 {
     const Marathon__App *app = version->definition;
     if (version->spec.is_pod)
-        return "a pod, whose executor runs as the service's user";
+        return "a pod, whose executor runs as mesos-marathon's user";
     const Mesos__V1__TaskInfo *task = make_sample(c, version);
     const char *found = find_label(task);
     if (found != NULL)
@@ -256,15 +256,15 @@ static const char *find_forbidden(struct rest_call *c, const struct version *ver
                      "image is `container.user`)"
                    : "another user's account";
     if (strcmp(version->spec.role, c->marathon->options.role) != 0)
-        return "another role than the service's (deploy its file again without `role`; that does "
-               "not change an app with volumes)";
+        return "another role than mesos-marathon's (deploy its file again without `role`; that "
+               "does not change an app with volumes)";
     if (version->spec.volume_count > 0 && !allows_volumes)
         return MEMBER_VOLUME;
     if (has_new_memory_limit(c, app, stored))
         return PRIVILEGE_OF_MEMORY;
     WIRE_FOREACH (app, health_checks, one)
         if (app_health_kind(one) == NULL && one->has_port)
-            return "a health check by the service at a 'port' (a 'portIndex' is fine)";
+            return "a health check by mesos-marathon at a 'port' (a 'portIndex' is fine)";
     found = privileges_find_in_task(task, definition_user(app));
     return found != NULL ? found : find_unallowed_access(c, app);
 }
@@ -315,7 +315,6 @@ bool member_may_pass_queue(struct rest_call *c)
 {
     if (!asker_is_member(c) || !c->marathon->options.keeps_members_to_queue)
         return true;
-    return asker_refuse(c,
-                        "start apps or defined jobs, since the service has --members_queue_only. "
-                        "Use `mesos job submit` or sbatch");
+    return asker_refuse(c, "start apps or cron jobs, since mesos-marathon has "
+                           "--members_queue_only. Use `mesos job submit` or sbatch");
 }

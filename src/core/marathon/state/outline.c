@@ -49,11 +49,11 @@ static const char fields[] =
 // These hold only numbers, or words of the service.
 static const char whole_fields[] = "counts taskStats delay processedOffersSummary pause";
 
-// The columns of Slurm's queue, a package's name, and the member who has made it.
-static const char labels[] =
-    "slurm.account slurm.partition slurm.qos slurm.wckey slurm.tasks "
-    "slurm.cpus-per-task slurm.constraint slurm.dependency "
-    "slurm.nodelist slurm.exclude slurm.no-requeue MESOS_PACKAGE MESOS_PACKAGE_GROUP MESOS_MEMBER";
+// The columns of Slurm's queue, the name of a package or a stack, and the member who has made it.
+static const char labels[] = "slurm.account slurm.partition slurm.qos slurm.wckey slurm.tasks "
+                             "slurm.cpus-per-task slurm.constraint slurm.dependency "
+                             "slurm.nodelist slurm.exclude slurm.no-requeue MESOS_PACKAGE "
+                             "MESOS_PACKAGE_GROUP MESOS_STACK MESOS_MEMBER";
 
 bool outline_keeps(const char *key)
 {

@@ -430,7 +430,8 @@ static bool remove_reservation(struct rest_call *c, struct reservation *r)
         return REFUSE(c, 409, "An instance of '%s' has the volume '%s'. Scale the app down first",
                       r->app->id, c->id);
     if (r->is_live)
-        return REFUSE(c, 409, "A task that the service does not list has the volume '%s'", c->id);
+        return REFUSE(c, 409, "A task that mesos-marathon does not list has the volume '%s'",
+                      c->id);
     if (r->is_stray) {
         map_remove(&c->marathon->reservations->strays, r->id);
         reservation_keep(r);

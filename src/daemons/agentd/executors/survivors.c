@@ -267,8 +267,7 @@ static const char *judge_tls(const struct agent_daemon *d, const struct habits *
     tls_put_authority(NULL, &authority);
     if (verifies_agent(h) && speaks_tls && h->authority[0] != '\0' &&
         !text_is_equal(h->authority, authority.data))
-        return arena_printf(arena, "it trusts the authority %s, and the agent has another",
-                            h->authority);
+        return arena_printf(arena, "it trusts the CA %s, and the agent has another", h->authority);
     return NULL;
 }
 
@@ -306,7 +305,7 @@ static const char *judge_for_lock(const struct agent_daemon *d, const struct hab
     if (is_stranger_to_member(h))
         return "it has a network of its own, and lacks TLS or a token";
     if (speaks_tls && (verifies_agent(h) || tls->verify_server_cert || tls->require_client_cert))
-        return "it may trust only the present authority";
+        return "it may trust only the present CA";
     return NULL;
 }
 

@@ -186,7 +186,7 @@ void agent_uploads_add_routes(struct agent_daemon *daemon)
         {"/uploads/pull", of_daemons, "GET", serve_pull,
          "A job's directory, for the agent that starts its task."},
         {"/uploads/keep", of_daemons, "POST", serve_keep,
-         "The service tells whether a job needs its upload."},
+         "mesos-marathon tells whether a job needs its upload."},
         {0},
     };
     api_router_add(daemon->router, arena_dup(daemon->arena, routes, sizeof(routes)), daemon);

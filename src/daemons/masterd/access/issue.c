@@ -124,9 +124,9 @@ static void decide(struct access_job *job)
     struct access_grant grants[MEMBER_KIND_COUNT] = {0};
     const Meseta__Access__Authority *signer = access_signer(s->core);
     if (job->result == 0 && signer->expires <= access_now(s))
-        job->result = error_set(&job->err, -EKEYEXPIRED,
-                                "The cluster's authority has expired: run 'sudo mesos cluster "
-                                "authority replace' on a master");
+        job->result = error_set(
+            &job->err, -EKEYEXPIRED,
+            "The cluster's CA has expired: run 'sudo mesos cluster authority replace' on a master");
     if (job->result < 0 || issue->decide(job, grants) < 0) {
         access_job_refuse(job, issue->object);
         return;
@@ -202,11 +202,11 @@ static void verify_newcomer(struct access_job *job)
             needed[count++] = join->hosts[i];
     size_t at = pki_find_forbidden_host(&job->authority, needed, count, issue->began);
     if (at < count)
-        job->result = error_set(&job->err, -EINVAL,
-                                "The site's authority may not sign for the host '%.80s': join with "
-                                "another --address or --name, or let an admin bring an authority "
-                                "whose name constraints allow it",
-                                needed[at]);
+        job->result = error_set(
+            &job->err, -EINVAL,
+            "The site's CA may not sign for the host '%.80s': join with another --address or "
+            "--name, or let an admin bring a CA whose name constraints allow it",
+            needed[at]);
 }
 
 // A wrong secret costs one hash.
@@ -367,6 +367,6 @@ const struct api_route access_issue_routes[] = {
     {"/meseta/renew", ACTION_ANYBODY, "POST", serve_renewal,
      "Issues a new certificate for the key of a member."},
     {"/meseta/pass", ACTION_ANY_RANK, "POST", serve_pass,
-     "Issues a person's pass, for a machine that may vouch for her."},
+     "Issues a person's short-lived certificate, to a login node."},
     {0},
 };

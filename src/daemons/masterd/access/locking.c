@@ -56,13 +56,14 @@ static void check_services(const struct master *m, struct buf *out)
                        f->subscriber == NULL ? " (disconnected)" : "");
     }
     if (count > joined)
-        buf_printf(out,
-                   "A mesos-marathon has not joined, and would stay open. Only one group of "
-                   "services can, on the masters' machines. Their frameworks are %s. If its "
-                   "machine has joined without it, run `mesos cluster lock --undo` there, and let "
-                   "it join again while the service runs. That ends no task. Only for a service "
-                   "that is gone for good, run `mesos framework teardown`, which ends its tasks\n",
-                   list.data);
+        buf_printf(
+            out,
+            "A mesos-marathon has not joined, and would stay open. Only one group of "
+            "mesos-marathon replicas can, on the masters' machines. Their frameworks are %s. If "
+            "its machine has joined without it, run `mesos cluster lock --undo` there, and let it "
+            "join again while mesos-marathon runs. That ends no task. Only for a mesos-marathon "
+            "that is gone for good, run `mesos framework teardown`, which ends its tasks\n",
+            list.data);
 }
 
 static bool has_staging_task(const struct framework *f)
@@ -268,7 +269,7 @@ static bool take_records(struct master_access *s, struct http_request *r)
     struct access *records = access_new();
     bool is_sound = read_records(r, records, &err) == 0 && check_records(records, &err) == 0;
     if (is_sound) {
-        log_info("Taking the locksmith's authority, machines and accounts into the registry");
+        log_info("Taking the locksmith's CA, machines and accounts into the registry");
         api_audit(r, "take the locksmith's records", NULL);
         access_adopt(s->core, records);
         env_timer_set(s->server->env, &s->chores, 0);

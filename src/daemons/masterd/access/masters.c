@@ -57,7 +57,7 @@ static void make_authority(struct access_job *job)
     if (job->result == 0)
         job->result = check_hosts(job);
     if (job->result < 0)
-        error_wrap(&job->err, job->result, "The authority stays as it is");
+        error_wrap(&job->err, job->result, "The CA stays as it is");
 }
 
 static Meseta__Access__Authority describe_authority(struct access_job *job)
@@ -80,7 +80,7 @@ static int take_authority(struct access_job *job, bool is_at_once)
     const Meseta__Access__Authority next = describe_authority(job);
     int r = access_replace_authority(s->core, &next, is_at_once, access_now(s), &job->err);
     if (r == 0)
-        log_info("The authority %.*s signs from now on", ACCESS_ID_SIZE, next.fingerprint);
+        log_info("The CA %.*s signs from now on", ACCESS_ID_SIZE, next.fingerprint);
     return r;
 }
 
@@ -101,13 +101,13 @@ static int check_wish(const struct master_access *s, const Meseta__Access__Repla
                       struct error *err)
 {
     if ((wish->certificate == NULL) != (wish->key == NULL))
-        return error_set(err, -EINVAL, "A site's authority needs its certificate and its key");
+        return error_set(err, -EINVAL, "A site's CA needs its certificate and its key");
     if (wish->own && wish->key != NULL)
-        return error_set(err, -EINVAL, "Give either --own or a site's authority");
+        return error_set(err, -EINVAL, "Give either --own or a site's CA");
     if (!wish->own && wish->key == NULL && access_signer(s->core)->is_of_site)
         return error_set(err, -EPERM,
-                         "The site's own authority signs: bring the next with --certificate and "
-                         "--key, or let the cluster make one with --own");
+                         "The site's own CA signs: bring the next with --certificate and --key, or "
+                         "let the cluster make one with --own");
     return 0;
 }
 

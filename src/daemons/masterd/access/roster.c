@@ -240,7 +240,7 @@ static void serve_whoami(void *ctx, struct http_request *r)
 
 const struct api_route access_roster_routes[] = {
     {"/meseta/authority", ACTION_ANYBODY, "GET", serve_authorities,
-     "The authorities and masters of a secure cluster, and this master's clock."},
+     "The CAs and masters of a secure cluster, and this master's clock."},
     {"/meseta/roster", ACTION_ANY_RANK, "GET", serve_roster,
      "The masters and accounts of a secure cluster; with seen=VERSION, waits for a change."},
     {"/meseta/whoami", ACTION_ANY_RANK, "GET", serve_whoami, "The client's principal and role."},

@@ -29,13 +29,12 @@ int64_t access_now(const struct master_access *s)
 // ---- requests ----
 
 static const char no_authority[] =
-    "The registry has no authority, so nobody can join or renew: restore a backup of it, or let "
-    "the master lead on which 'mesos cluster init' has run";
+    "The registry has no CA, so nobody can join or renew: restore a backup of it, or let the "
+    "master lead on which 'mesos cluster init' has run";
 static const char no_authority_yet[] =
-    "The registry has no authority until 'mesos cluster lock' has ended, so nobody can join or get "
-    "a pass. Run it on the first master. If that is lost for good, see docs/mesos/securing.md. If "
-    "the "
-    "lock had ended, restore a backup from after it";
+    "The registry has no CA until 'mesos cluster lock' has ended, so nobody can join or get a "
+    "certificate. Run it on the first master. If that is lost for good, see "
+    "docs/mesos/securing.md. If the lock had ended, restore a backup from after it";
 
 bool access_require_leader(struct master_access *s, struct http_request *r)
 {
@@ -224,7 +223,7 @@ static void on_file_removed(struct env_work *work)
 {
     struct removal *removal = CONTAINER_OF(work, struct removal, work);
     if (removal->code != 0 && removal->code != ENOENT)
-        log_warning("Cannot remove %s: %s. It holds the authority's key, so remove it yourself",
+        log_warning("Cannot remove %s: %s. It holds the CA's key, so remove it yourself",
                     removal->path, strerror(removal->code));
     drop_removal(work);
 }
@@ -334,8 +333,8 @@ static void warn_of_authority(struct master_access *s)
         return;
     s->next_warning = now + ACCESS_DAY_S;
     log_warning("%s. Bring another with 'mesos cluster authority replace'",
-                signer->is_exposed ? "A removed master knows the key of the site's authority"
-                                   : "The authority expires within 30 days, or has expired");
+                signer->is_exposed ? "A removed master knows the key of the site's CA"
+                                   : "The CA expires within 30 days, or has expired");
 }
 
 // A clock that has just jumped, or with which the machine has just started, may soon be corrected.
@@ -373,8 +372,8 @@ static int take_stored_roster(struct master_access *s, struct error *err)
     if (r == 0 && membership_own_master() == NULL)
         return error_set(err, -EPERM,
                          "It is of a secure cluster that does not list this master's key. Put back "
-                         "the folder %s of one of that cluster's masters, or let this master start "
-                         "afresh with `mesos group reset`",
+                         "the directory %s of one of that cluster's masters, or let this master "
+                         "start afresh with `mesos group reset`",
                          membership_folder());
     return r;
 }
@@ -390,7 +389,7 @@ int master_access_recover(struct master_server *server, const struct master_item
             return error_set(err, -EPERM,
                              "It is of a secure cluster, and without --membership this master "
                              "would open it to everybody. Start it with --membership=DIR; the "
-                             "package's folder is " MEMBERSHIP_OF_PACKAGE);
+                             "package's directory is " MEMBERSHIP_OF_PACKAGE);
         int r = access_load(s->core, items[i].key, items[i].value, items[i].size, err);
         if (r < 0)
             return r;
@@ -412,7 +411,7 @@ void master_access_begin(struct master_server *server)
         return;
     }
     if (access_cluster(s->core) == NULL) {
-        log_info("Taking the cluster's first authority into the registry");
+        log_info("Taking the cluster's first CA into the registry");
         CHECK(access_found(s->core, s->founding, NULL) == 0);
         access_commit(s);
         find_last_commit(s)->ends_founding = true;

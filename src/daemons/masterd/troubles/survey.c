@@ -197,9 +197,9 @@ static const struct api_route routes[] = {
     {"/troubles", ACTION_LOOK, "GET,HEAD", list_troubles,
      "What is wrong, and what helps. Only the leader has the whole list."},
     {"/troubles/own", ACTION_ANYBODY, "GET", troubles_peers_answer,
-     "Where the leader asks a standby for the troubles of its machine."},
+     "Where the leader asks a standby for the problems of its machine."},
     {"/troubles/report", ACTION_AS_FRAMEWORK, "POST", take_report,
-     "Where mesos-marathon reports its troubles."},
+     "Where mesos-marathon reports its problems."},
     {0},
 };
 

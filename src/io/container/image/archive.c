@@ -57,7 +57,7 @@ int archive_open(const char *folder, const char *name, const char *directory, st
 {
     AUTO_FREE char *path = mem_printf("%s/%s.tar", folder, name);
     if (strstr(name, "..") != NULL)
-        return error_set(err, -EINVAL, "Its name leads out of the folder");
+        return error_set(err, -EINVAL, "Its name leads out of the directory");
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open '%s'", path);

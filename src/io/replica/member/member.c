@@ -225,7 +225,7 @@ bool member_must_wait(struct member *m)
     if (group_has_lease(m->group, clock_now()))
         return false;
     if (!m->is_awaited) {
-        log_warning("A majority has not confirmed this leader lately. It waits for that");
+        log_warning("A quorum has not confirmed this leader lately. It waits for that");
         m->lease_lapses++;
     }
     m->is_awaited = true;
@@ -536,7 +536,7 @@ const char *member_loss(const struct member *m)
                     env_now(m->env).mono - LIST_ENTRY(m->writes.next, struct write, link)->since >
                         m->election_timeout_ns;
     return is_stuck ? "this member's disk is full or does not answer"
-                    : "a majority of the group does not follow this member";
+                    : "a quorum of the group does not follow this member";
 }
 
 // Whether the voters that the core hears are a majority only together with those that the links
@@ -575,7 +575,7 @@ void member_put_obstacle(const struct member *m, struct buf *out)
     else if (roster_group_put_loss(m, out))
         return;
     else if (is_shut_out(m, &status, MEMBER_PRESENT))
-        buf_puts(out, "a majority of the voters runs, but this member does not hear them. Their "
+        buf_puts(out, "a quorum of the voters runs, but this member does not hear them. Their "
                       "passwords or TLS settings differ, or a firewall blocks one direction. Give "
                       "all members the same --group_credential");
     else
@@ -693,11 +693,10 @@ void member_name_way_out(const char *path, struct error *err)
     if (err->code != -EBADMSG)
         return;
     const struct error why = *err;
-    error_set(
-        err, why.code,
-        "%s. While a majority of the group runs, move %s* away and start this member again: "
-        "it then gets a copy from the others. If no member has a sound file, restore a backup",
-        why.text, path);
+    error_set(err, why.code,
+              "%s. While a quorum of the group runs, move %s* away and start this member again: it "
+              "then gets a copy from the others. If no member has a sound file, restore a backup",
+              why.text, path);
 }
 
 static void on_log_read(void *ctx, int result, const struct store_item *items, size_t count,

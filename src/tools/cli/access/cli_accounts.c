@@ -126,7 +126,7 @@ static int run_logins_list(struct cli *cli, struct error *err)
         cli_table_add(table, json_tree_text(login, "role"));
         cli_table_add(table, json_tree_text(login, "user"));
     }
-    cli_table_print_or(table, "There are no named logins.");
+    cli_table_print_or(table, "There are no service accounts.");
     return 0;
 }
 
@@ -215,7 +215,7 @@ static int run_user_add(struct cli *cli, struct error *err)
     if (local != NULL && users_check_person(local->pw_uid, NULL) < 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "'%s' is a system account of this machine, and no person: give it a "
-                         "named login with `mesos logins add %s`",
+                         "service account with `mesos logins add %s`",
                          wish.name, word);
     r = add_account(cli, &wish, &account, err);
     if (r != 0)

@@ -43,10 +43,10 @@ static void put_settings(struct cli *cli, const struct json_tree *settings)
     text_put_duration(&lifetime, json_tree_integer(settings, "lifetime_seconds") * NS_PER_S);
     cli_print("\nMachines' certificates last %s.\n", lifetime.data);
     if (authorities->count > 1)
-        cli_print("An earlier authority goes by itself once no machine needs it.\n");
+        cli_print("An earlier CA goes by itself once no machine needs it.\n");
     if (is_exposed)
-        cli_print("A removed master knows this authority's key. Replace it with one that has a new "
-                  "key.\n");
+        cli_print(
+            "A removed master knows this CA's key. Replace it with one that has a new key.\n");
 }
 
 static int read_pem(struct cli *cli, const char *flag, char **ret_text, struct error *err)

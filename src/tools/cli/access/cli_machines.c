@@ -145,8 +145,8 @@ static void tell_removal(struct cli *cli, const char *name, const struct json_tr
         cli_access_await_roster(cli);
     if (strcmp(authority, "replaced") == 0)
         more = arena_printf(cli->arena,
-                            " The authority is new, and the masters refuse earlier tokens. Delete "
-                            "those from your scripts, since %s could still answer them.",
+                            " The CA is new, and the masters refuse earlier tokens. Delete those "
+                            "from your scripts, since %s could still answer them.",
                             name);
     cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name, more);
     JSON_TREE_FOREACH (json_tree_get(json, "agents"), id)
@@ -158,9 +158,8 @@ static void tell_removal(struct cli *cli, const char *name, const struct json_tr
     if (strcmp(authority, "exposed") == 0)
         fprintf(
             stderr,
-            "mesos: %s knows the key of your authority, and can still pose as any person or "
-            "agent. Nobody can join until you make an authority with a new key, and run: mesos "
-            "cluster authority replace "
+            "mesos: %s knows the key of your CA, and can still pose as any person or agent. Nobody "
+            "can join until you make a CA with a new key, and run: mesos cluster authority replace "
             "--certificate=FILE --key=FILE\n"
             "mesos: Delete earlier tokens from your scripts, since %s could still answer them\n",
             name, name);
@@ -194,8 +193,8 @@ static int run_remove(struct cli *cli, struct error *err)
     bool is_master = json_tree_has(machine, "address");
     r = cli_confirm(cli, err, "Remove the %s %s? Its tasks become unreachable%s.",
                     is_master ? "master" : "agent", name,
-                    is_master ? ". The authority must change, which ends all people's "
-                                "connections and `mesos task exec` commands"
+                    is_master ? ". The CA must change, which ends all people's connections and "
+                                "`mesos task exec` commands"
                               : "");
     if (r == 0)
         r = cli_machine_remove(cli, name, err);
@@ -219,10 +218,12 @@ static int run_vouch(struct cli *cli, struct error *err)
         return r;
     cli_access_await_roster(cli);
     if (wish.may_vouch)
-        cli_done(cli, "name", wish.name, "vouches", "%s vouches for its users.", wish.name);
+        cli_done(cli, "name", wish.name, "vouches", "%s is a login node.", wish.name);
     else
-        cli_done(cli, "name", wish.name, "does not vouch",
-                 "%s vouches no more. Its users' passes and connections have ended.", wish.name);
+        cli_done(
+            cli, "name", wish.name, "does not vouch",
+            "%s is no longer a login node. Its users' certificates and connections have ended.",
+            wish.name);
     return 0;
 }
 

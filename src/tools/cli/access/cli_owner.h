@@ -9,7 +9,13 @@
 
 #define CLI_PROJECT_FLAG                                                                           \
     {0, "project", "NAME", "Act for this project. Default: $MESOS_PROJECT, then yourself.", NULL, 0}
+#define CLI_OWNER_FILTERS                                                                          \
+    {0, "me", NULL, "Show only your own work.", NULL, 0},                                          \
+        {0, "user", "USER", "Show only this user's work.", NULL, 0},                               \
+        {0, "project", "NAME", "Show only this project's work.", NULL, 0}
 
+// Removes the apps, pods or jobs from the list that CLI_OWNER_FILTERS do not select.
+int cli_filter_by_owner(struct cli *cli, struct json_tree *list, struct error *err);
 // The owner string for --project or $MESOS_PROJECT, or NULL if they name no project. It sends no
 // request.
 int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err);

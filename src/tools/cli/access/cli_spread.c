@@ -96,7 +96,7 @@ void cli_access_warn_of_services(struct cli *cli)
         const char *obstacle = view != NULL ? json_tree_text(view, "obstacle") : "";
         enum code code = code_of_name(view != NULL ? json_tree_text(view, "obstacle_code") : NULL);
         if (sentence_code_unless(code, SENTENCE_OF_MEMBER, obstacle) == CODE_VOTERS_REMOVED) {
-            fprintf(stderr, "mesos: The service at %s has no leader, since %s\n",
+            fprintf(stderr, "mesos: mesos-marathon at %s has no leader, since %s\n",
                     cli_clean(cli->arena, json_tree_text(master, "service")),
                     cli_clean(cli->arena, obstacle));
             return;

@@ -66,7 +66,7 @@ static void add_row(struct cli *cli, struct cli_table *table, const struct json_
         cli_table_addf(table, "laptop of %s", json_tree_text(token, "user"));
     else
         cli_table_addf(table, "%s%s", json_tree_text(token, "kind"),
-                       json_tree_is_true(token, "may_vouch") ? " that vouches" : "");
+                       json_tree_is_true(token, "may_vouch") ? " as a login node" : "");
     cli_table_add(table, json_tree_text(token, "state"));
     if (json_tree_has(token, "uses_max"))
         cli_table_addf(table, "%lld/%lld", uses, (long long)json_tree_integer(token, "uses_max"));

@@ -173,8 +173,8 @@ static int require_usual_folder(const char *folder, struct error *err)
     if (strcmp(folder, MEMBERSHIP_OF_PACKAGE) == 0)
         return 0;
     return error_set(err, CLI_ERROR_USAGE,
-                     "The services use " MEMBERSHIP_OF_PACKAGE ", and not %s. Another folder needs "
-                     "--no-start, and units of your own",
+                     "The services use " MEMBERSHIP_OF_PACKAGE
+                     ", and not %s. Another directory needs --no-start, and units of your own",
                      folder);
 }
 

@@ -145,8 +145,8 @@ int join_again(struct cli *cli, const struct join_token *token, struct error *er
         r = tell_door(cli, folder, answer, err);
     if (r == 0)
         cli_say(cli,
-                "%s is a member again. If its door and its agent run, they return by themselves: "
-                "see `mesos agent list` on a master.",
+                "%s is a member again. If its mesos-door and its agent run, they return by "
+                "themselves: see `mesos agent list` on a master.",
                 machine.name);
     return r;
 }

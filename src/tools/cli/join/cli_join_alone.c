@@ -76,7 +76,7 @@ static int check_other(struct cli *cli, struct others *others, const char *name,
     if (r != 0)
         return r;
     return join_check_is_off(
-        cli, &others->tried, arena_printf(cli->arena, "The service of %s", name), service,
+        cli, &others->tried, arena_printf(cli->arena, "mesos-marathon of %s", name), service,
         ", and may have newer jobs than this machine. Run `mesos group backup --marathon FILE`, "
         "stop all services, and restore that file here",
         err);
@@ -182,10 +182,10 @@ static bool is_alone_in_folder(void)
 static int await_roster(const struct cli *cli, struct error *err)
 {
     for (double began = cli_now(); !is_alone_in_folder(); usleep(PAUSE_US)) {
-        cli_progress(cli, "Waiting for the door to write the new roster");
+        cli_progress(cli, "Waiting for mesos-door to write the new roster");
         if (cli_now() - began > ROSTER_S)
             return error_set(err, CLI_ERROR_FAILED,
-                             "The door has not written the new roster. See `systemctl status "
+                             "mesos-door has not written the new roster. See `systemctl status "
                              "mesos-door`, and then run `mesos cluster start`");
     }
     return 0;

@@ -106,9 +106,9 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     const char *authority = find_authority(answer, token->authority);
     if (authority == NULL) {
         error_set(err, CLI_ERROR_DENIED,
-                  "The master at %s does not have the token's authority. The token is for another "
-                  "cluster, or the authority was replaced. Make a new one with %s. If that "
-                  "machine has left your cluster, an admin first runs `mesos node remove` for it",
+                  "The master at %s does not have the token's CA. The token is for another "
+                  "cluster, or the CA was replaced. Make a new one with %s. If that machine has "
+                  "left your cluster, an admin first runs `mesos node remove` for it",
                   name, join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
         // A standby may lag. The leader cannot, so whoever else has that authority was removed.
         return json_tree_is_true(answer, "leads") ? CLI_ERROR_DENIED : TRY_ANOTHER;

@@ -83,8 +83,8 @@ int join_folder_check_mode(const char *path, struct error *err)
     if (stat(path, &status) < 0 || !S_ISDIR(status.st_mode) || (status.st_mode & 0777) == 0755)
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
-                     "%s has the mode %o. Every user must reach the roster and the door there, and "
-                     "only its owner may write. Run: chmod 755 %s",
+                     "%s has the mode %o. Every user must reach the roster and mesos-door there, "
+                     "and only its owner may write. Run: chmod 755 %s",
                      path, (unsigned)(status.st_mode & 0777), path);
 }
 
@@ -92,7 +92,7 @@ static int refuse_path(const char *path, struct error *err)
 {
     int code = errno;
     return error_set(err, code == EACCES ? CLI_ERROR_DENIED : CLI_ERROR_FAILED,
-                     "Cannot write the folder %s: %s%s", path, strerror(code),
+                     "Cannot write the directory %s: %s%s", path, strerror(code),
                      code == EACCES ? ". Run the command with sudo" : "");
 }
 

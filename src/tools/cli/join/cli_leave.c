@@ -87,7 +87,7 @@ static int check_majority(struct cli *cli, const struct member_machine *m, struc
     if (!is_listed || answering > voters / 2)
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
-                     "without it, %zu of %zu voters would answer, which is no majority. Start the "
+                     "without it, %zu of %zu voters would answer, which is no quorum. Start the "
                      "other masters, or remove the lost ones with `mesos node remove`",
                      answering, voters);
 }
@@ -123,8 +123,8 @@ static int confirm(struct cli *cli, const struct leaving *l, struct error *err)
             ? "This node was refused as a copy. The other node stays in the cluster. "
             : "",
         l->is_last_master ? "This is the last master, so its cluster ends. " : "",
-        l->duty == DUTY_REMOVE ? "The authority must change, which ends all people's connections "
-                                 "and `mesos task exec` commands. "
+        l->duty == DUTY_REMOVE ? "The CA must change, which ends all people's connections and "
+                                 "`mesos task exec` commands. "
                                : "",
         l->has_services ? "End this machine's tasks, stop its daemons, and set their state and "
                           "volumes aside?"
@@ -188,7 +188,7 @@ int cli_cluster_leave(struct cli *cli, struct error *err)
     read_folder(&l);
     bool is_of_package = strcmp(l.folder, MEMBERSHIP_OF_PACKAGE) == 0;
     if (!l.is_member && !is_of_package)
-        return error_set(err, CLI_ERROR_FAILED, "%s is no member's folder", l.folder);
+        return error_set(err, CLI_ERROR_FAILED, "%s is no member's directory", l.folder);
     l.has_services = is_of_package && (!l.is_member || join_has_services(l.folder));
     int r = l.has_services ? join_services_run(cli, "check-leave", NULL, err)
                            : membership_lock(l.folder, &lock_fd, err);

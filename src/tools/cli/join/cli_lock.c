@@ -122,12 +122,12 @@ static int turn_key(struct lock *l, struct error *err)
     int r = require_no_obstacle(l, false, &notes, err);
     if (r != 0)
         return r;
-    print_lines(
-        cli,
-        "These frameworks will keep their tasks, but be shut out until they come back with "
-        "their ids,\nby TLS or through a door. One without a principal must run as an "
-        "admin then.\nName its user, or its next tasks may run as root (docs/mesos/securing.md):",
-        &notes);
+    print_lines(cli,
+                "These frameworks will keep their tasks, but be shut out until they come back with "
+                "their ids,\n"
+                "by TLS or through mesos-door. One without a principal must run as an admin then.\n"
+                "Name its user, or its next tasks may run as root (docs/mesos/securing.md):",
+                &notes);
     cli_story_note_lines("frameworks", &notes);
     lock_logins_tell(cli, &l->logins);
     if (cli_has_flag(cli, "check")) {
@@ -209,10 +209,9 @@ static void look_at(struct lock *l, enum lock_place place, const char *listed,
 static void note_absentees(const struct json_tree *json, struct report *report)
 {
     if (!json_tree_is_true(json, "has_authority"))
-        buf_puts(&report->open,
-                 "The registry has no authority. If the lock had ended, restore a "
-                 "backup from after it. Otherwise run `mesos cluster lock` on the "
-                 "first machine. If that is lost for good, see docs/mesos/securing.md\n");
+        buf_puts(&report->open, "The registry has no CA. If the lock had ended, restore a backup "
+                                "from after it. Otherwise run `mesos cluster lock` on the first "
+                                "machine. If that is lost for good, see docs/mesos/securing.md\n");
     JSON_TREE_FOREACH (json_tree_get(json, "awaited_agents"), agent) {
         buf_printf(&report->open,
                    "The agent %s (%s) has not come back, and may be open. It must have joined with "
@@ -231,10 +230,11 @@ static void note_absentees(const struct json_tree *json, struct report *report)
                    "--in-place, or switch it off and run `mesos agent gone`\n",
                    agent->text, agent->key);
     JSON_TREE_FOREACH (json_tree_get(json, "services"), service) {
-        buf_printf(&report->open,
-                   "The service of the framework %s (%s) has not come back, and may be open. See "
-                   "its log. If it is off for good, `mesos framework teardown` ends its tasks\n",
-                   service->text, service->key);
+        buf_printf(
+            &report->open,
+            "mesos-marathon of the framework %s (%s) has not come back, and may be open. See its "
+            "log. If it is off for good, `mesos framework teardown` ends its tasks\n",
+            service->text, service->key);
         report->may_improve = true;
     }
     JSON_TREE_FOREACH (json_tree_get(json, "frameworks"), framework)

@@ -143,7 +143,7 @@ int lock_undo(struct cli *cli, const char *folder, struct error *err)
         cli_say(cli, "Before it joins again, run `mesos machine remove %s` on a master.", m.name);
     if (u.has_services)
         return join_services_run(cli, "restart-open", NULL, err);
-    cli_say(cli, "Take --membership out of the daemons' flags. Restart the master and the service "
-                 "now, since they would end when they lose the lead.");
+    cli_say(cli, "Take --membership out of the daemons' flags. Restart the master and "
+                 "mesos-marathon now, since they would end when they lose the lead.");
     return 0;
 }

@@ -42,7 +42,7 @@ static int find_folder(struct cli *cli, const char **ret_folder, struct error *e
                          "An empty " MEMBERSHIP_VARIABLE " turns logins off. Unset it");
     if (named == NULL && (home == NULL || home[0] == '\0'))
         return error_set(err, CLI_ERROR_USAGE,
-                         "Set HOME, or name a folder in " MEMBERSHIP_VARIABLE);
+                         "Set HOME, or name a directory in " MEMBERSHIP_VARIABLE);
     const char *folder = named != NULL ? named : path_in(cli, home, MEMBERSHIP_IN_HOME);
     if (has_file(cli, folder, TLS_KIND_AGENT))
         return error_set(err, CLI_ERROR_USAGE,
@@ -89,7 +89,7 @@ static int refuse_second_login(struct cli *cli, const char *folder, struct error
         return 0;
     return error_set(err, CLI_ERROR_FAILED,
                      "You are already logged in, by %s. Nothing was changed. Run `mesos logout` "
-                     "first, or name a folder for another cluster in " MEMBERSHIP_VARIABLE,
+                     "first, or name a directory for another cluster in " MEMBERSHIP_VARIABLE,
                      folder);
 }
 
@@ -144,7 +144,7 @@ static int take_admission(struct cli *cli, struct login *login, const struct jso
     struct roster *roster;
     if (pki_read_certificate(pass, &login->pass, err) < 0 ||
         roster_parse(text, strlen(text), &roster, err) < 0)
-        return cli_wrap(err, CLI_ERROR_FAILED, "The master's answer holds no pass");
+        return cli_wrap(err, CLI_ERROR_FAILED, "The master's answer holds no certificate");
     int r = laptop_save(login->folder, pass, roster, err);
     roster_free(roster);
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Mend this, and type the command again") : 0;

@@ -81,25 +81,26 @@ static void compare(const struct roster *roster, const struct access *access, st
 
 static void warn(struct cli *cli, const struct access *access, const struct changes *c)
 {
-    cli_print("\nA restore ends all tokens, and brings back all other rights as they were in the "
-              "backup.\n"
-              "Remove again the machines, people, laptops and logins that you have removed since.\n"
-              "Repeat later changes of roles, secrets and vouching, too.\n");
+    cli_print(
+        "\n"
+        "A restore ends all tokens, and brings back all other rights as they were in the backup.\n"
+        "Remove again the machines, people, laptops and logins that you have removed since.\n"
+        "Repeat later changes of roles, secrets and login nodes, too.\n");
     if (c->returning.size > 0)
         cli_print("These removed masters are accepted again, until you remove them: %s\n",
                   cli_clean(cli->arena, c->returning.data));
     if (c->has_former_authority)
         cli_print(
-            "The backup has another authority than this machine. If that was replaced since, or a "
-            "master\n"
+            "The backup has another CA than this machine. If that was replaced since, or a master\n"
             "was removed, run `mesos cluster authority replace --now` right after the restore.\n");
     if (c->forgotten.size > 0)
         cli_print("The backup lacks these masters: %s. Take a newer one if you can.\n"
                   "Otherwise see docs/mesos/backup.md.\n",
                   cli_clean(cli->arena, c->forgotten.data));
-    cli_print("\nMachines in the backup: %zu. An agent that has joined since is forgotten.\n"
+    cli_print("\n"
+              "Machines in the backup: %zu. An agent that has joined since is forgotten.\n"
               "Run `mesos cluster join --again TOKEN` on it within 15 minutes, or its jobs fail.\n"
-              "If it has vouched for its users, run `mesos machine vouch` for it too.\n",
+              "If it was a login node, run `mesos machine vouch` for it too.\n",
               access_table(access, ACCESS_MACHINES)->count);
     cli_flush();
 }

@@ -20,7 +20,7 @@ int founding_certify(const struct pki_authority *authority, const char *key, str
     if (r == 0)
         r = pki_issue(authority->certificate, authority->key, &order, ret_certificate, err);
     if (r == 0 && (r = pki_verify(*ret_certificate, authority->certificate, order.now, err)) < 0)
-        return error_wrap(err, r, "the authority cannot sign for this machine's names");
+        return error_wrap(err, r, "the CA cannot sign for this machine's names");
     return r;
 }
 
@@ -132,7 +132,7 @@ int founding_make(const struct founding_options *options, struct founding *ret_f
 {
     const char *certificate = options->authority_certificate, *key = options->authority_key;
     if ((certificate == NULL) != (key == NULL))
-        return error_set(err, -EINVAL, "a site's authority needs its certificate and its key");
+        return error_set(err, -EINVAL, "a site's CA needs its certificate and its key");
     struct pki_authority authority;
     int r = key != NULL ? pki_check_authority(certificate, key, options->now, &authority, err)
                         : pki_make_authority(options->now, &authority, err);

@@ -132,7 +132,7 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
     bool is_ending = false;
     int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &deployments, err);
     if (r == CLI_ERROR_UNREACHABLE)
-        cli_progress(cli, "Waiting for the service, which does not answer");
+        cli_progress(cli, "Waiting for mesos-marathon, which does not answer");
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (deployments, deployment)

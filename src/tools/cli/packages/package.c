@@ -270,7 +270,7 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
     add_common(arena, options, "id", arena_printf(arena, "/%s", name),
                "The group that holds its apps.");
     add_common(arena, options, "role", NULL,
-               "Whose resources it uses. Not set: those of the service.");
+               "Whose resources it uses. Not set: those of mesos-marathon.");
     add_common(arena, options, "service", NULL,
                "Where its apps reach mesos-marathon. Not set: where it was at the installation.");
     add_common(arena, options, "master", NULL,

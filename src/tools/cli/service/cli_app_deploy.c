@@ -196,7 +196,7 @@ static int make_change(struct cli *cli, const struct json_tree *file, const char
         change = cli_pod_change(cli, file, "The pod is as the file says");
     }
     if (!cli_has_flag(cli, "wait"))
-        change.done = "The service has accepted the file. `mesos app list` shows what runs";
+        change.done = "mesos-marathon has accepted the file. `mesos app list` shows what runs";
     *ret_change = change;
     return 0;
 }

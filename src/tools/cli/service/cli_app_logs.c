@@ -259,7 +259,7 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
                 cli_clean(cli->arena, failure->name), cli_clean(cli->arena, failure->ended));
     }
     if (r->sources.count == 0 && wants_failure)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "The service knows no such failure of %s",
+        return error_set(err, CLI_ERROR_NOT_FOUND, "mesos-marathon knows no such failure of %s",
                          view->id);
     bool may_come = r->follows && !cli_has_flag(cli, "instance") &&
                     (container == NULL || has_container(view, container));

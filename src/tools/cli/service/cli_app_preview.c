@@ -91,7 +91,8 @@ static void print_steps(struct cli *cli, const struct json_tree *steps)
             cli_say(cli, "%s: %s",
                     json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app"),
                     json_tree_text(action, "action"));
-    cli_say(cli, "The service is too old to show the fields that differ. Upgrade it to see them.");
+    cli_say(cli,
+            "mesos-marathon is too old to show the fields that differ. Upgrade it to see them.");
 }
 
 int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err)

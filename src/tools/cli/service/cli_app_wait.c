@@ -107,7 +107,8 @@ static void put_failure(const struct app_view *view, struct buf *out)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *message = view->failures[0].message;
     if (view->failure_count > 0 && view->failures[0].is_current)
-        buf_printf(out, " (the last one failed: %s)", cli_app_gist(arena, message));
+        buf_printf(out, " (the last task failed%s%s)", message[0] != '\0' ? ": " : "",
+                   cli_app_gist(arena, message));
 }
 
 // What a deployment's current step waits for.
@@ -323,7 +324,7 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
     int r = find_deployment(cli, w, &one, err);
     *ret_is_over = r == 0 && one == NULL;
     if (r == CLI_ERROR_UNREACHABLE)
-        cli_progress(cli, "Waiting for the service, which does not answer");
+        cli_progress(cli, "Waiting for mesos-marathon, which does not answer");
     if (r != 0 || one == NULL || (cli->ids_only && w->watch == NULL))
         return r;
     if (++w->round >= w->next_look) {

@@ -263,12 +263,11 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
     if (is_stopped)
         return error_set(err, CLI_ERROR_FAILED, "%s has failed, and was then stopped", n->id);
     if (*ret_is_over)
-        return error_set(
-            err, CLI_ERROR_FAILED,
-            "%s is deployed, but its program keeps failing. The service keeps starting "
-            "it, until you deploy a corrected file or scale it to 0. For its output: "
-            "mesos app logs --failed %s",
-            view.id, view.id);
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s is deployed, but its program keeps failing. mesos-marathon keeps "
+                         "starting it, until you deploy a corrected file or scale it to 0. For its "
+                         "output: mesos app logs --failed %s",
+                         view.id, view.id);
     if (n->is_settled && cli_stack_has_app(view.shown))
         cli_stack_warn(cli, &view);
     r = check_placement(cli, n, &view, patience, err);

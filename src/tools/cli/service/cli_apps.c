@@ -201,9 +201,13 @@ static int run_app_list(struct cli *cli, struct error *err)
         return r;
     struct json_tree *apps = json_tree_find(json, "apps"), *pods;
     if (apps == NULL)
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer holds no apps");
+        return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer holds no apps");
     cli_app_warn(cli, json);
     r = cli_pod_list(cli, &pods, err);
+    if (r == 0)
+        r = cli_filter_by_owner(cli, apps, err);
+    if (r == 0)
+        r = cli_filter_by_owner(cli, pods, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
@@ -485,7 +489,7 @@ const struct cli_command cli_app_commands[] = {
      .help = "RUNNING is the number of running instances. WANTED is the target number. "
              "HEALTHY appears if an app has health checks. An app is `failing` while it waits to "
              "start again after its program has ended. `mesos status` judges over a longer time.",
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE, CLI_OWNER_FILTERS},
      .examples = {{"app list", "all apps"}, {"app list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,
      .has_ids = true,

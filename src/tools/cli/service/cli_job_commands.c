@@ -47,6 +47,7 @@ const struct cli_command cli_job_commands[] = {
            "Wait for that job's success. Or failure:JOB, end:JOB, start:JOB; each:JOB waits index "
            "by index.",
            NULL, CLI_TEXTS},
+          {0, "label", "NAME=VALUE", "Set a label.", NULL, CLI_TEXTS},
           {0, "singleton", NULL, "Wait for your earlier jobs of the same name.", NULL, 0},
           {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
           BEGIN,
@@ -215,6 +216,7 @@ const struct cli_command cli_job_commands[] = {
              "batch jobs that have not ended. In JSON these come last, with an id like "
              "run:17, and with their state in `submittedRun`. -q prints only the first table.",
      .flags = {AT_SERVICE,
+               CLI_OWNER_FILTERS,
                {0, "cron", NULL, "Leave the batch jobs out.", NULL, 0},
                {0, "all", NULL, "Have the batch jobs in JSON also at compatibility level 0.4.0.",
                 NULL, 0}},

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/access/cli_owner.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_log.h"
 #include "cli/cli_parts.h"
@@ -46,7 +47,7 @@ static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *er
         return r;
     return error_set(
         err, r,
-        "There is no job '%s'. A submitted run goes by its number, which `mesos job runs` shows",
+        "There is no cron job '%s'. A batch job goes by its number, which `mesos job runs` shows",
         job_id(cli));
 }
 
@@ -81,11 +82,10 @@ static int find_job(struct cli *cli, struct json_tree **ret_job, struct error *e
         return r;
     bool is_ambiguous = has_run && is_readable(job) == json_tree_has(run, "definition");
     if (is_ambiguous)
-        fprintf(
-            stderr,
-            "Warning: '%s' names a submitted run and a job; this is the job. Say " CLI_RUN_PREFIX
-            "%s or " CLI_JOB_PREFIX "%s\n",
-            word, word, word);
+        fprintf(stderr,
+                "Warning: '%s' names a batch job and a cron job; this is the cron job. "
+                "Say " CLI_RUN_PREFIX "%s or " CLI_JOB_PREFIX "%s\n",
+                word, word, word);
     if (!has_run || is_ambiguous || is_readable(job))
         *ret_job = job;
     return 0;
@@ -223,6 +223,8 @@ int cli_job_list(struct cli *cli, struct error *err)
     struct json_tree *jobs;
     int r =
         cli_app_ask(cli, "GET", "/v1/jobs?embed=activeRuns&embed=historySummary", NULL, &jobs, err);
+    if (r == 0)
+        r = cli_filter_by_owner(cli, jobs, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
@@ -257,9 +259,8 @@ int cli_job_list(struct cli *cli, struct error *err)
         cli_table_print_or(table, "There are no cron jobs");
     else if (!cli_has_flag(cli, "cron") && !cli_run_put_active(cli, jobs->count > 0) &&
              jobs->count == 0)
-        cli_table_print_or(table,
-                           "There are no jobs, and no run is pending or running. `mesos job runs` "
-                           "lists those that have ended");
+        cli_table_print_or(table, "There are no cron jobs, and no batch job is pending or running. "
+                                  "`mesos job runs` lists those that have ended");
     return 0;
 }
 
@@ -351,7 +352,7 @@ int cli_job_runs(struct cli *cli, struct error *err)
     if (job == NULL)
         return cli_run_elements(cli, err);
     if (cli_has_flag(cli, "state"))
-        return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
+        return error_set(err, CLI_ERROR_USAGE, "--state is for batch jobs");
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
         json_tree_add(all, json_tree_copy(cli->arena, run));
@@ -469,7 +470,7 @@ int cli_job_stop(struct cli *cli, struct error *err)
     struct json_tree *stopped = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     int r = cli_app_ask(cli, "GET", path_of(cli, "/runs"), NULL, &runs, err);
     if (r == CLI_ERROR_NOT_FOUND && cli_is_run_id(cli->words[0]))
-        return cli_wrap(err, r, "For a submitted run, use `mesos job cancel %s`", cli->words[0]);
+        return cli_wrap(err, r, "For a batch job, use `mesos job cancel %s`", cli->words[0]);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (runs, run) {
@@ -538,7 +539,7 @@ int cli_job_logs(struct cli *cli, struct error *err)
     if (job == NULL)
         return cli_run_logs(cli, err);
     if (cli_has_flag(cli, "state"))
-        return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
+        return error_set(err, CLI_ERROR_USAGE, "--state is for batch jobs");
     const struct json_tree *run = NULL;
     const char *task = find_task(cli, job, &run);
     if (task == NULL)

@@ -27,6 +27,6 @@ int cli_group_accept_loss(struct cli *cli, struct error *err)
     if (r == 0)
         cli_done(cli, "kind", "state_lost", "accepted",
                  "The loss is accepted. No work was started or ended. Give a member's definitions "
-                 "her `user`: an admin's may run as the service's user again");
+                 "her `user`: an admin's may run as mesos-marathon's user again");
     return r;
 }

@@ -21,7 +21,7 @@ static const struct setting {
     {"max-cpus", "maxCpus", "CPUs"},
     {"max-mem", "maxMem", "Memory, MB"},
     {"max-gpus", "maxGpus", "GPUs"},
-    {"max-running", "maxRunning", "Elements"},
+    {"max-running", "maxRunning", "Running jobs"},
     {"max-volume-disk", "maxVolumeDisk", "Volumes, MB"},
 };
 enum { ACCOUNT_SETTINGS = 5 }; // an account has the first of these
@@ -176,7 +176,7 @@ static int run_list(struct cli *cli, struct error *err)
     if (cli->output == CLI_JSON)
         cli_app_put_json(cli, list);
     else
-        cli_table_print_or(table, "No run waits");
+        cli_table_print_or(table, "No job is pending");
     return 0;
 }
 

@@ -65,7 +65,7 @@ int cli_agent_rests(struct cli *cli, struct error *err)
         cli_table_add(table, json_tree_has(rest, "message") ? text_of(cli, rest, "message")
                                                             : "(only its user and admins see it)");
     }
-    cli_table_print_or(table, "No agent rests");
+    cli_table_print_or(table, "No agent is quarantined");
     return 0;
 }
 
@@ -98,8 +98,9 @@ int cli_agent_wake(struct cli *cli, struct error *err)
             if (strcmp(json_tree_text(rest, "agentId"), agent->agent_info->id->value) == 0)
                 id = agent->agent_info->id->value;
     if (id == NULL)
-        return error_set(err, CLI_ERROR_NOT_FOUND,
-                         "No agent '%s' rests. `mesos agent rests` lists those that do", word);
+        return error_set(
+            err, CLI_ERROR_NOT_FOUND,
+            "No agent '%s' is quarantined. `mesos agent rests` lists the quarantined agents", word);
     r = cli_app_ask(cli, "DELETE", cli_app_path(cli, "/v2/rests", id, ""), NULL, NULL, err);
     if (r == 0)
         cli_done(cli, "agent_id", id, "wake", "Agent %s gets work again", id);

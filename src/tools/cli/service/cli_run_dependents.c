@@ -37,7 +37,7 @@ static void put_dependent(struct cli *cli, int64_t number, struct buf *out)
         count += strcmp(json_tree_text(element, "reason"), "DependencyNeverSatisfied") == 0;
     if (count == 0)
         return;
-    buf_printf(out, "Run %s has %zu element%s that its condition (%s) has cancelled.\n", id, count,
+    buf_printf(out, "Job %s has %zu task%s that its condition (%s) has cancelled.\n", id, count,
                count == 1 ? "" : "s", cli_run_conditions(cli, run));
     if (cli_run_is_anothers(cli, id))
         return;
@@ -68,7 +68,7 @@ void cli_run_put_dependents(struct cli *cli, const struct json_tree *run, struct
             put_dependent(cli, json_tree_integer(one, "number"), out);
     if (found > RUNS_TOLD)
         buf_printf(out,
-                   "%zu more runs that wait for it have cancelled elements: mesos job runs "
+                   "%zu more jobs that wait for it have cancelled tasks: mesos job runs "
                    "--state=cancelled\n",
                    found - RUNS_TOLD);
 }

@@ -164,7 +164,7 @@ static int read_stream(struct reading *r, const struct json_tree *element, bool 
     if (path[0] != '/')
         return read_sandbox(r, element, path, out, err);
     if (cli_run_shares_output(r->run, is_stderr))
-        return error_set(err, CLI_ERROR_FAILED, "several elements may write to %s", path);
+        return error_set(err, CLI_ERROR_FAILED, "several array tasks may write to %s", path);
     return read_here(r, element, path, out, err);
 }
 

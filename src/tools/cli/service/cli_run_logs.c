@@ -214,9 +214,9 @@ static int open_output(const struct json_tree *run, const struct json_tree *elem
         return error_set(err, CLI_ERROR_FAILED, "it is in %s, which is no file that you can read",
                          path);
     if (user == NULL || user->pw_uid != file.st_uid)
-        return point_to_node(host, path, "and that of this machine is not the run's user's", err);
+        return point_to_node(host, path, "and that of this machine is not the job's user's", err);
     if ((double)file.st_mtime + CLOCKS_APART_S < since_ms / 1000)
-        return point_to_node(host, path, "and that of this machine is older than the run", err);
+        return point_to_node(host, path, "and that of this machine is older than the job", err);
     return TAKE_FD(fd);
 }
 
@@ -355,25 +355,25 @@ static int check_output(struct cli *cli, const struct json_tree *run, struct err
 {
     const struct json_tree *elements = json_tree_get(run, "elements");
     if (elements->count == 0)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "No element is in that state. It has %s",
+        return error_set(err, CLI_ERROR_NOT_FOUND, "No array task is in that state. It has %s",
                          cli_run_counts(cli, run));
     const char *path = find_path(cli, run, elements->first);
     if (path != NULL && path[0] != '/')
         return error_set(err, CLI_ERROR_FAILED,
-                         "The run writes that to a file in its sandbox. Give --file=%s", path);
+                         "The job writes that to a file in its sandbox. Give --file=%s", path);
     const char *host = host_of_rank(elements->first, 0);
     if (path != NULL && (cli_has_flag(cli, "follow") || cli_has_flag(cli, "lines")))
         return error_set(err, CLI_ERROR_FAILED,
-                         "The run writes that to the file %s%s%s. Use `tail` on it", path,
+                         "The job writes that to the file %s%s%s. Use `tail` on it", path,
                          host != NULL ? " on " : "", host != NULL ? host : "");
     if (path != NULL && cli_has_flag(cli, "state") &&
         cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
         return error_set(err, CLI_ERROR_FAILED,
-                         "Several elements may write to %s, so --state cannot select their output. "
-                         "Leave --state out",
+                         "Several array tasks may write to %s, so --state cannot select their "
+                         "output. Leave --state out",
                          path);
     if (cli_has_flag(cli, "follow") && elements->count > 1)
-        return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, such as %s",
+        return error_set(err, CLI_ERROR_USAGE, "--follow takes one array task, such as %s",
                          cli_run_id(cli, run, elements->first));
     return 0;
 }
@@ -415,8 +415,8 @@ static int refuse_without_output(struct cli *cli, const struct json_tree *run,
     const char *why = cli_run_why(cli, run, element), *hint = "";
     if (cli_run_is_doubted(element))
         hint = pattern_of(run, false) != NULL
-                   ? ". Look for the file that the run names for its output"
-                   : ". An agent may still have its sandbox, whose name has `Run.` and the run's "
+                   ? ". Look for the file that the job names for its output"
+                   : ". An agent may still have its sandbox, whose name has `Run.` and the job's "
                      "number";
     return error_set(err, CLI_ERROR_NOT_FOUND, "No output of it is known: %s%s%s%s",
                      cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why, hint);
@@ -459,7 +459,8 @@ static int print_logs(struct cli *cli, const struct json_tree *run, const char *
         printed++;
     }
     if (failures > 0)
-        return error_set(err, CLI_ERROR_FAILED, "The output of %zu elements is missing", failures);
+        return error_set(err, CLI_ERROR_FAILED, "The output of %zu array tasks is missing",
+                         failures);
     if (printed > 0)
         return 0;
     return refuse_without_output(cli, run, elements->first, err);
@@ -474,7 +475,7 @@ int cli_run_logs(struct cli *cli, struct error *err)
     if (!cli_is_run_id(f.id))
         return error_set(err, CLI_ERROR_USAGE, "'%s' is no index", cli->words[1]);
     if (cli_has_flag(cli, "follow") && cli_has_flag(cli, "state"))
-        return error_set(err, CLI_ERROR_USAGE, "--follow takes one element, and no --state");
+        return error_set(err, CLI_ERROR_USAGE, "--follow takes one array task, and no --state");
     int r = cli_run_get_elements(cli, f.id, &run, err);
     if (r == 0)
         r = check_output(cli, run, err);
@@ -491,7 +492,7 @@ int cli_run_logs(struct cli *cli, struct error *err)
         r = print_logs(cli, run, f.framework, &seen, err);
     map_free(&seen);
     if (r == CLI_ERROR_DENIED && membership_is_used() && cli_run_is_anothers(cli, f.id))
-        return error_set(err, r, "Run %s is another user's, so you may not read its output",
+        return error_set(err, r, "Job %s is another user's, so you may not read its output",
                          cli_run_text(cli, run, "number"));
     return r;
 }

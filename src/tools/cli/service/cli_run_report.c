@@ -57,7 +57,7 @@ int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
     if (r != 0)
         return r;
     if ((*ret_run)->type != JSON_TREE_OBJECT)
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer is no run");
+        return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer is no job");
     return json_tree_has(*ret_run, "summary") ? 0 : make_summary(cli, id, *ret_run, err);
 }
 
@@ -186,7 +186,7 @@ static void put_limit_advice(struct cli *cli, const struct json_tree *run,
 static void put_requeue_advice(const struct json_tree *run, const char *id, struct buf *out)
 {
     if (json_tree_text(json_tree_get(run, "labels"), "slurm.no-requeue")[0] != '\0') {
-        buf_puts(out, "To run what failed again, submit it anew: this run cannot be requeued\n");
+        buf_puts(out, "To run what failed again, submit it anew: this job cannot be requeued\n");
         return;
     }
     const struct json_tree *summary = json_tree_get(run, "summary");
@@ -237,7 +237,7 @@ void cli_run_put_causes(struct cli *cli, const struct json_tree *run, const char
         buf_printf(out, "%lld more have other causes: mesos job runs %s --state=failed,cancelled\n",
                    (long long)others, id);
     if (is_outline && json_tree_get(summary, "causes")->count > 0)
-        buf_printf(out, "Run %s is another user's, so you may not read its output or requeue it\n",
+        buf_printf(out, "Job %s is another user's, so you may not read its output or requeue it\n",
                    cli_run_text(cli, run, "number"));
     if (!has_hope || is_outline)
         return;

@@ -334,6 +334,17 @@ static bool mounts_in_sandbox(const struct cli *cli)
     return false;
 }
 
+static int add_label(const struct order *o, const char *text, struct error *err)
+{
+    struct json_tree *labels = json_tree_find(o->body, "labels");
+    size_t size = strcspn(text, "=");
+    if (size == 0 || text[size] == '\0')
+        return error_set(err, CLI_ERROR_USAGE, "--label: '%s' is no NAME=VALUE", text);
+    labels = labels != NULL ? labels : add_member(o, o->body, "labels", JSON_TREE_OBJECT);
+    json_tree_set(labels, arena_strndup(o->cli->arena, text, size), text_of(o, text + size + 1));
+    return 0;
+}
+
 static int add_repeated(struct order *o, struct error *err)
 {
     struct json_tree *artifacts = add_member(o, o->run, "artifacts", JSON_TREE_ARRAY);
@@ -344,6 +355,8 @@ static int add_repeated(struct order *o, struct error *err)
             r = cli_run_add_variable(o->cli->arena, o->env, text, err);
         } else if (strcmp(flag, "secret") == 0) {
             r = add_secret(o, text, err);
+        } else if (strcmp(flag, "label") == 0) {
+            r = add_label(o, text, err);
         } else if (strcmp(flag, "copy") == 0) {
             r = add_copy(o, text, err);
         } else if (strcmp(flag, "volume") == 0) {
@@ -379,7 +392,7 @@ static void take_variables(const struct order *o)
     }
     if (choice != NULL)
         fprintf(stderr,
-                "Warning: the run has no GPUs of its own, but gets your shell's %s. That may be "
+                "Warning: the job has no GPUs of its own, but gets your shell's %s. That may be "
                 "another job's GPU. Use --gpus where agents count them, or unset the variable\n",
                 cli_clean(o->cli->arena, choice));
 }
@@ -538,7 +551,7 @@ static int tell_submission(struct cli *cli, const struct json_tree *run, struct 
     const char *id = cli_run_text(cli, run, "number");
     bool waits = cli_has_flag(cli, "wait");
     if (!cli_is_run_id(id))
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer has no number");
+        return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer has no number");
     if (cli->output != CLI_JSON)
         cli_print("%s\n", id);
     else if (waits)
@@ -612,17 +625,6 @@ int cli_run_submit(struct cli *cli, struct error *err)
 }
 
 // ---- changing ----
-
-static int add_label(const struct order *o, const char *text, struct error *err)
-{
-    struct json_tree *labels = json_tree_find(o->body, "labels");
-    size_t size = strcspn(text, "=");
-    if (size == 0 || text[size] == '\0')
-        return error_set(err, CLI_ERROR_USAGE, "--label: '%s' is no NAME=VALUE", text);
-    labels = labels != NULL ? labels : add_member(o, o->body, "labels", JSON_TREE_OBJECT);
-    json_tree_set(labels, arena_strndup(o->cli->arena, text, size), text_of(o, text + size + 1));
-    return 0;
-}
 
 // Zero could mean no limit, or an end at once.
 static int set_new_time_limit(const struct order *o, struct error *err)

@@ -106,7 +106,7 @@ static int look_for_end(struct cli *cli, void *ctx, bool *ret_is_over, struct er
     a->is_known = true;
     a->is_one = json_tree_integer(run, "count") == 1 || cli_run_is_part(run, a->id);
     if (!json_tree_has(run, "counts") || (a->is_one && element == NULL))
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer is no run");
+        return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer is no job");
     *ret_is_over = a->is_one ? json_tree_has(element, "ended") : cli_run_count_active(run) == 0;
     if (*ret_is_over)
         return 0;
@@ -129,9 +129,9 @@ static const char *tell_result(struct cli *cli, const struct json_tree *run, con
 {
     const struct json_tree *cause = json_tree_get(json_tree_get(run, "summary"), "causes")->first;
     if (!cli_run_is_part(run, id))
-        return arena_printf(cli->arena, "Run %s: %s", cli_run_text(cli, run, "number"),
+        return arena_printf(cli->arena, "Job %s: %s", cli_run_text(cli, run, "number"),
                             cli_run_counts(cli, run));
-    return arena_printf(cli->arena, "Element %s: %s", id,
+    return arena_printf(cli->arena, "Job %s: %s", id,
                         cause != NULL ? cli_run_state(cli, cause) : "completed");
 }
 
@@ -169,7 +169,7 @@ static int look_at_end(struct cli *cli, void *ctx, bool *ret_is_over, struct err
         return r;
     const struct json_tree *element = json_tree_get(run, "elements")->first;
     if (a->is_one && element == NULL)
-        return error_set(err, CLI_ERROR_FAILED, "The service's answer is no run");
+        return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer is no job");
     e->has_ended = a->is_one ? json_tree_has(element, "ended") : cli_run_count_active(run) == 0;
     json_tree_remove(run, "elements");
     const char *text = cli_json_text(cli, run);
@@ -233,7 +233,7 @@ int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool
         struct awaited a = {.id = ids[i], .title = "", .has_warned = has_warned};
         struct json_tree *run;
         if (count > 1)
-            a.title = arena_printf(cli->arena, "Run %s (%zu of %zu): ", ids[i], i + 1, count);
+            a.title = arena_printf(cli->arena, "Job %s (%zu of %zu): ", ids[i], i + 1, count);
         r = await_or_leave(cli, &a, &run, err);
         cli_progress_end();
         if (r != 0)

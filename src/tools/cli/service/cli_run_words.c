@@ -12,7 +12,7 @@
 
 static const char *const reasons[][2] = {
     {"Resources", "waits for resources"},
-    {"Priority", "waits for earlier runs"},
+    {"Priority", "waits for earlier jobs"},
     {"NeverFits", "fits on no agents"},
     {"NodeResting", "only a quarantined node has room"},
     {"NodeCannotStart", "only nodes that cannot start it have room"},

@@ -3,6 +3,7 @@
 // Shows and changes submitted runs.
 
 #include "cli/service/cli_runs.h"
+#include "cli/access/cli_owner.h"
 
 #include <errno.h>
 #include <math.h>
@@ -30,7 +31,7 @@ int cli_run_take_id(struct cli *cli, size_t at, struct error *err)
 {
     size_t prefix = text_starts_with(cli->words[at], CLI_RUN_PREFIX) ? strlen(CLI_RUN_PREFIX) : 0;
     if (!cli_is_run_id(cli->words[at] + prefix))
-        return error_set(err, CLI_ERROR_USAGE, "'%s' is no id of a submitted run, like 17 or 17_3",
+        return error_set(err, CLI_ERROR_USAGE, "'%s' is no id of a batch job, like 17 or 17_3",
                          cli->words[at]);
     cli->words[at] += prefix;
     return 0;
@@ -69,7 +70,7 @@ static int get_pages(struct cli *cli, const char *target, const char *list,
         if (r != 0)
             return r;
         if (json_tree_get(page, list)->type != JSON_TREE_ARRAY)
-            return error_set(err, CLI_ERROR_FAILED, "The service's answer has no '%s'", list);
+            return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer has no '%s'", list);
         from = json_tree_integer(page, "next");
         for (struct json_tree *one = json_tree_get(page, list)->first, *next;
              *ret_first != NULL && one != NULL; one = next) {
@@ -129,7 +130,7 @@ static void put_elements(struct cli *cli, const struct json_tree *run)
         cli_table_add(table, cli_run_text(cli, element, "attempt"));
         cli_table_add(table, cli_run_why(cli, run, element));
     }
-    cli_table_print_or(table, "It has no such elements");
+    cli_table_print_or(table, "It has no such array tasks");
 }
 
 // The API's FAILED is only one kind of failure. In capitals, the word keeps that meaning.
@@ -199,7 +200,8 @@ static const struct json_tree *get_active(struct cli *cli)
 {
     struct json_tree *answer;
     struct error err;
-    if (get_pages(cli, "/v1/runs?state=active&embed=firstWaiting", "runs", &answer, &err) != 0)
+    if (get_pages(cli, "/v1/runs?state=active&embed=firstWaiting", "runs", &answer, &err) != 0 ||
+        cli_filter_by_owner(cli, json_tree_find(answer, "runs"), &err) != 0)
         return json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     return json_tree_get(answer, "runs");
 }
@@ -340,7 +342,7 @@ static void put_wait(struct cli *cli, const struct json_tree *run)
 
 static void put_facts(struct cli *cli, const struct json_tree *run)
 {
-    cli_fieldf(cli, "Run", "%s (%s)", cli_run_text(cli, run, "number"),
+    cli_fieldf(cli, "Job", "%s (%s)", cli_run_text(cli, run, "number"),
                cli_run_text(cli, run, "name"));
     cli_field(cli, "User", cli_run_text(cli, run, "user"));
     if (owner_is_project(json_tree_text(run, "user")))
@@ -356,7 +358,7 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
     cli_field(cli, "Submitted",
               cli_text_time(cli->arena, json_tree_number(run, "submitted") / 1000));
     cli_field(cli, "Time", cli_run_duration(cli, run));
-    cli_field(cli, "Elements", cli_run_counts(cli, run));
+    cli_field(cli, "Tasks", cli_run_counts(cli, run));
     put_wait(cli, run);
     cli_field(cli, "Peak memory", cli_run_tell_memory(cli, run));
     put_present_use(cli, run);
@@ -391,7 +393,7 @@ int cli_run_info(struct cli *cli, struct error *err)
     if (causes.size > 0)
         cli_print("\n%s", causes.data);
     if (json_tree_has(run, "next"))
-        cli_print("For all elements: mesos job runs %s\n", id);
+        cli_print("For all array tasks: mesos job runs %s\n", id);
     return 0;
 }
 
@@ -443,7 +445,7 @@ int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct j
             if (r != 0) // the caller prints only the last error
                 fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
             *err = refusal;
-            r = cli->word_count > first + 1 ? cli_wrap(err, code, "Run %s", id) : code;
+            r = cli->word_count > first + 1 ? cli_wrap(err, code, "Job %s", id) : code;
             continue;
         }
         json_tree_set(change, "run", json_tree_new(cli->arena, JSON_TREE_TEXT, id));
@@ -493,7 +495,7 @@ int cli_run_act(struct cli *cli, struct error *err)
     JSON_TREE_FOREACH (changes, change)
         changed += json_tree_integer(change, "changed");
     if (changes->count > 0 && cli->output != CLI_JSON)
-        cli_say(cli, "Done for %lld element%s", (long long)changed, changed == 1 ? "" : "s");
+        cli_say(cli, "Done for %lld task%s", (long long)changed, changed == 1 ? "" : "s");
     if (r == 0 && strcmp(action, "requeue") == 0 && cli_has_flag(cli, "wait"))
         r = wait_after(cli, changes, err);
     else if (r == 0 && strcmp(action, "requeue") == 0)

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/access/cli_login_token.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_warning_codes.h"
@@ -120,7 +121,7 @@ int cli_app_service(struct cli *cli, const struct address **ret_service, struct 
     int r = service.host[0] == '\0' ? find_service(cli, &service, err) : 0;
     // Callers would mistake "not found" for a 404 from the service.
     if (r == CLI_ERROR_NOT_FOUND && was_found)
-        r = cli_wrap(err, CLI_ERROR_UNREACHABLE, "The service is away");
+        r = cli_wrap(err, CLI_ERROR_UNREACHABLE, "mesos-marathon does not answer");
     was_found = was_found || r == 0;
     return r;
 }
@@ -174,7 +175,7 @@ bool cli_app_withholds(struct cli *cli, const char *pair)
     if (r == 0 && cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) == 0)
         return cli_app_has_feature(info, "secure_cluster");
     fputs("Warning: The job does not get " CLI_SERVICE_VARIABLE
-          ", since the service has not said whether the cluster is a secure one\n",
+          ", since mesos-marathon has not said whether the cluster is a secure one\n",
           stderr);
     return true;
 }
@@ -269,9 +270,9 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
             strstr(target, "plan=true") != NULL || strstr(target, "dryRun=true") != NULL;
         bool is_change = !text_is_equal(method, "GET") && !is_preview;
         if (r == CLI_ERROR_UNREACHABLE && is_change && !answer.is_unsent)
-            return cli_wrap(err, r,
-                            "Cannot reach the service, and it is not known whether this was done");
-        return cli_wrap(err, r, "Cannot reach the service");
+            return cli_wrap(
+                err, r, "Cannot reach mesos-marathon, and it is not known whether this was done");
+        return cli_wrap(err, r, "Cannot reach mesos-marathon");
     }
     // A refusal has its warnings only in the header, as `299 - "text"`. So may a job.
     const char *quote = answer.warning != NULL ? strchr(answer.warning, '"') : NULL;
@@ -281,22 +282,29 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, body != NULL, &text);
         enum code cause = sentence_code_unless(answer.code, SENTENCE_OF_REFUSAL, text.data);
+        bool has_token = text_is_equal(cli->master_source, "$" CLI_TOKEN_VARIABLE);
+        if (answer.status == 401 && has_token)
+            return error_set(err, CLI_ERROR_DENIED,
+                             "mesos-marathon refuses $" CLI_TOKEN_VARIABLE
+                             ": its service account '%s' was removed, or has a new token. Ask an "
+                             "admin for the current token",
+                             request.principal);
         if (answer.status == 401 && request.principal != NULL)
             buf_printf(&text, ". It does not take the login of '%s'", request.principal);
         if (answer.status == 401 && request.principal != NULL && membership_is_used())
-            buf_puts(&text, ". To use your pass, unset marathon.principal with `mesos config`, "
-                            "and " CLI_SERVICE_VARIABLE);
+            buf_puts(&text, ". To use your certificate, unset marathon.principal with `mesos "
+                            "config`, and " CLI_SERVICE_VARIABLE);
         if (answer.status == 401 && !membership_is_used())
             buf_puts(&text, ". To log in, " CLI_SERVICE_LOGIN);
         r = error_set(err,
                       answer.status == 404                           ? CLI_ERROR_NOT_FOUND
                       : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
                                                                      : CLI_ERROR_FAILED,
-                      "The service refuses: %s", cli_clean(cli->arena, text.data));
+                      "mesos-marathon refuses: %s", cli_clean(cli->arena, text.data));
         return error_tag(err, cause, r);
     }
     if (ret_json != NULL && json_tree_read(cli->arena, answer.body, answer.size, ret_json, err) < 0)
-        return cli_wrap(err, CLI_ERROR_FAILED, "The service's answer cannot be read");
+        return cli_wrap(err, CLI_ERROR_FAILED, "mesos-marathon's answer cannot be read");
     if (ret_json != NULL)
         cli_warning_codes_note_body(*ret_json);
     return 0;

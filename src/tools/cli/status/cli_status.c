@@ -436,9 +436,9 @@ static void put_attendance(const struct roll_call *roll, bool of_services)
     if (!of_services && roll->leader != NULL)
         leader = roll->leader->name;
     if (of_services && a.is_locked && !a.has_leader)
-        cli_field(roll->cli, "Services", "not known without their login");
+        cli_field(roll->cli, "Marathon", "not known without their login");
     else if (a.count > 0)
-        cli_fieldf(roll->cli, of_services ? "Services" : "Masters",
+        cli_fieldf(roll->cli, of_services ? "Marathon" : "Masters",
                    "%zu of %zu answer%s, and %s leads", a.answering, a.count,
                    a.answering == 1 ? "s" : "", leader);
 }
@@ -503,12 +503,12 @@ static void put_text(const struct report *report, const struct roll_call *roll)
     put_attendance(roll, false);
     put_attendance(roll, true);
     if (hides_work(roll))
-        cli_fieldf(cli, "Troubles", "%s in the cluster and your work; that of others is not shown",
+        cli_fieldf(cli, "Problems", "%s in the cluster and your work; that of others is not shown",
                    tell_counts(report));
     else if (count_items(report) > 0 || report->notes != NULL)
-        cli_field(cli, "Troubles", tell_counts(report));
+        cli_field(cli, "Problems", tell_counts(report));
     else
-        cli_field(cli, "Troubles", "none; all is well");
+        cli_field(cli, "Problems", "none; all is well");
     put_causes_first(report, roll);
     if (report->notes != NULL)
         put_notes(report);
@@ -601,7 +601,8 @@ int cli_status(struct cli *cli, struct error *err)
     struct roll_call *roll;
     int r = roll_call_take(cli, &roll, err);
     if (r == CLI_ERROR_UNREACHABLE)
-        return cli_wrap(err, r, "Run `sudo mesos status` on a master machine, which needs no pass");
+        return cli_wrap(err, r,
+                        "Run `sudo mesos status` on a master machine, which needs no certificate");
     if (r != 0)
         return r;
     if (cli_has_flag(cli, "may-stop"))
@@ -631,12 +632,12 @@ void cli_status_put_brief(struct cli *cli)
     struct error why;
     if (cli_master_ask(cli, &request, &answer, &why) != 0 ||
         json_tree_read(cli->arena, answer.body, answer.size, &list, NULL) != 0) {
-        cli_field(cli, "Troubles", "not known; `mesos status` says why");
+        cli_field(cli, "Problems", "not known; `mesos status` says why");
         return;
     }
     add_list(&report, list);
     size_t count = count_items(&report);
-    cli_fieldf(cli, "Troubles", "%s%s%s", tell_counts(&report),
+    cli_fieldf(cli, "Problems", "%s%s%s", tell_counts(&report),
                json_tree_has(list, "hides_work") ? " in the cluster and your work" : "",
                count > 0 ? "; `mesos status` says what to do" : "");
     for (size_t i = 0; i < count && i < BRIEF_MAX; i++) {

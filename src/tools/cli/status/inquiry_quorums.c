@@ -80,7 +80,7 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
             has_leader_here |= strcmp(role, "leader") == 0;
         } else if (has_broken_machine(daemon, name)) {
             broken = arena_printf(q->cli->arena,
-                                  "%s %s does not count: its machine has a critical trouble.",
+                                  "%s %s does not count: its machine has a critical problem.",
                                   broken, name);
             command = "mesos status"; // the group knows nothing of that
         } else if (json_tree_is_true(one, "reachable") && !json_tree_has(one, "problem")) {
@@ -92,10 +92,10 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
     if (left <= voters / 2)
         inquiry_find(
             q, WEIGHT_NO, "quorum", command,
-            "The %s would have no majority: %zu of %zu would be left and sound, and %zu must be.%s",
+            "The %s would have no quorum: %zu of %zu would be left and sound, and %zu must be.%s",
             what, left, voters, voters / 2 + 1, broken);
     else
-        inquiry_find(q, WEIGHT_NOTE, "quorum", NULL, "%zu of %zu %s stay, which is a majority.%s",
+        inquiry_find(q, WEIGHT_NOTE, "quorum", NULL, "%zu of %zu %s stay, which is a quorum.%s",
                      left, voters, what, has_leader_here ? " One of them will take the lead." : "");
 }
 
@@ -168,7 +168,7 @@ static void check_zookeeper(struct inquiry *q)
     if (left <= count / 2)
         inquiry_find(
             q, WEIGHT_NO, "quorum", NULL,
-            "ZooKeeper would have no majority: %zu of the %zu servers in the URL would be left.",
+            "ZooKeeper would have no quorum: %zu of the %zu servers in the URL would be left.",
             left, count);
     else
         inquiry_find(q, WEIGHT_UNKNOWN, "quorum", NULL,
@@ -190,11 +190,10 @@ void inquiry_check_quorums(struct inquiry *q)
     bool may_have_others = q->roll->frameworks == NULL && !cli_has_flag(q->cli, "service");
     if (!q->roll->knows_services || may_have_others)
         inquiry_find(q, WEIGHT_UNKNOWN, "service", NULL,
-                     "The master has not said where the service is. Name it with --service.");
+                     "The master has not said where mesos-marathon is. Name it with --service.");
     if (q->roll->other_service != NULL)
-        inquiry_find(
-            q, WEIGHT_UNKNOWN, "service", NULL,
-            "The machines of the service %s are not known. Ask once for each service, with "
-            "--service.",
-            q->roll->other_service);
+        inquiry_find(q, WEIGHT_UNKNOWN, "service", NULL,
+                     "The machines of mesos-marathon %s are not known. Ask once for each service, "
+                     "with --service.",
+                     q->roll->other_service);
 }

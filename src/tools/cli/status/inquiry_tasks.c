@@ -117,11 +117,10 @@ static void check_framework(struct inquiry *q, const char *id, const struct tall
     }
     q->has_other_work = true;
     if (found != NULL && framework_is_service(found))
-        inquiry_find(
-            q, WEIGHT_NO, "tasks", "mesos status",
-            "%zu task%s of the service %s would be lost, and it has not told whether they are "
-            "apps or jobs. Ask again when it answers you.",
-            tally->count, plural, found->name);
+        inquiry_find(q, WEIGHT_NO, "tasks", "mesos status",
+                     "%zu task%s of mesos-marathon %s would be lost, and it has not told whether "
+                     "they are apps or jobs. Ask again when it answers you.",
+                     tally->count, plural, found->name);
     else
         inquiry_find_loss(q, "tasks", tally->agent_id,
                           arena_printf(q->cli->arena,
@@ -168,11 +167,10 @@ static void check_agent(struct inquiry *q, const agent_record *agent, const stru
             "The agent on %s takes no tasks, even after a reboot, until `mesos node resume`.",
             host);
     if (untold > 0)
-        inquiry_find(
-            q, WEIGHT_NO, "tasks", inquiry_command(q, "info", id),
-            "%lld of the service's tasks on %s %s still ending, or not in its state. Wait until "
-            "they have ended.",
-            untold, host, untold == 1 ? "is" : "are");
+        inquiry_find(q, WEIGHT_NO, "tasks", inquiry_command(q, "info", id),
+                     "%lld of mesos-marathon's tasks on %s %s still ending, or not in its state. "
+                     "Wait until they have ended.",
+                     untold, host, untold == 1 ? "is" : "are");
     else if (agent->pid == NULL)
         inquiry_find(
             q, WEIGHT_UNKNOWN, "tasks", NULL,

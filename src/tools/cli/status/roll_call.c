@@ -201,7 +201,7 @@ static void take_troubles(struct question *q, const struct cli_answer *answer)
     else if (cli_http_check(answer, "it refuses",
                             daemon->is_service ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN,
                             &daemon->refusal) == 0)
-        error_set(&daemon->refusal, CLI_ERROR_FAILED, "its answer is no list of troubles");
+        error_set(&daemon->refusal, CLI_ERROR_FAILED, "its answer is no list of problems");
     if (daemon->troubles == NULL)
         return;
     if (daemon->is_service && daemon->self == NULL && json_tree_text(json, "self")[0] != '\0')
@@ -455,7 +455,7 @@ static int read_limit(struct cli *cli, const char **ret_query, struct error *err
         return 0;
     if (cli_has_flag(cli, "may-stop"))
         return error_set(err, CLI_ERROR_USAGE,
-                         "--may-stop lists no troubles, so it takes no --limit");
+                         "--may-stop lists no problems, so it takes no --limit");
     if (text_parse_u64(text, &limit, NULL) < 0 || limit == 0 || limit > LIMIT_MAX)
         return error_set(err, CLI_ERROR_USAGE, "--limit must be a number from 1 to %d", LIMIT_MAX);
     *ret_query = arena_printf(cli->arena, "?limit=%u", (unsigned)limit);

@@ -88,7 +88,7 @@ static int look_at_size(struct cli *cli, void *ctx, bool *ret_is_over, struct er
                            node);
     if (cli_now() > w->deadline)
         return error_set(err, CLI_ERROR_FAILED,
-                         "The volume '%s' is not ready yet. %s. The service goes on trying, and "
+                         "The volume '%s' is not ready yet. %s. mesos-marathon goes on trying, and "
                          "`mesos volume list` shows the state",
                          w->name, why);
     cli_progress(cli, "%s", why);
@@ -318,8 +318,8 @@ static int look_at_removal(struct cli *cli, void *ctx, bool *ret_is_over, struct
         *ret_is_over = cli_now() > removal->deadline;
         return !*ret_is_over ? 0
                              : error_set(err, CLI_ERROR_FAILED,
-                                         "The node %s has not destroyed '%s' yet. The service goes "
-                                         "on trying, and the node's log says why",
+                                         "The node %s has not destroyed '%s' yet. mesos-marathon "
+                                         "goes on trying, and the node's log says why",
                                          node, id);
     }
     *ret_is_over = true;

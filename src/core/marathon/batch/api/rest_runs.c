@@ -484,7 +484,7 @@ static bool may_requeue(struct rest_call *c, const struct run *run)
     const Marathon__Submission *given = run_load_given(run, c->arena);
     if (run_forbids_requeue(given)) {
         marathon_answer_error(c->answer, 409,
-                              "Run %llu may not start again: it has sbatch's --no-requeue, or is "
+                              "Job %llu may not start again: it has sbatch's --no-requeue, or is "
                               "of srun or salloc. Submit it anew",
                               (unsigned long long)run->number);
         return false;
@@ -499,7 +499,7 @@ static bool may_requeue(struct rest_call *c, const struct run *run)
     if (rest_refuse(c, &p))
         return false;
     if (run->priority > 0 && c->request->rights != MARATHON_ADMIN && !is_admins_own)
-        return asker_refuse(c, "requeue a run with a priority above 0; lower it first");
+        return asker_refuse(c, "requeue a job with a priority above 0; lower it first");
     return run->in_active.is_in || runs_have_room(c, run->user, run->indices.count);
 }
 
@@ -552,12 +552,12 @@ static void change_elements(struct rest_call *c, const struct span *span, const 
     }
     if (kept > 0)
         rest_warn(c, "%zu %s held, until an admin releases that hold", kept,
-                  kept == 1 ? "element stays" : "elements stay");
+                  kept == 1 ? "array task stays" : "array tasks stay");
     if (a->verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
         rest_warn(c,
                   "The state was restored less than 15 minutes ago, and that held %zu of these "
-                  "elements. Their first tasks may still return with an agent, and are killed if "
-                  "the element has started again by then",
+                  "array tasks. Their first tasks may still return with an agent, and are killed "
+                  "if the array task has started again by then",
                   undoubted);
     runs_settle(c->marathon);
     rest_open_object(c, &w);
@@ -584,15 +584,15 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     unsigned long long number = run->number;
     bool may_start = verb == VERB_RELEASE || verb == VERB_REQUEUE || verb == VERB_UPDATE;
     if (!may_change(c, run))
-        marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'", number, run->user);
+        marathon_answer_error(c->answer, 403, "Job %llu belongs to '%s'", number, run->user);
     else if (may_start && !job_check_start(c, run))
         return;
     else if ((verb == VERB_SIGNAL || verb == VERB_MEASURE) && !c->marathon->is_subscribed)
         marathon_answer_error(c->answer, 503, "This service is not connected to a master");
     else if (verb == VERB_UPDATE && span->end - span->begin < run->indices.count)
         marathon_answer_error(c->answer, 422,
-                              "An update changes all elements of a run: name %llu, not %s", number,
-                              c->id);
+                              "An update changes all array tasks of a job: name %llu, not %s",
+                              number, c->id);
     else if (verb == VERB_UPDATE)
         run_update(c, run);
     else if (verb != VERB_REQUEUE || may_requeue(c, run))
@@ -618,7 +618,7 @@ void rest_runs(struct rest_call *c)
     if (doc_filled(rest) != NULL && ((verb == VERBS && !is_search) || c->id == NULL))
         rest_refuse_path(c);
     else if (c->id != NULL && find_span(c->marathon, c->id, &span) <= 0)
-        marathon_answer_error(c->answer, 404, "There is no run '%s'", c->id);
+        marathon_answer_error(c->answer, 404, "There is no job '%s'", c->id);
     else if (!job_confine(c, &span, verb == VERB_REQUEUE))
         return;
     else if (is_search && rest_is_get(c))

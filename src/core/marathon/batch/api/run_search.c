@@ -199,7 +199,7 @@ static bool read_cause(struct rest_call *c, struct search *s)
     if (!runs_read_number(c, "like", &index))
         return false;
     if (!indices_find(&s->run->indices, index, &position)) {
-        marathon_answer_error(c->answer, 400, "'like' must be an index of this run, not %llu",
+        marathon_answer_error(c->answer, 400, "'like' must be an index of this job, not %llu",
                               (unsigned long long)index);
         return false;
     }

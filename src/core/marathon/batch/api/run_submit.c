@@ -42,7 +42,7 @@ static bool may_have_ports(struct rest_call *c, const Marathon__Submission *give
     double needed_cpus = (double)given->ports / MEMBERS_PORTS_PER_CPU;
     if (given->run->cpus >= needed_cpus)
         return true;
-    return asker_refuse(c, "give a run more than %d ports for each CPU; its ports need %g CPUs",
+    return asker_refuse(c, "give a job more than %d ports for each CPU; its ports need %g CPUs",
                         MEMBERS_PORTS_PER_CPU, needed_cpus);
 }
 
@@ -87,11 +87,11 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
         return NULL;
     if (asker_is_member(c) &&
         definition_find_text(given->labels, given->n_labels, MAKER_LABEL) != NULL) {
-        asker_refuse(c, "give a run the label " MAKER_LABEL);
+        asker_refuse(c, "give a job the label " MAKER_LABEL);
         return NULL;
     }
     if (asker_is_member(c) && work->task_kill_grace_period_seconds > MEMBERS_GRACE_MAX_S) {
-        asker_refuse(c, "give a run a grace period above %d seconds", MEMBERS_GRACE_MAX_S);
+        asker_refuse(c, "give a job a grace period above %d seconds", MEMBERS_GRACE_MAX_S);
         return NULL;
     }
     const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;
@@ -105,7 +105,7 @@ bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priori
 {
     if (priority <= priority_max || c->request->rights == MARATHON_ADMIN)
         return true;
-    return asker_refuse(c, "give this run a priority above %d", priority_max);
+    return asker_refuse(c, "give this job a priority above %d", priority_max);
 }
 
 // Commands pass all their variables on. In a secure cluster a run needs no password.
@@ -118,7 +118,7 @@ static void drop_password(struct rest_call *c, Marathon__Run *work)
         if (is_password && strcmp(work->env[i]->key, RUN_LOGIN_VARIABLE) == 0)
             rest_warn(
                 c,
-                "The run does not get " RUN_LOGIN_VARIABLE
+                "The job does not get " RUN_LOGIN_VARIABLE
                 ": a secure cluster stores no password with it. It can get a path, as file://PATH");
         else
             work->env[kept++] = work->env[i];
@@ -136,7 +136,7 @@ bool run_fits_definition(struct rest_call *c, size_t size)
 {
     if (size <= DEFINITION_SIZE_MAX)
         return true;
-    marathon_answer_error(c->answer, 413, "A run's definition has at most %d bytes, not %zu",
+    marathon_answer_error(c->answer, 413, "A job's definition has at most %d bytes, not %zu",
                           DEFINITION_SIZE_MAX, size);
     return false;
 }
@@ -205,8 +205,7 @@ void run_submit(struct rest_call *c)
     DOC_KEY_OPTIONAL(&w, "warning", warning);
     json_object_close(&w);
     if (loss_is_likely(m))
-        rest_warn(
-            c,
-            "The service may have lost its state. If an admin restores it, this run is forgotten");
+        rest_warn(c, "mesos-marathon may have lost its state. If an admin restores it, this job is "
+                     "forgotten");
     c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)run->number);
 }

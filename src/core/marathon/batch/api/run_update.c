@@ -124,7 +124,7 @@ static void check_circle(struct problems *p, const struct run *run,
         text_format(key, sizeof(key), "%llu", (unsigned long long)number);
         const struct run *parent = run_find(run->marathon, number);
         if (parent == run)
-            problem_add_member(p, NULL, field, "would let the run wait for itself");
+            problem_add_member(p, NULL, field, "would let the job wait for itself");
         else if (s.open.size > CONDITIONS_FOLLOWED_MAX * sizeof(number))
             problem_add_member(p, NULL, field, "leads to more than %d further conditions",
                                CONDITIONS_FOLLOWED_MAX);
@@ -216,13 +216,14 @@ static bool may_update(struct rest_call *c, const struct run *run,
         return false;
     if (update->has_time_limit && run->counts[ELEMENT_RUNNING] > 0 &&
         is_longer(update->time_limit, run->time_limit_s))
-        return asker_refuse(c, "extend the time limit of a run that is running");
+        return asker_refuse(c, "extend the time limit of a job that is running");
     if (stretches_priority(run, update))
-        return asker_refuse(c, "raise 'timeLimit' or 'maxRunning' of a run with a priority above "
-                               "0; lower that first");
+        return asker_refuse(
+            c,
+            "raise 'timeLimit' or 'maxRunning' of a job with a priority above 0; lower that first");
     if (asker_is_member(c) &&
         definition_find_text(update->labels, update->n_labels, MAKER_LABEL) != NULL)
-        return asker_refuse(c, "give a run the label " MAKER_LABEL);
+        return asker_refuse(c, "give a job the label " MAKER_LABEL);
     return true;
 }
 
@@ -256,26 +257,25 @@ static bool can_take_effect(struct rest_call *c, const struct run *run,
     const char *field = find_field_of_start(run, update);
     bool only_lowers = update->has_priority && field == NULL && field_count == 1;
     if (!run->in_active.is_in && !only_lowers) {
-        marathon_answer_error(c->answer, 409, "Run %llu has ended. %s", number,
+        marathon_answer_error(c->answer, 409, "Job %llu has ended. %s", number,
                               run_forbids_requeue(run_load_given(run, c->arena))
                                   ? "Submit it anew, since it may not be requeued"
                                   : "Requeue it with 'hold', and then change it");
         return false;
     }
     if (field != NULL && run->counts[ELEMENT_PENDING] == 0) {
-        marathon_answer_error(
-            c->answer, 409, "'%s' is for elements that wait, and run %llu has none", field, number);
+        marathon_answer_error(c->answer, 409,
+                              "'%s' is for pending jobs, and no task of job %llu is pending", field,
+                              number);
         return false;
     }
     if (update->partition != NULL && run_running(run) > 0) {
-        marathon_answer_error(c->answer, 409, "Run %llu keeps its partition while an element runs",
-                              number);
+        marathon_answer_error(c->answer, 409, "Job %llu keeps its partition while it runs", number);
         return false;
     }
     if ((update->account != NULL || update->reservation != NULL) && run_running(run) > 0) {
         marathon_answer_error(
-            c->answer, 409, "Run %llu keeps its account and its reservation while an element runs",
-            number);
+            c->answer, 409, "Job %llu keeps its account and its reservation while it runs", number);
         return false;
     }
     return true;

@@ -202,7 +202,7 @@ static void check_condition(struct marathon *m, struct problems *p, Marathon__Co
     const struct run *parent = run_find(m, (uint64_t)c->run);
     uint32_t position;
     if (parent == NULL) {
-        problem_add_member(p, at, "run", "there is no run %lld", (long long)c->run);
+        problem_add_member(p, at, "run", "there is no job %lld", (long long)c->run);
         return;
     }
     if ((uint64_t)c->run != parent->number && !c->has_index)
@@ -210,12 +210,13 @@ static void check_condition(struct marathon *m, struct problems *p, Marathon__Co
                  indices_at(&parent->indices, (uint32_t)((uint64_t)c->run - parent->number)));
     c->run = (int64_t)parent->number;
     if (c->has_index && c->each)
-        problem_add(p, at, "cannot be about one element and about 'each'");
+        problem_add(p, at, "cannot be about one array task and about 'each'");
     for (uint32_t i = 0; i < (c->each ? own->count : (uint32_t)c->has_index); i++) {
         uint32_t index = c->each ? indices_at(own, i) : (uint32_t)c->index;
         if (indices_find(&parent->indices, index, &position))
             continue;
-        problem_add(p, at, "run %lld has no element with the index %u", (long long)c->run, index);
+        problem_add(p, at, "job %lld has no array task with the index %u", (long long)c->run,
+                    index);
         return;
     }
 }
@@ -266,8 +267,8 @@ bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *giv
     if (WIRE_GET(given->run, has_max_launch_delay) ||
         WIRE_GET(WIRE_GET(given->run, restart), has_active_deadline_seconds))
         problem_add_member(p, NULL, "run",
-                           "cannot have 'maxLaunchDelay' or 'activeDeadlineSeconds': a submitted "
-                           "run waits as long as it takes");
+                           "cannot have 'maxLaunchDelay' or 'activeDeadlineSeconds': a batch job "
+                           "waits as long as it takes");
     run_choose_partition(m, p, given);
     runtime_fit_run(p, given->run);
     run_check_qos(p, given);

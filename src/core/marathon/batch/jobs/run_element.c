@@ -182,7 +182,7 @@ static void set_cause(struct run *run, struct element *e, const struct outcome *
             if (outcome->message_code != CODE_NOT_STARTED)
                 return;
             run_set_note(run, &e->message,
-                         TASK_UNSTARTED_TEXT "the run has too many different messages");
+                         TASK_UNSTARTED_TEXT "the job has too many different messages");
         }
     }
     element_set_code(e, outcome->message_code);
@@ -632,7 +632,8 @@ void runs_confirm(struct marathon *m, uint64_t number, bool is_accepted)
     run->is_unconfirmed = false;
     run_touch(run);
     for (uint32_t at = 0; !is_accepted && at < run->indices.count; at++) {
-        if (run_cancel(run, at, "It was refused, because the service could not store it in time"))
+        if (run_cancel(run, at,
+                       "It was refused, because mesos-marathon could not store it in time"))
             run_change_unstored(run, at)->flags |= ELEMENT_WAS_KILLED;
         run_fold_page(run, at);
     }

@@ -299,10 +299,10 @@ void run_measure(struct rest_call *c, struct run *run, const uint32_t *positions
 {
     struct json_writer w;
     if (count * run->nodes > MEASURED_MAX) {
-        marathon_answer_error(c->answer, 422,
-                              "At most %d tasks are measured at once, not %zu. Name some elements "
-                              "in 'indices'",
-                              MEASURED_MAX, count * run->nodes);
+        marathon_answer_error(
+            c->answer, 422,
+            "At most %d tasks are measured at once, not %zu. Name some array tasks in 'indices'",
+            MEASURED_MAX, count * run->nodes);
         return;
     }
     rest_open_object(c, &w);

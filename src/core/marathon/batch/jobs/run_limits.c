@@ -99,10 +99,10 @@ static bool refuse_elements(struct rest_call *c, const char *user, int64_t own, 
                             uint32_t asked)
 {
     if (own >= limit)
-        return refuse(c, user, own, limit, "elements in unfinished runs");
+        return refuse(c, user, own, limit, "tasks in unfinished jobs");
     marathon_answer_error(c->answer, 429,
-                          "Too much waits already: '%s' may add %lld elements now, not %u. %s. A "
-                          "smaller run can be submitted at once",
+                          "Too much waits already: '%s' may add %lld array tasks now, not %u. %s. "
+                          "A smaller job can be submitted at once",
                           user, (long long)(limit - own), asked, advise(own));
     return false;
 }
@@ -122,6 +122,6 @@ bool runs_have_room(struct rest_call *c, const char *user, uint32_t elements)
     int64_t size = own->size + find_own_excess(m, own);
     limit = find_limit(ACTIVE_SIZE_MAX, all->size + find_excess(m), size);
     if (size >= limit)
-        return refuse(c, user, size >> 20, limit / (1 << 20), "MB of runs in memory");
+        return refuse(c, user, size >> 20, limit / (1 << 20), "MB of jobs in memory");
     return true;
 }

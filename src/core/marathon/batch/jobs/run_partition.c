@@ -166,7 +166,7 @@ void run_update_partition(const struct rest_call *c, struct problems *p, const s
     run_check_partition(m, p, run->user, given);
     if (rules.preemptible != NULL && !text_is_equal(given->qos, "scavenger"))
         problem_add_member(p, NULL, "partition",
-                           "'%s' is preemptible, and this run is not. Submit it there anew",
+                           "'%s' is preemptible, and this job is not. Submit it there anew",
                            rules.preemptible->name);
 }
 

@@ -190,8 +190,8 @@ void runs_restore(struct marathon *m, int64_t backup_at)
     int64_t age_ms = backup_at != 0 ? marathon_age_ms(m, &backup_at) : 0;
     skip_to(m, all->last_number + INDICES_COUNT_MAX + (uint64_t)age_ms / MS_PER_NUMBER);
     if (held > 0)
-        log_warning("%zu elements of runs are held, because they may have run after the backup. "
-                    "Once all agents are back, `mesos job release NUMBER` starts those of a run",
+        log_warning("%zu batch jobs or array tasks are held, because they may have run after the "
+                    "backup. Once all agents are back, `mesos job release NUMBER` starts a job",
                     held);
 }
 
@@ -324,7 +324,7 @@ bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
     uint32_t position = i->position;
     if (run_element(run, position)->state != ELEMENT_RUNNING)
         return false; // a user has ended the element meanwhile
-    log_warning("Task %s is newer than the stored state, so its element is held",
+    log_warning("Task %s is newer than the stored state, so its job is held",
                 status->task_id->value);
     uint32_t launches = i->incarnation - 1, attempt = run_element(run, position)->attempt;
     reopen(run, position);

@@ -146,7 +146,7 @@ void queue_warn_of_strangers(struct rest_call *c, const char *const *users, size
             roster_has_project(m->options.roster, users[i]))
             continue;
         if (!map_has(&m->runs->backlogs, users[i]) && users[i][0] != GROUP_MARK)
-            rest_warn(c, "'%.100s' is no member of this cluster, and has no runs", users[i]);
+            rest_warn(c, "'%.100s' is no member of this cluster, and has no jobs", users[i]);
     }
 }
 
@@ -393,7 +393,7 @@ static void put_account(struct rest_call *c)
     if (rest_refuse(c, &p) || !groups_check(c, (const char *const *)given->users, given->n_users))
         return;
     if (given->n_users == 0)
-        rest_warn(c, "The account lists no user, so it refuses all runs that name it");
+        rest_warn(c, "The account lists no user, so it refuses all jobs that name it");
     set_account(c, given);
     queue_warn_of_strangers(c, (const char *const *)given->users, given->n_users);
     show_settings(c);
@@ -559,8 +559,8 @@ static void warn_of_stays(struct rest_call *c, const Marathon__QueueReservation 
     survey_end(&s);
     if (count > 0)
         rest_warn(c,
-                  "%zu %s of other runs may still run on these hosts at the start. A "
-                  "reservation ends no task",
+                  "%zu %s of other jobs may still run on these hosts at the start. A reservation "
+                  "ends no task",
                   count, count == 1 ? "task" : "tasks");
 }
 
@@ -584,7 +584,7 @@ static void put_booking(struct rest_call *c)
     set_booking(c, given);
     warn_of_stays(c, given);
     if (given->n_users + given->n_accounts == 0)
-        rest_warn(c, "The reservation lists no user and no account, so no run can use its hosts");
+        rest_warn(c, "The reservation lists no user and no account, so no job can use its hosts");
     queue_warn_of_strangers(c, (const char *const *)given->users, given->n_users);
     show_bookings(c);
 }
@@ -696,11 +696,11 @@ static const char *tell_later_booking(const struct run *run, const struct bookin
     }
     if (first == NULL)
         return NULL;
-    return arena_printf(arena,
-                        "The run cannot start on hosts that the reservation '%s' has later: "
-                        "without a time limit, it counts as lasting a day. Give it a limit that "
-                        "ends within its own reservation",
-                        first->name);
+    return arena_printf(
+        arena,
+        "The job cannot start on hosts that the reservation '%s' has later: without a time limit, "
+        "it counts as lasting a day. Give it a limit that ends within its own reservation",
+        first->name);
 }
 
 const char *queue_find_warning(struct run *run, struct arena *arena)
@@ -711,28 +711,27 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
         return NULL; // it has ended
     const struct terms terms = share_terms(order_of(m), run->share);
     if (terms_find_excess(&terms, &(struct amounts){0}, 0, &want) != 0)
-        return "The run cannot start: one element exceeds its user's limit. It waits until an "
-               "admin "
-               "raises that limit";
+        return "The job cannot start: it asks for more than its user's limit. It waits until an "
+               "admin raises that limit";
     if (share_never_allows(run->share, &want))
-        return "The run cannot start: its user's apps, cron jobs and frameworks leave too little "
+        return "The job cannot start: its user's apps, cron jobs and frameworks leave too little "
                "of her limit. It waits until they hold less";
     const struct booking *booking =
         run->reservation != NULL ? map_get(&order_of(m)->bookings, run->reservation) : NULL;
     const char *loss = run->reservation != NULL ? tell_lost_booking(run, booking) : NULL;
     if (loss != NULL)
         return arena_printf(arena,
-                            "The run cannot start: its reservation '%s' %s. Give it another one, "
+                            "The job cannot start: its reservation '%s' %s. Give it another one, "
                             "or none, with `mesos job update --reservation` or `scontrol update`",
                             run->reservation, loss);
     if (booking != NULL && run->begin_at >= booking->given->end)
-        return "The run cannot start: it begins after the end of its reservation. It waits until "
+        return "The job cannot start: it begins after the end of its reservation. It waits until "
                "one of them is changed";
     if (booking != NULL && run_is_stranded(run))
-        return "The run cannot start: its time limit goes beyond the end of its reservation. It "
+        return "The job cannot start: its time limit goes beyond the end of its reservation. It "
                "waits until one of them is changed";
     if (share_forbids_nodes(run) && run_find_fit(run) != FIT_IN_TIME)
-        return "The run cannot start: an exclusive job counts as all CPUs and GPUs that jobs can "
+        return "The job cannot start: an exclusive job counts as all CPUs and GPUs that jobs can "
                "have on its nodes, and those exceed its user's limit";
     if (!nodes_are_current(m) || run_find_fit(run) != FIT_NEVER)
         return booking != NULL ? tell_later_booking(run, booking, arena)
@@ -740,8 +739,8 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
     if (booking != NULL)
         return arena_printf(
             arena,
-            "The run cannot start in its reservation '%s': %s. It waits until that has such hosts",
+            "The job cannot start in its reservation '%s': %s. It waits until that has such hosts",
             booking->name, run_tell_misfit(run, arena));
-    return arena_printf(arena, "The run cannot start: %s. It waits until such agents join",
+    return arena_printf(arena, "The job cannot start: %s. It waits until such agents join",
                         run_tell_misfit(run, arena));
 }
