@@ -9,5 +9,5 @@ api_lib = static_library('meseta-api', api_sources, include_directories: inc, de
 api_dep = declare_dependency(link_with: api_lib, include_directories: inc, dependencies: [net_dep, auth_dep, settings_dep, crypt_dep])
 
 # The calls of a group, apart: agents need no libraft.
-members_lib = static_library('meseta-members', files('members.c'), include_directories: inc, dependencies: [api_dep, replica_dep])
+members_lib = static_library('meseta-members', files('members.c', 'standbys.c'), include_directories: inc, dependencies: [api_dep, replica_dep])
 members_dep = declare_dependency(link_with: members_lib, include_directories: inc, dependencies: [api_dep, replica_dep])

@@ -4,43 +4,26 @@
 
 #include <string.h>
 
+#include "api/standbys.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/trouble_machine.h"
-#include "net/address.h"
-#include "net/http_ask.h"
 #include "replica/member/member.h"
 #include "settings/compare.h"
 
 #define RESTART_NS (5 * NS_PER_S) // a restart is over by then
 #define CATCH_UP_NS (30 * NS_PER_S)
-#define ASK_NS (3 * NS_PER_S)
 #define ANSWER_NS (10 * NS_PER_S)
-#define SILENCE_NS (20 * NS_PER_S) // before that, it may just be down
 
-enum { FELLOWS_MAX = 32, REPORT_COUNT_MAX = 16, ANSWER_SIZE_MAX = 128 * 1024 };
-
-// A standby that the leader asks.
-struct standby {
-    struct fellows *fellows;
-    char *address;
-    struct http_client *client;
-    struct http_answer answer;
-    uint64_t round;   // in which it was last listed
-    int64_t asked_at; // monotonic; 0: never
-    bool is_asked;
-    struct error silence; // why its last answer was none
-    struct buf differing; // the flags in which it differs from this service
-};
+enum { FELLOWS_MAX = 32 };
 
 struct fellows {
     struct marathon_server *server;
     struct troubles *set;
     const char *name;
-    struct map standbys;   // address -> struct standby
+    struct standbys standbys;
     struct map candidates; // the addresses that ZooKeeper has listed
-    uint64_t round;
 };
 
 static void raise_trouble(const struct fellows *f, struct trouble trouble)
@@ -107,9 +90,10 @@ static bool admit(void *ctx, struct trouble *trouble)
     return is_of_machine(ctx, trouble);
 }
 
-static int read_answer(struct standby *s, struct error *err)
+static int read_answer(void *ctx, struct standby *s, struct error *err)
 {
-    const struct trouble_source source = {s->address, REPORT_COUNT_MAX, admit, NULL};
+    const struct fellows *f = ctx;
+    const struct trouble_source source = {s->address, STANDBY_REPORT_MAX, admit, NULL};
     const struct buf *body = &s->answer.body;
     if (s->answer.status == 404)
         return error_set(err, -EIO, "it is of an earlier release");
@@ -120,85 +104,27 @@ static int read_answer(struct standby *s, struct error *err)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *json;
     if (json_tree_read(arena, body->data, body->size, &json, NULL) == 0)
-        settings_put_differences(describe_settings(s->fellows, arena),
-                                 json_tree_get(json, "settings"), &s->differing);
-    return troubles_take_report(s->fellows->set, &source, body->data, body->size,
-                                env_now(s->fellows->server->env), err);
-}
-
-static void on_answered(void *ctx, const struct error *err)
-{
-    struct standby *s = ctx;
-    s->is_asked = false;
-    buf_clear(&s->differing);
-    s->silence = err != NULL ? *err : (struct error){0};
-    if (err != NULL || read_answer(s, &s->silence) < 0)
-        troubles_drop_source(s->fellows->set, s->address);
-}
-
-static void ask(struct standby *s, const struct address *address)
-{
-    struct marathon_server *server = s->fellows->server;
-    struct member *member = replica_member(server->replica);
-    const struct http_header login = {
-        "Authorization",
-        member != NULL ? member_links_authorization(member_links_of(member)) : NULL};
-    const struct http_call_options options = {.method = "GET",
-                                              .target = "/troubles/own",
-                                              .headers = &login,
-                                              .header_count = login.value != NULL ? 1 : 0,
-                                              .timeout_ns = ANSWER_NS};
-    if (s->client == NULL) {
-        s->client = address_new_client(server->env, address);
-        if (strcmp(server_scheme(server), "http") == 0) // assume that its port is like ours
-            http_client_speak_plainly(s->client);
-    }
-    s->is_asked = true;
-    s->asked_at = env_now(server->env).mono;
-    http_client_ask(s->client, &options, &s->answer, on_answered, s);
+        settings_put_differences(describe_settings(f, arena), json_tree_get(json, "settings"),
+                                 &s->differing);
+    return troubles_take_report(f->set, &source, body->data, body->size, env_now(f->server->env),
+                                err);
 }
 
 static void follow_standby(struct fellows *f, const char *name)
 {
-    struct standby *s = map_get(&f->standbys, name);
-    struct address address;
-    if (!f->server->leads || address_parse(name, 0, &address, NULL) < 0)
+    const struct standby *s = f->server->leads ? standbys_poll(&f->standbys, name, 0) : NULL;
+    if (s == NULL)
         return;
-    if (s == NULL) {
-        s = mem_zalloc(sizeof(*s));
-        *s = (struct standby){.fellows = f, .address = mem_strdup(name)};
-        buf_init(&s->answer.body, ANSWER_SIZE_MAX);
-        map_put(&f->standbys, name, s);
-    }
-    s->round = f->round;
-    int64_t waited_ns = env_now(f->server->env).mono - s->asked_at;
-    if (s->is_asked && waited_ns > 2 * ANSWER_NS) { // the client's timeout ends with the head
-        s->client = http_client_free(s->client);
-        on_answered(s, &(struct error){.code = -ETIMEDOUT, .text = "its answer does not end"});
-    }
-    if (!s->is_asked && (s->asked_at == 0 || waited_ns >= ASK_NS))
-        ask(s, &address);
     if (s->differing.size > 0) // by a second answer, since settings change one service at a time
         raise_trouble(f, (struct trouble){.kind = TROUBLE_SERVICE_SETTINGS_DIFFER,
                                           .subject = name,
                                           .values = {s->differing.data},
-                                          .wait_ns = 2 * ASK_NS});
+                                          .wait_ns = 2 * STANDBY_ASK_NS});
     if (s->silence.code != 0)
         raise_trouble(f, (struct trouble){.kind = TROUBLE_SERVICE_STANDBY_UNREPORTED,
                                           .subject = name,
                                           .values = {s->silence.text},
-                                          .wait_ns = SILENCE_NS});
-}
-
-static void standby_free(struct standby *s)
-{
-    troubles_drop_source(s->fellows->set, s->address);
-    map_remove(&s->fellows->standbys, s->address);
-    http_client_free(s->client);
-    buf_free(&s->answer.body);
-    buf_free(&s->differing);
-    mem_free(s->address);
-    mem_free(s);
+                                          .wait_ns = STANDBY_SILENCE_NS});
 }
 
 // ---- a group ----
@@ -301,7 +227,8 @@ void fellows_examine(struct fellows *f)
 {
     struct replica *replica = f->server->replica;
     AUTO_BUF struct buf lack = BUF_INIT;
-    f->round++;
+    f->standbys.replica = replica;
+    f->standbys.speaks_plainly = strcmp(server_scheme(f->server), "http") == 0; // like our port
     if (replica_member(replica) != NULL)
         examine_group(f, replica_member(replica));
     if (replica_put_zookeeper_lack(replica, &lack))
@@ -311,15 +238,15 @@ void fellows_examine(struct fellows *f)
                                           .wait_ns = RESTART_NS});
     else if (replica_election(replica) != NULL)
         examine_election(f, replica_election(replica));
-    MAP_FOREACH (&f->standbys, entry)
-        if (((struct standby *)entry->value)->round != f->round)
-            standby_free(entry->value);
+    standbys_end_round(&f->standbys);
 }
 
 struct fellows *fellows_new(struct marathon_server *server, struct troubles *set, const char *name)
 {
     struct fellows *f = mem_alloc(sizeof(*f));
     *f = (struct fellows){.server = server, .set = set, .name = name};
+    f->standbys = (struct standbys){
+        .env = server->env, .set = set, .timeout_ns = ANSWER_NS, .read = read_answer, .ctx = f};
     return f;
 }
 
@@ -327,9 +254,7 @@ struct fellows *fellows_free(struct fellows *f)
 {
     if (f == NULL)
         return NULL;
-    MAP_FOREACH (&f->standbys, entry)
-        standby_free(entry->value);
-    map_free(&f->standbys);
+    standbys_free(&f->standbys);
     map_free(&f->candidates);
     mem_free(f);
     return NULL;

@@ -13,35 +13,16 @@
 #include "masterd/identity.h"
 #include "masterd/troubles/shell.h"
 #include "net/address.h"
-#include "net/http_ask.h"
 #include "net/http_origin.h"
 #include "net/membership.h"
 #include "replica/member/member.h"
 #include "settings/compare.h"
 #include "wire/json_tree.h"
 
-#define ASK_NS (3 * NS_PER_S)
 #define TIMEOUT_NS (5 * NS_PER_S)
-#define CONFIRMED_NS (2 * ASK_NS)       // a second answer has come by then
-#define SILENCE_WAIT_NS (20 * NS_PER_S) // before that, it may just be down
+#define CONFIRMED_NS (2 * STANDBY_ASK_NS) // a second answer has come by then
 
-enum { PEERS_MAX = 16, PEER_REPORT_MAX = 16, ANSWER_SIZE_MAX = 128 * 1024 };
-
-struct peer {
-    struct master_troubles *troubles;
-    char *address;
-    struct http_client *client;
-    struct http_answer answer;
-    uint64_t round; // in which it was last listed
-    bool is_asked;
-    struct instant asked;
-    // From the last answer.
-    struct error silence; // why there was none
-    char version[64];     // "": not known
-    struct buf differing; // "--acls, --roles"
-    bool has_clock;
-    int64_t apart_ns;
-};
+enum { PEERS_MAX = 16 };
 
 // ---- settings ----
 
@@ -126,21 +107,23 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
 
 static bool admit(void *ctx, struct trouble *trouble)
 {
-    const struct peer *peer = ctx;
+    const struct standby *peer = ctx;
     trouble->user = NULL;
     trouble->more = 0;
     trouble_confine(trouble, peer->address, "mesos-master", "mesos-master");
     return is_of_machine(ctx, trouble);
 }
 
-static int read_answer(struct peer *peer, struct instant now, struct error *err)
+static int read_answer(void *ctx, struct standby *peer, struct error *err)
 {
+    struct master_troubles *t = ctx;
+    const struct instant now = env_now(t->server->env);
     const struct http_answer *answer = &peer->answer;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *json;
     if (answer->status == 404) {
         text_format(peer->version, sizeof(peer->version), "< %s", MESETA_VERSION);
-        troubles_drop_source(peer->troubles->set, peer->address);
+        troubles_drop_source(t->set, peer->address);
         return 0;
     }
     if (answer->status != 200)
@@ -148,76 +131,26 @@ static int read_answer(struct peer *peer, struct instant now, struct error *err)
     if (answer->body.overflow || answer->body.size == 0 ||
         json_tree_read(arena, answer->body.data, answer->body.size, &json, NULL) < 0)
         return error_set(err, -1, "its answer cannot be read");
-    const struct trouble_source source = {peer->address, PEER_REPORT_MAX, admit, peer};
+    const struct trouble_source source = {peer->address, STANDBY_REPORT_MAX, admit, peer};
     const char *report = json_tree_text(json, "report");
-    int r = troubles_take_report(peer->troubles->set, &source, report, strlen(report), now, err);
+    int r = troubles_take_report(t->set, &source, report, strlen(report), now, err);
     if (r < 0)
         return r;
     text_format(peer->version, sizeof(peer->version), "%s", json_tree_text(json, "version"));
-    settings_put_differences(make_settings(peer->troubles, arena), json_tree_get(json, "settings"),
+    settings_put_differences(make_settings(t, arena), json_tree_get(json, "settings"),
                              &peer->differing);
-    master_identity_hear_master(peer->troubles->server, json_tree_text(json, "cluster"));
-    int64_t took = now.mono - peer->asked.mono;
+    master_identity_hear_master(t->server, json_tree_text(json, "cluster"));
+    int64_t took = now.mono - peer->asked_at;
     int64_t theirs = time_from_ns(json_tree_number(json, "now_ms") * (double)NS_PER_MS);
     peer->has_clock = took < TIMEOUT_NS;
     peer->apart_ns = time_add(theirs, took / 2 - now.wall);
     return 0;
 }
 
-static void on_answered(void *ctx, const struct error *err)
+static void list_peer(struct master_troubles *t, const char *address)
 {
-    struct peer *peer = ctx;
-    peer->is_asked = false;
-    peer->silence = err != NULL ? *err : (struct error){0};
-    peer->version[0] = '\0';
-    peer->has_clock = false;
-    buf_clear(&peer->differing);
-    if (err != NULL || read_answer(peer, env_now(peer->troubles->server->env), &peer->silence) < 0)
-        troubles_drop_source(peer->troubles->set, peer->address);
-}
-
-static void ask(struct peer *peer, struct instant now)
-{
-    struct member *member = replica_member(peer->troubles->server->replica);
-    const struct http_header login = {
-        "Authorization",
-        member != NULL ? member_links_authorization(member_links_of(member)) : NULL};
-    const struct http_call_options options = {.method = "GET",
-                                              .target = "/troubles/own",
-                                              .headers = &login,
-                                              .header_count = login.value != NULL ? 1 : 0,
-                                              .timeout_ns = TIMEOUT_NS};
-    peer->is_asked = true;
-    peer->asked = now;
-    http_client_ask(peer->client, &options, &peer->answer, on_answered, peer);
-}
-
-static void peer_free(struct peer *peer)
-{
-    http_client_free(peer->client);
-    buf_free(&peer->answer.body);
-    buf_free(&peer->differing);
-    mem_free(peer->address);
-    mem_free(peer);
-}
-
-static void list_peer(struct master_troubles *t, const char *text)
-{
-    struct peer *peer = map_get(&t->peers, text);
-    struct address address;
-    if (peer == NULL) {
-        if (t->peers.count >= PEERS_MAX ||
-            address_parse(text, ADDRESS_PORT_MASTER, &address, NULL) < 0)
-            return;
-        peer = mem_zalloc(sizeof(*peer));
-        peer->troubles = t;
-        peer->address = mem_strdup(text);
-        peer->client = address_new_client(t->server->env, &address);
-        peer->asked.mono = env_now(t->server->env).mono - ASK_NS;
-        buf_init(&peer->answer.body, ANSWER_SIZE_MAX);
-        map_put(&t->peers, text, peer);
-    }
-    peer->round = t->round;
+    if (t->peers.by_address.count < PEERS_MAX || map_has(&t->peers.by_address, address))
+        standbys_poll(&t->peers, address, ADDRESS_PORT_MASTER);
 }
 
 struct candidates {
@@ -250,9 +183,8 @@ static void list_peers(struct master_troubles *t)
         election_walk_candidates(election, list_candidate, &(struct candidates){.troubles = t});
 }
 
-static void judge_peer(const struct peer *peer, struct instant now)
+static void judge_peer(struct troubles *set, const struct standby *peer, struct instant now)
 {
-    struct troubles *set = peer->troubles->set;
     struct trouble trouble = {.subject = peer->address, .wait_ns = CONFIRMED_NS};
     if (peer->version[0] != '\0' && strcmp(peer->version, MESETA_VERSION) != 0) {
         trouble.kind = TROUBLE_MASTER_VERSION_DIFFERS;
@@ -269,7 +201,7 @@ static void judge_peer(const struct peer *peer, struct instant now)
     if (peer->silence.code != 0) {
         trouble.kind = TROUBLE_MASTER_UNREPORTED;
         trouble.values[0] = peer->silence.text;
-        trouble.wait_ns = SILENCE_WAIT_NS;
+        trouble.wait_ns = STANDBY_SILENCE_NS;
         troubles_raise(set, &trouble, now);
     }
 }
@@ -278,30 +210,20 @@ void troubles_peers_judge(struct master_troubles *t, struct instant now)
 {
     struct master_clock clocks[PEERS_MAX];
     size_t clock_count = 0;
-    t->round++;
+    if (t->peers.env == NULL)
+        t->peers = (struct standbys){.env = t->server->env,
+                                     .replica = t->server->replica,
+                                     .set = t->set,
+                                     .timeout_ns = TIMEOUT_NS,
+                                     .read = read_answer,
+                                     .ctx = t};
     list_peers(t);
-    MAP_FOREACH (&t->peers, entry) {
-        struct peer *peer = entry->value;
-        // The client's timeout ends with the head of an answer.
-        bool is_stuck = peer->is_asked && now.mono - peer->asked.mono > 4 * TIMEOUT_NS;
-        if (peer->round != t->round || is_stuck) {
-            troubles_drop_source(t->set, peer->address);
-            map_remove(&t->peers, peer->address);
-            peer_free(peer);
-            continue;
-        }
-        if (!peer->is_asked && now.mono - peer->asked.mono >= ASK_NS)
-            ask(peer, now);
-        judge_peer(peer, now);
+    standbys_end_round(&t->peers);
+    MAP_FOREACH (&t->peers.by_address, entry) {
+        const struct standby *peer = entry->value;
+        judge_peer(t->set, peer, now);
         if (peer->has_clock)
             clocks[clock_count++] = (struct master_clock){peer->address, peer->apart_ns};
     }
     master_clocks_judge(t->server->core, t->name, clocks, clock_count, CONFIRMED_NS, now);
-}
-
-void troubles_peers_free(struct master_troubles *t)
-{
-    MAP_FOREACH (&t->peers, entry)
-        peer_free(entry->value);
-    map_free(&t->peers);
 }

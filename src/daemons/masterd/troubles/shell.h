@@ -5,6 +5,7 @@
 #pragma once
 
 #include "api/checkup.h"
+#include "api/standbys.h"
 #include "master/troubles.h"
 #include "masterd/troubles/troubles.h"
 
@@ -29,8 +30,7 @@ struct master_troubles {
     struct map candidates; // address -> whether ZooKeeper lists it now; all that it ever has
 
     // peers.c
-    struct map peers; // address -> struct peer
-    uint64_t round;
+    struct standbys peers;
 };
 
 // ---- cluster.c ----
@@ -45,5 +45,4 @@ void troubles_masters_judge(struct master_troubles *t, struct instant now);
 void troubles_peers_judge(struct master_troubles *t, struct instant now); // only on the leader
 // Whether /troubles/own answers those who may not read /flags. It then tells no paths and settings.
 bool troubles_peers_must_hide(const struct master_troubles *t);
-void troubles_peers_free(struct master_troubles *t);
 void troubles_peers_answer(void *ctx, struct http_request *r); // /troubles/own

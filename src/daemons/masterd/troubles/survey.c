@@ -247,7 +247,7 @@ void master_troubles_free(struct master_server *server)
     env_hook_cancel(&t->step);
     troubles_masters_close(t);
     troubles_cluster_free(t);
-    troubles_peers_free(t);
+    standbys_free(&t->peers);
     checkup_free(t->checkup);
     mem_free(t->name);
     mem_free(t);
