@@ -477,6 +477,7 @@ const char *slurm_job_value(const void *ctx, int what)
 {
     static const char *const labels[][2] = {[JOB_CPUS_PER_TASK] = {"cpus-per-task", "1"},
                                             [JOB_PARTITION] = {"partition", SLURM_PARTITION},
+                                            [JOB_ACCOUNT] = {"account", ""},
                                             [JOB_COMMAND] = {"command", ""},
                                             [JOB_COMMENT] = {"comment", ""},
                                             [JOB_QOS] = {"qos", "normal"},
@@ -492,8 +493,6 @@ const char *slurm_job_value(const void *ctx, int what)
         return "";
     if (what == JOB_ACCOUNT && json_tree_has(run, "account")) // older jobs have only the label
         return json_tree_text(run, "account");
-    if (what == JOB_ACCOUNT)
-        return either(slurm_label(run, "account"), json_tree_text(run, "defaultAccount"));
     if (what == JOB_PARTITION && json_tree_has(run, "partition"))
         return json_tree_text(run, "partition");
     if (what == JOB_QOS && json_tree_has(run, "qos"))

@@ -139,8 +139,26 @@ def test_a_job_without_an_account_shows_its_users_account(course):
     course.secure.mesos("admin", "queue", "account", "class", "--users=@students")
     job = course.shell("ann", "submit -W -o account --wrap='echo $SLURM_JOB_ACCOUNT'").strip()
     assert course.shell("ann", f"cat account; sacct -nXP -A class -j {job} -o Account").split() == ["class", "class"]
+    course.secure.mesos("admin", "queue", "account", "aaa", "--users=ann")
+    assert course.shell("bob", f"sacct -anXP -j {job} -o Account").split() == ["class"]
+    course.secure.mesos("admin", "queue", "account", "aaa", "--delete")
     assert "There is no account 'clas'" in course.shell("ann", "sbatch -A clas --hold --wrap=true")
     assert "no account" not in course.shell("eve", "sbatch -A thesis --hold --wrap=true")
+    course.clear()
+
+
+def test_a_backlog_does_not_starve_a_classmates_larger_job_at_the_common_limit(course):
+    course.secure.mesos("admin", "queue", "account", "class", "--users=@students", "--max-cpus=2")
+    assert "the account 'class' may have 2 CPUs in all" in course.shell("ann", "sbatch -c3 --wrap=true")
+    array = course.shell("bob", "submit -a 1-9 --wrap='sleep 1000'").strip()
+    course.wait("bob", "squeue -h -t R -o %u", "bob bob")
+    course.shell("ann", "sbatch -c2 --wrap='sleep 1000'")
+    course.shell("bob", f"scancel {array}_1")
+    course.wait("bob", f"sacct -nXP -j {array}_1 -o State | cut -c1-9", "CANCELLED")
+    course.shell("eve", "sbatch -W --wrap=true")  # a round has passed
+    assert course.shell("bob", "squeue -h -t R -o %u").split() == ["bob"]
+    course.shell("admin", f"scancel {array}_2")
+    course.wait("ann", "squeue -h -t R -o %u", "ann")
     course.clear()
 
 

@@ -12,12 +12,19 @@
 #include "marathon/state/asker.h"
 #include "model/job_access.h"
 
+#define NO_MEMBER_TEXT                                                                             \
+    "The job's user is no member of the cluster, so the job may only read and requeue itself"
 #define CONFINED_TEXT                                                                              \
     "On this node, a job may only read and requeue itself. An admin allows more with `mesos "      \
     "cluster set job_access=" JOB_ACCESS_QUEUE "`"
 
 // A node may withhold the end of a task. So access ends this long after the task should have.
 #define OVERDUE_MS INT64_C(120000)
+
+static const char *tell_confinement(const struct marathon_request *request)
+{
+    return request->rights == MARATHON_MEMBER ? CONFINED_TEXT : NO_MEMBER_TEXT;
+}
 
 // ---- who asks ----
 
@@ -93,7 +100,7 @@ int marathon_admit_job(const struct marathon *m, const char *node, const char *h
     if (opens(request))
         return 0;
     if (is_at(request->path, "/v1/queue") && request->job.is_confined)
-        return error_set(err, -EACCES, CONFINED_TEXT);
+        return error_set(err, -EACCES, "%s", tell_confinement(request));
     return error_set(err, -EACCES,
                      "On the node '%s', a job may use only the queue, and not %s %.100s. Work on "
                      "a master",
@@ -113,7 +120,7 @@ bool job_sees(struct rest_call *c, const struct run *run)
     if (!c->request->job.is_confined || job_is_in(c, run))
         return true;
     if (c->warnings == NULL)
-        rest_warn(c, CONFINED_TEXT);
+        rest_warn(c, "%s", tell_confinement(c->request));
     return false;
 }
 
@@ -131,7 +138,7 @@ bool job_confine(struct rest_call *c, struct span *span, bool is_requeue)
             return true;
         }
     }
-    marathon_answer_error(c->answer, 403, CONFINED_TEXT);
+    marathon_answer_error(c->answer, 403, "%s", tell_confinement(c->request));
     return false;
 }
 

@@ -28,8 +28,6 @@ void show_run(const struct run *run, bool with_definition, struct json_writer *w
     JSON_KEY_U64(w, "number", run->number);
     buf_putc(w->out, ',');
     buf_puts(w->out, run->shown);
-    if (run->account == NULL)
-        DOC_KEY_OPTIONAL(w, "defaultAccount", run->marathon->runs->listener->find_account(run));
     JSON_KEY_STRING(w, "state", element_state_names[state_of(run)]);
     DOC_OPEN_OBJECT(w, "counts");
     for (size_t state = 0; state < ELEMENT_STATES; state++)

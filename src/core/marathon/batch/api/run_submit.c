@@ -172,6 +172,8 @@ void run_submit(struct rest_call *c)
     run_check_partition(m, &p, user, given);
     if (rest_refuse(c, &p))
         return;
+    if (given->account == NULL)
+        given->account = arena_strdup(c->arena, queue_find_account(m, user));
     if (m->options.roster != NULL)
         drop_password(c, given->run);
     if (m->options.requeues_sbatch_jobs && !given->has_requeue && is_requeueable_script(given))

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "marathon/batch/queue/groups.h"
+#include "marathon/batch/queue/round.h"
 
 // The accounts of a share.
 #define ACCOUNTS_FOREACH(share, at)                                                                \
@@ -103,16 +104,21 @@ bool account_lists(const struct account *account, const char *user)
     return map_has(&account->listed, user);
 }
 
-const char *account_of_run(const struct run *run)
+const char *queue_find_account(const struct marathon *m, const char *user)
 {
-    const struct share *share = map_get(&order_of(run->marathon)->shares, run->user);
+    const struct share *share = map_get(&order_of(m)->shares, user);
     const char *first = NULL;
-    if (run->account != NULL || share == NULL)
-        return run->account;
+    if (share == NULL)
+        return NULL;
     ACCOUNTS_FOREACH (share, at)
         if (first == NULL || strcmp((*at)->name, first) < 0)
             first = (*at)->name;
     return first;
+}
+
+const char *account_of_run(const struct run *run)
+{
+    return run->account != NULL ? run->account : queue_find_account(run->marathon, run->user);
 }
 
 const char *account_warn_unknown(const struct run *run, struct arena *arena)
@@ -188,6 +194,52 @@ const struct account *accounts_find_excess(const struct share *share, const stru
         *excess |= own;
     }
     return first;
+}
+
+const struct account *accounts_find_too_small(const struct share *share, const struct want *want,
+                                              unsigned *ret_excess)
+{
+    ACCOUNTS_FOREACH (share, at) {
+        *ret_excess = terms_find_excess(&(*at)->terms, &(struct amounts){0}, 0, want);
+        if (*ret_excess != 0)
+            return *at;
+    }
+    return NULL;
+}
+
+// Only the end of jobs can be waited for. Apps and frameworks may never end.
+static bool allows_later(const struct account *account, const struct want *want)
+{
+    struct amounts lasting = {0};
+    for (size_t i = 0; i < account->user_count; i++) {
+        const struct share *user = account->users[i];
+        lasting = amounts_sum(amounts_sum(lasting, user->kept),
+                              amounts_sum(user->by_apps, user->by_frameworks));
+    }
+    return terms_find_excess(&account->terms, &lasting, 0, want) == 0;
+}
+
+bool accounts_bar(struct line *line)
+{
+    const struct order *order = line->share->order;
+    unsigned harmless = line->want.size.of[ROOM_GPUS] == 0 ? 1U << LIMIT_GPUS : 0;
+    bool is_barred = false;
+    ACCOUNTS_FOREACH (line->share, at) {
+        struct account *account = *at;
+        if (!has_limits(account))
+            continue;
+        if (account->round != order->round)
+            account->lacks = 0;
+        account->round = order->round;
+        count_holdings(order, account);
+        unsigned excess =
+            terms_find_excess(&account->terms, &account->held, account->running_count, &line->want);
+        is_barred |= (account->lacks & ~harmless) != 0;
+        if ((excess & ~account->lacks) != 0 && !share_is_at_own_limit(line->share, &line->want) &&
+            allows_later(account, &line->want) && line_find_fit(line) == FIT_IN_TIME)
+            account->lacks |= excess;
+    }
+    return is_barred;
 }
 
 // ---- as JSON ----

@@ -20,6 +20,8 @@ struct account {
     struct amounts held;
     int64_t running_count;
     uint64_t holdings_version;
+    unsigned lacks; // a bit for each limit that a job waits for, in that round
+    uint64_t round;
 };
 
 void accounts_free(struct order *order);
@@ -37,6 +39,12 @@ const char *account_warn_unknown(const struct run *run, struct arena *arena);
 // These three apply the limits of the user's accounts.
 void accounts_lower_terms(const struct share *share, struct terms *terms);
 void accounts_lower_allowance(const struct share *share, struct amounts *left);
+// Call in the order of a round. While a job waits for
+// an account's limit, later jobs of its users may not take what it waits for.
+bool accounts_bar(struct line *line);
+// Returns an account whose limits one element exceeds by itself, and those limits; or NULL.
+const struct account *accounts_find_too_small(const struct share *share, const struct want *want,
+                                              unsigned *ret_excess);
 // Returns the first account whose limits one more element would exceed, and a bit for each such
 // limit in *excess. `before` is another element that counts as running, or NULL.
 const struct account *accounts_find_excess(const struct share *share, const struct want *before,

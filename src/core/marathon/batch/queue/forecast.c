@@ -642,8 +642,12 @@ static const char *explain_limit(const struct run *run, struct arena *arena)
 {
     const struct line *first = line_at(run->share->lines.first);
     unsigned excess = 0;
-    const struct account *account =
-        accounts_find_excess(run->share, NULL, &run->line->want, &excess);
+    const struct account *account = accounts_find_too_small(run->share, &run->line->want, &excess);
+    if (account != NULL)
+        return arena_printf(arena,
+                            "It needs more than the %s that the account '%s' may have in all",
+                            terms_tell_excess(&account->terms, excess, arena), account->name);
+    account = accounts_find_excess(run->share, NULL, &run->line->want, &excess);
     if (account != NULL)
         return arena_printf(arena, "The users of the account '%s' are at their common limit of %s",
                             account->name, terms_tell_excess(&account->terms, excess, arena));

@@ -56,6 +56,7 @@ const char *forecast_explain(const struct run *run, struct arena *arena, unsigne
 void forecast_show(const struct run *run, uint32_t position, struct json_writer *w); // members
 
 // ---- rest_shares.c ----
+const char *queue_find_account(const struct marathon *m, const char *user); // her first, or NULL
 // Reports an account or a reservation that the user may not name. Either may be NULL.
 void queue_check_names(const struct marathon *m, struct problems *p, const char *user,
                        const char *account, const char *reservation);

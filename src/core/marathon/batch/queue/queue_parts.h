@@ -267,7 +267,9 @@ const char *terms_tell_excess(const struct terms *terms, unsigned excess, struct
 bool share_allows_node(const struct run *run, const struct node *node);
 bool share_forbids_nodes(const struct run *run); // that holds for some node
 unsigned share_find_excess(const struct share *share, const struct want *want);
-// The same for the line's head. It leaves room for her earlier run that waits in this round.
+bool share_is_at_own_limit(const struct share *share, const struct want *want); // not an account's
+// As share_find_excess, for the line's head. It leaves room for her earlier run that waits in this
+// round.
 unsigned line_find_excess(const struct line *line);
 // Whether it wants a GPU share, and its user is at her limit, so it can only join her GPUs.
 bool line_must_join(const struct line *line);

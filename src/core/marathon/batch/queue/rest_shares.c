@@ -709,6 +709,13 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
     const struct want want = run_want(run);
     if (run->share == NULL)
         return NULL; // it has ended
+    unsigned excess;
+    const struct account *account = accounts_find_too_small(run->share, &want, &excess);
+    if (account != NULL)
+        return arena_printf(arena,
+                            "The job cannot start: the account '%s' may have %s in all. It waits "
+                            "until an admin raises that with `mesos queue account`",
+                            account->name, terms_tell_excess(&account->terms, excess, arena));
     const struct terms terms = share_terms(order_of(m), run->share);
     if (terms_find_excess(&terms, &(struct amounts){0}, 0, &want) != 0)
         return "The job cannot start: it asks for more than its user's limit. It waits until an "

@@ -11,6 +11,7 @@
 // and the next round leaves out the kinds that have failed. Such rounds form one *sweep*.
 
 #include "marathon/batch/queue/round.h"
+#include "marathon/batch/queue/accounts.h"
 #include "marathon/instances/queue.h"
 #include "marathon/placement/blame_place.h"
 #include "marathon/placement/pack.h"
@@ -215,7 +216,8 @@ bool round_bars(struct round *r, struct line *line)
     if (!share->has_limits)
         return false;
     unsigned excess = share_find_excess(share, want);
-    if (excess == 0 && line_find_excess(line) != 0) {
+    bool is_behind = share->account_count > 0 && accounts_bar(line);
+    if (excess == 0 && (is_behind || line_find_excess(line) != 0)) {
         r->order->is_holding = true;
         return true;
     }

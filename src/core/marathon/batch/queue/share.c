@@ -446,7 +446,7 @@ static void fill_terms(struct terms *terms, const struct terms *defaults)
     terms->weight = terms->weight > 0 ? terms->weight : defaults->weight;
 }
 
-struct terms share_terms(const struct order *order, const struct share *share)
+static struct terms find_own_terms(const struct order *order, const struct share *share)
 {
     const struct share *all = !share->is_shadow ? map_get(&order->shares, "*") : NULL;
     struct terms terms = share->terms;
@@ -455,6 +455,12 @@ struct terms share_terms(const struct order *order, const struct share *share)
     if (all != NULL)
         fill_terms(&terms, &all->terms);
     terms.weight = terms.weight > 0 ? terms.weight : 1;
+    return terms;
+}
+
+struct terms share_terms(const struct order *order, const struct share *share)
+{
+    struct terms terms = find_own_terms(order, share);
     accounts_lower_terms(share, &terms);
     return terms;
 }
@@ -514,6 +520,13 @@ unsigned share_find_excess(const struct share *share, const struct want *want)
     unsigned excess = terms_find_excess(&share->in_force, &running, share->running_count, want);
     accounts_find_excess(share, NULL, want, &excess);
     return excess;
+}
+
+bool share_is_at_own_limit(const struct share *share, const struct want *want)
+{
+    const struct terms own = find_own_terms(share->order, share);
+    const struct amounts running = count_against(share, want);
+    return terms_find_excess(&own, &running, share->running_count, want) != 0;
 }
 
 unsigned line_find_excess(const struct line *line)
