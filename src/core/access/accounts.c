@@ -48,7 +48,7 @@ static int check_kind(const Meseta__Roster__Roster__Account *account, bool is_lo
     if (account == NULL || (account->secret_hash != NULL) == is_login)
         return 0;
     return error_set(err, -EEXIST, "'%s' is a %s: see 'mesos %s list'", account->name,
-                     is_login ? "person" : "named login", is_login ? "user" : "logins");
+                     is_login ? "person" : "service account", is_login ? "user" : "logins");
 }
 
 int access_check_role(const char *role, struct error *err)

@@ -156,7 +156,7 @@ static void test_a_refusal_changes_nothing(void **state)
         {"1", "{'account':'lab'}", 409, "while it runs"},
         {"1_1", "{'name':'x'}", 422, "name 1, not 1_1"},
         {"2", "{'name':'x'}", 422, "all array tasks"},
-        {"3", "{'begin':5}", 409, "'begin' is for elements that wait"},
+        {"3", "{'begin':5}", 409, "'begin' is for pending jobs"},
         {"3", "{'priority':5}", 409, "'priority'"},
         {"3", "{'maxRunning':5}", 409, "'maxRunning'"},
         {"3", "{'after':[]}", 409, "'after'"},
