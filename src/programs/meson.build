@@ -15,7 +15,7 @@ foreach function : ['getpwnam', 'getpwnam_r', 'getpwuid', 'getpwuid_r', 'getgrna
 endforeach
 # Started once for each command task: linked statically it starts in half the time and touches a third of the
 # pages. That needs the libraries as archives; without them, and under a sanitizer, it is linked as the others are.
-executor_sources = files('mesos_executor.c', 'executor_flags.c', 'early_task.c', 'oci_task.c', 'one_task.c') + order_write_source
+executor_sources = files('mesos_executor.c', 'executor_flags.c', 'early_task.c', 'oci_task.c', 'one_task.c', 'port_watch.c') + order_write_source
 executor_deps = [check_dep, client_dep, model_dep, env_dep]
 executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.

@@ -35,6 +35,7 @@
 #include "model/task_start.h"
 #include "oci_task.h"
 #include "one_task.h"
+#include "port_watch.h"
 #include "wire/wire.h"
 
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
@@ -57,6 +58,7 @@ struct command_executor {
     struct timer release_timer;
     struct task_hold hold;
     struct oci_task oci;
+    struct port_watch ports;
     // For files that the task has handed over (container/output_handover.h).
     bool has_output_socket;
     int64_t flush_deadline;          // monotonic; 0: no flush was asked for
@@ -438,7 +440,7 @@ static void start(struct one_task *t)
     log_info("Forked command at %d", (int)e->pid);
     e->one.phase = TASK_RUNS;
     one_task_note_start(t);
-    one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_RUNNING);
+    port_watch_report_running(&e->ports, t);
     task_checks_start(e->one.checks);
 }
 

@@ -56,6 +56,7 @@ marathon_sources = files(
   'apps/rest_group_guards.c',
   'apps/rest_groups.c',
   'apps/rest_handover.c',
+  'apps/rest_images.c',
   'apps/rest_pods.c',
   'apps/rest_rights.c',
   'apps/rest_rollout.c',

@@ -106,6 +106,7 @@ def make_routes(task, output):
         ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x", "user": "root"}, ADMIN),
         ("PUT", "/v2/apps/bobs/web?dryRun=true", {"instances": 2}, OWNER),
         ("PUT", "/v2/groups/bobs?dryRun=true", {"scaleBy": 2}, OWNER),
+        ("POST", "/v2/images/bobs/web", None, OWNER),
         ("POST", "/v2/tasks/delete", {"ids": [task["id"], 0]}, OWNER),
         ("DELETE", "/v2/queue/none/delay", None, MEMBERS),
         ("DELETE", "/v2/deployments/none", None, MEMBERS),

@@ -69,6 +69,9 @@ static const struct row {
     {"GET", APP "/versions", .who = PEOPLE},
     {"GET", APP "/versions/$VERSION", .who = PEOPLE},
 
+    {"GET", "/v2/images/bobs/web", .who = OWNER, NULL, 404},
+    {"POST", "/v2/images/bobs/web", .who = OWNER, NULL, 422},
+
     {"GET", "/v2/pods", .who = PEOPLE},
     {"POST", "/v2/pods", .who = ADMIN, POD},
     {"GET", "/v2/pods/pod", .who = PEOPLE},

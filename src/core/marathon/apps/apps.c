@@ -26,6 +26,7 @@ static void free_deployed(struct app *app)
     autoscale_end(app);
     move_free(app);
     once_clear(&own->once);
+    mem_free(own->lookup.failure);
     mem_free(own->unknown);
     mem_free(own->undone);
     mem_free(own);
@@ -55,6 +56,7 @@ const struct owner apps_owner = {
     .free = free_deployed,
     .complete_task = task_add_shell_variables,
     .take_state = deployed_take_state,
+    .note_digest = deployed_note_digest,
     .take_end = deployed_take_end,
     .leave_volumes = deployed_leave_volumes,
     .lose_task = deployed_lose_task,

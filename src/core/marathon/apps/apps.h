@@ -40,6 +40,7 @@ void deployments_cancel(struct marathon *m, const char *id); // if there is one;
 void rest_apps(struct rest_call *c);
 void rest_pods(struct rest_call *c);
 void rest_groups(struct rest_call *c);
+void rest_images(struct rest_call *c);
 void rest_tasks(struct rest_call *c);
 void rest_queue(struct rest_call *c);
 void rest_deployments(struct rest_call *c);

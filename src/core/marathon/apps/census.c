@@ -40,6 +40,8 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
     int64_t trial = version_trial_ms(m, version);
     if (age < trial)
         return trial - age;
+    if (watch_proof_left_ms(i) > 0)
+        return watch_proof_left_ms(i);
     // It may have crashed while the master could not tell.
     return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
 }

@@ -105,6 +105,9 @@ static void put_changes(const struct marathon *m, const struct change_set *set,
         put_definition("before", app != NULL && !app->is_removed ? app->current.definition : NULL,
                        w);
         put_definition("after", change->definition, w);
+        DOC_KEY_OPTIONAL(w, "imageDigestBefore",
+                         app != NULL ? app_digest(app, app->current.configured_at) : NULL);
+        DOC_KEY_OPTIONAL(w, "imageDigestAfter", change->digest);
         json_object_close(w);
     }
     json_array_close(w);
@@ -319,6 +322,9 @@ static void define(struct marathon *m, const struct deployment *d, struct change
             change->configured_at != 0 ? change->configured_at : d->version;
     if (change->digest != NULL && app_lacks_digest(app, &app->current))
         app_set_digest(app, app->current.configured_at, change->digest);
+    if (change->type != PLAN_SCALE && !change->has_new_digest &&
+        app_digest(app, app->current.configured_at) != NULL)
+        deployed(app)->pulled = app->current.configured_at;
     AUTO_FREE char *text = app_store(app);
     app_keep_version(app, text, !change->sets_definition);
     app_reset_delay(app);

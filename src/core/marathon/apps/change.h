@@ -9,10 +9,11 @@
 // ---- change.c ----
 struct change {
     const char *id;
-    Marathon__App *definition;      // normalized; NULL: remove the app
-    int64_t configured_at;          // tasks with this configuration stay; 0: none do
-    const char *digest;             // that its tag had in the version that it restores; NULL: any
-    const struct json_tree *stored; // for a deployment's rollback: the app as it was; or NULL
+    Marathon__App *definition; // normalized; NULL: remove the app
+    int64_t configured_at;     // tasks with this configuration stay; 0: none do
+    const char *digest;        // that its tag stands for; NULL: any
+    bool has_new_digest; // that is not from an earlier version, so its node may lack the image
+    const struct json_tree *stored;       // for a deployment's rollback: the app as it was; or NULL
     const struct json_tree *dependencies; // as the request has them; or NULL
     const struct json_tree *unknown;      // the request's unknown fields, as in struct problems
     bool is_written; // by a user; otherwise the definition came from the service

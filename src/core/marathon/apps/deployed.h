@@ -23,6 +23,13 @@ struct apps {
     struct map subscribers;    // URL that gets events -> its maker's name, or ""
 };
 
+// The last request to resolve the app's tag anew (prepull.h). Not stored.
+struct tag_lookup {
+    int64_t configured_at; // of its task, and so of its digest; no definition has it. 0: none
+    bool is_launched;
+    char *failure; // NULL: none
+};
+
 struct deployed {
     int64_t scaled_at;           // `lastScalingAt`
     struct changed_app *change;  // the entry of the deployment that changes its definition; or NULL
@@ -33,11 +40,12 @@ struct deployed {
     struct move *move;           // NULL: no instance is moving off an agent
     int64_t owed_since;    // monotonic: since when a daemon's instances wait for their agents; or 0
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
-    int64_t unpulled;      // the `configured_at` for whose pull no node had room (prepull.h); or 0
+    int64_t pulled;        // the `configured_at` that needs no pull any more (prepull.h); or 0
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
     struct once once;
+    struct tag_lookup lookup;
 };
 
 static inline struct deployed *deployed(const struct app *app)
@@ -75,6 +83,7 @@ char *app_store_whole(const struct app *app); // the same, with its former defin
 // ---- deployed_tasks.c: members of apps_owner ----
 size_t deployed_place(struct app *app, size_t *room);
 void deployed_take_state(struct instance *i);
+void deployed_note_digest(struct instance *i);
 void deployed_lose_task(struct instance *i);
 void deployed_leave_volumes(struct instance *i);
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status);

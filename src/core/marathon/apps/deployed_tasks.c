@@ -12,6 +12,8 @@
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/prepull.h"
+#include "marathon/definition/id.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
@@ -90,6 +92,28 @@ void deployed_take_state(struct instance *i)
                         "returns. For a fixed address, use the ingress or a hostname constraint",
                         instance_node_name(other), instance_node_name(i));
         return;
+    }
+}
+
+// The other services of a stack that get the same image in this deployment get its digest too.
+void deployed_note_digest(struct instance *i)
+{
+    const struct changed_app *change = deployed(i->app)->change;
+    const Marathon__App *own = i->app->current.definition;
+    app_touch(i->app);
+    if (change == NULL || instance_is_outdated(i) || !definition_is_of_stack(own) ||
+        !runtime_has_tag(own->container))
+        return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *stack = id_parent(arena, i->app->id);
+    for (size_t at = 0; at < change->deployment->changed_count; at++) {
+        struct app *other = app_find(i->marathon, change->deployment->changed[at].id);
+        if (other != NULL && app_lacks_digest(other, &other->current) &&
+            strcmp(other->current.definition->container->docker->image,
+                   own->container->docker->image) == 0 &&
+            strcmp(id_parent(arena, other->id), stack) == 0)
+            app_set_digest(other, other->current.configured_at,
+                           app_digest(i->app, i->configured_at));
     }
 }
 
@@ -187,8 +211,14 @@ void deployed_lose_task(struct instance *i)
 // The image need not have `true`, so only its digest tells of success.
 static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (app_digest(i->app, i->configured_at) == NULL && !instance_is_outdated(i) &&
-        is_apps_fault(i, status)) {
+    struct deployed *own = deployed(i->app);
+    if (i->configured_at == own->lookup.configured_at) {
+        mem_free(own->lookup.failure);
+        own->lookup.failure = mem_strdup(
+            doc_filled(status->message) != NULL ? status->message : task_state_name(status->state));
+    } else if (i->has_image && !instance_is_outdated(i)) {
+        own->pulled = i->configured_at;
+    } else if (!instance_is_outdated(i) && is_apps_fault(i, status)) {
         note_failure(i, status);
         watch_note_failure(i, status);
         app_delay(i->app);

@@ -19,6 +19,20 @@ enum {
     ANY_NODE_MS = 20000, // then the cluster is full, and only the old instance can make room
 };
 
+static bool has_next_image(const struct instance *old)
+{
+    const struct app *app = old->app;
+    const Marathon__Container *next = app->current.definition->container;
+    const char *digest = app_digest(app, app->current.configured_at);
+    if (runtime_has_tag(next))
+        return digest != NULL && text_is_equal(digest, app_digest(app, old->configured_at));
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *former =
+        app_parse(WIRE_GET(app_version_at(app, old->version), text), arena);
+    return text_is_equal(WIRE_GET(WIRE_GET(WIRE_GET(former, container), docker), image),
+                         next->docker->image);
+}
+
 // Returns a running instance that the update would stop for an unknown image, or NULL.
 static const struct instance *find_endangered(const struct app *app)
 {
@@ -28,29 +42,75 @@ static const struct instance *find_endangered(const struct app *app)
         next->spec.is_daemon || next->spec.instances == 0 ||
         (starts_first && !app_lacks_extra_gpus(app)))
         return NULL;
-    if (app_digest(app, next->configured_at) != NULL ||
-        deployed(app)->unpulled == next->configured_at)
+    if (deployed(app)->pulled == next->configured_at)
         return NULL;
+    const struct instance *found = NULL;
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
-        if (i->state != INSTANCE_RUNNING || i->is_stopping || !instance_is_outdated(i))
+        if (i->state != INSTANCE_RUNNING || i->is_stopping)
             continue;
-        AUTO_ARENA struct arena *arena = arena_new(0, 0);
-        const struct kept_version *kept = app_version_at(app, i->version);
-        const Marathon__App *former = app_parse(WIRE_GET(kept, text), arena);
-        const Marathon__Docker *docker = WIRE_GET(WIRE_GET(former, container), docker);
-        const char *image = next->definition->container->docker->image;
-        return text_is_equal(WIRE_GET(docker, image), image) ? NULL : i;
+        if (!instance_is_outdated(i))
+            return NULL; // the new image works
+        found = found != NULL ? found : i;
     }
-    return NULL;
+    return found != NULL && !has_next_image(found) ? found : NULL;
 }
 
 static bool is_pulling(const struct app *app)
 {
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (i->only_pulls && !i->is_killing)
+        if (i->only_pulls && !i->is_killing && !instance_is_outdated(i))
             return true;
     return false;
 }
+
+// ---- lookups ----
+
+static bool has_open_lookup(const struct app *app)
+{
+    const struct tag_lookup *lookup = &deployed(app)->lookup;
+    return lookup->configured_at > app->current.configured_at && lookup->failure == NULL &&
+           !app->is_removed && app_digest(app, lookup->configured_at) == NULL;
+}
+
+static bool needs_lookup_task(const struct app *app)
+{
+    return has_open_lookup(app) && !deployed(app)->lookup.is_launched;
+}
+
+static bool is_looking_up(const struct instance *i)
+{
+    return i->configured_at == deployed(i->app)->lookup.configured_at && has_open_lookup(i->app);
+}
+
+void prepull_look_up(struct app *app)
+{
+    struct tag_lookup *lookup = &deployed(app)->lookup;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (is_looking_up(i))
+            return;
+    mem_free(lookup->failure);
+    *lookup = (struct tag_lookup){.configured_at = marathon_next_version(app->marathon)};
+    marathon_keep(app->marathon, &stored_newest, "");
+    app_touch(app);
+}
+
+// Returns whether the app must stay in the queue for the task of a lookup.
+static bool settle_lookup(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    if (!needs_lookup_task(app))
+        return false;
+    if (marathon_now_ms(m) - deployed(app)->lookup.configured_at >= ANY_NODE_MS) {
+        deployed(app)->lookup.failure =
+            mem_strdup("No node could take the task that asks the registry");
+        return false;
+    }
+    app_wake(app, m->now.mono + NS_PER_S);
+    queue_enter(app);
+    return true;
+}
+
+// ---- settling ----
 
 static int64_t find_waited_ms(const struct app *app)
 {
@@ -64,7 +124,7 @@ static bool await_offer(struct app *app)
     if (find_waited_ms(app) < ANY_NODE_MS || app->scheduled_count > 0)
         return true;
     log_info("App %s is updated without a check of its image, since no node has room", app->id);
-    deployed(app)->unpulled = app->current.configured_at;
+    deployed(app)->pulled = app->current.configured_at;
     queue_leave(app);
     return false;
 }
@@ -74,25 +134,28 @@ bool prepull_settle(struct app *app)
     struct marathon *m = app->marathon;
     if (app->stopping_count > 0) {
         LIST_FOREACH (&app->instances, struct instance, in_app, i)
-            if (i->only_pulls && (deployed(app)->plan != PLAN_RESTART || instance_is_outdated(i)))
+            if (i->only_pulls && !is_looking_up(i) &&
+                (deployed(app)->plan != PLAN_RESTART || instance_is_outdated(i)))
                 instance_kill(m, i, true);
         if (is_pulling(app))
             return true;
     }
-    bool is_due = find_endangered(app) != NULL;
+    bool is_due = find_endangered(app) != NULL, awaits_lookup = settle_lookup(app);
     if (is_due && !app_is_delayed(app)) { // the end of a delay touches the app
         app_wake(app, m->now.mono + NS_PER_S);
         if (m->is_subscribed && !app_is_barred(app))
             return await_offer(app);
     }
-    if (app->scheduled_count == 0)
+    if (app->scheduled_count == 0 && !awaits_lookup)
         queue_leave(app);
     return is_due;
 }
 
 // ---- the task ----
 
-static void define_task(const struct version *next, struct version *ret_version)
+// For a lookup, the agent may not fall back on its own copy of the image.
+static void define_task(const struct version *next, int64_t configured_at,
+                        struct version *ret_version)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Marathon__App *app = next->definition;
@@ -100,7 +163,10 @@ static void define_task(const struct version *next, struct version *ret_version)
     network.mode = TEXT(next->spec.mode == NETWORK_BRIDGE ? "container/bridge" : "host");
     Marathon__Container container = MARATHON__CONTAINER__INIT;
     container.runtime = app->container->runtime;
-    container.docker = app->container->docker;
+    Marathon__Docker docker = *app->container->docker;
+    if (configured_at != next->configured_at)
+        WIRE_SET(&docker, force_pull_image, true);
+    container.docker = &docker;
     container.entrypoint = (char *[]){TEXT("true")};
     container.n_entrypoint = 1;
     Marathon__App task = MARATHON__APP__INIT;
@@ -118,7 +184,7 @@ static void define_task(const struct version *next, struct version *ret_version)
     WIRE_SHARE(&task, secrets, app, secrets); // for `pullConfig`
     if (definition_maker(app) != NULL)
         maker_set(arena, &task.labels, &task.n_labels, definition_maker(app));
-    *ret_version = (struct version){.time = next->time, .configured_at = next->configured_at};
+    *ret_version = (struct version){.time = next->time, .configured_at = configured_at};
     version_define(ret_version, &task);
 }
 
@@ -131,7 +197,7 @@ static struct offer *choose_offer(struct placing *p, const char *agent_id)
     return find_waited_ms(p->app) >= OWN_NODE_MS ? placing_choose(p) : NULL;
 }
 
-static void launch(struct placing *p, struct offer *o)
+static bool launch(struct placing *p, struct offer *o)
 {
     struct instance *i = instance_add(p->app);
     i->only_pulls = i->is_stopping = true;
@@ -139,27 +205,37 @@ static void launch(struct placing *p, struct offer *o)
     AUTO_RESOURCES struct resources *found = placing_take(p, i, o);
     if (found == NULL) {
         instance_remove(p->marathon, i);
-        return;
+        return false;
     }
     size_t at = o->task_count;
     placing_start(p, i, o, found);
     // The task points into its version, which is freed before the offer is accepted.
     if (at < o->task_count)
         o->tasks[at] = WIRE_COPY(o->arena, Mesos__V1__TaskInfo, o->tasks[at]);
+    return true;
+}
+
+// `old` is the instance whose node is preferred, or NULL. Returns whether the task was launched.
+static bool place(struct app *app, int64_t configured_at, const struct instance *old)
+{
+    struct version version;
+    struct placing p;
+    define_task(&app->current, configured_at, &version);
+    placing_begin(&p, app, &version);
+    struct offer *o = old != NULL ? choose_offer(&p, old->agent_id) : placing_choose(&p);
+    bool is_launched = o != NULL && launch(&p, o);
+    placing_end(&p);
+    version_clear(&version);
+    return is_launched;
 }
 
 void prepull_place(struct app *app)
 {
+    struct tag_lookup *lookup = &deployed(app)->lookup;
     const struct instance *old = find_endangered(app);
-    struct version version;
-    struct placing p;
-    if (old == NULL || is_pulling(app))
-        return;
-    define_task(&app->current, &version);
-    placing_begin(&p, app, &version);
-    struct offer *o = choose_offer(&p, old->agent_id);
-    if (o != NULL)
-        launch(&p, o);
-    placing_end(&p);
-    version_clear(&version);
+    if (old != NULL && !is_pulling(app))
+        place(app, app->current.configured_at, old);
+    // A one-time step would kill its task for a second instance.
+    if (needs_lookup_task(app) && !(app_runs_once(app) && app->instance_count > 0))
+        lookup->is_launched = place(app, lookup->configured_at, NULL);
 }

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Some updates stop an instance before its successor starts, as with a volume or a published port.
-// If such an update names another image, a small task pulls that image first. So a mistyped tag
-// stops nothing, and the app is not down during the pull.
+// If such an update may bring another image, a small task pulls that image first. So a mistyped tag
+// or a silent registry stops nothing, and the app is not down during the pull.
+//
+// The same task makes a lookup: it resolves the app's tag for a user who has not changed anything
+// yet, and is killed as soon as the digest is known.
 //
 // The task has no volumes, ports or variables, and runs `true`. Its instance is stopping from the
 // start, so it never counts as alive. Its result is the image's digest (instances/digests.h).
@@ -13,4 +16,5 @@
 
 // Call whenever the app is settled. Returns whether its update must wait for the pull.
 bool prepull_settle(struct app *app);
-void prepull_place(struct app *app); // launches the task, if it is due and an offer fits
+void prepull_look_up(struct app *app); // starts a lookup, unless one is under way
+void prepull_place(struct app *app);   // launches the task, if it is due and an offer fits

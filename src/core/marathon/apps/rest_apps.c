@@ -10,10 +10,13 @@
 #include "marathon/apps/rest_rollout.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/definition/selector.h"
+#include "marathon/instances/digests.h"
 #include "marathon/scheduler/secret_use.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/event.h"
+#include "model/image_report.h"
 #include "model/stack_label.h"
 
 // ---- reading ----
@@ -192,6 +195,24 @@ static void update_many(struct rest_call *c)
         rest_change(c, changes, count, NULL);
 }
 
+// Returns false after it has set an error response.
+static bool choose_digest(struct rest_call *c, const struct app *app, struct change *change)
+{
+    const char *given = doc_filled(rest_query(c, "imageDigest"));
+    if (given != NULL &&
+        (!image_is_digest(given) || !runtime_has_tag(change->definition->container))) {
+        marathon_answer_error(
+            c->answer, 422,
+            "'imageDigest' takes sha256: and 64 hexadecimal digits, for an image with a tag");
+        return false;
+    }
+    change->has_new_digest = given != NULL;
+    change->digest = given;
+    if (given == NULL && rest_is_set(c, "keepImage", false))
+        change->digest = arena_strdup(c->arena, app_digest(app, app->current.configured_at));
+    return true;
+}
+
 static void restart_or_delete(struct rest_call *c, bool is_restart)
 {
     const struct app *app = rest_find_app(c, c->id);
@@ -200,7 +221,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
     struct change change = {.id = arena_strdup(c->arena, app->id), .is_restart = is_restart};
     if (is_restart)
         change.definition = definition_copy(c->arena, app->current.definition);
-    if (!rights_check_changes(c, &change, 1))
+    if (!rights_check_changes(c, &change, 1) || (is_restart && !choose_digest(c, app, &change)))
         return;
     if (is_restart && !secrets_check_use(c, (const Marathon__App *[]){change.definition}, 1))
         return;

@@ -305,13 +305,16 @@ static void warn_of_kept_images(struct rest_call *c, const struct change *change
     const char *id = NULL;
     for (size_t i = 0; i < count; i++) {
         const struct app *app = app_find(c->marathon, changes[i].id);
-        if (app == NULL || changes[i].type != PLAN_NONE)
+        if (app == NULL || changes[i].type != PLAN_NONE || changes[i].has_new_digest)
             return;
         if (changes[i].is_written && runtime_has_tag(app->current.definition->container) &&
             app_digest(app, app->current.configured_at) != NULL)
             id = id == NULL ? app->id : "APP";
     }
-    if (id != NULL)
+    if (id != NULL && definition_is_of_stack(changes[0].definition))
+        rest_warn(
+            c, "An unchanged stack keeps its images. To release a newer push, deploy with --pull");
+    else if (id != NULL)
         rest_warn(c, "An unchanged app keeps its image. To run a newer push: mesos app restart %s",
                   id);
 }

@@ -25,7 +25,9 @@ static void note_type(struct group_wish *wish, const char *id, const struct json
                       const ProtobufCFieldDescriptor *field)
 {
     const char *wanted = NULL;
-    if (field->label == PROTOBUF_C_LABEL_REPEATED)
+    if (strcmp(member->key, "imageDigests") == 0)
+        wanted = member->type != JSON_TREE_OBJECT ? "an object" : NULL;
+    else if (field->label == PROTOBUF_C_LABEL_REPEATED)
         wanted = member->type != JSON_TREE_ARRAY ? "a list" : NULL;
     else if (field->type == PROTOBUF_C_TYPE_BOOL)
         wanted = member->type != JSON_TREE_BOOL ? "true or false" : NULL;

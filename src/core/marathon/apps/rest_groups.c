@@ -14,7 +14,9 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/pod.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
+#include "model/image_report.h"
 
 // ---- reading ----
 
@@ -122,7 +124,8 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
         if (is_pod && wants_pods)
             shape_put(w, &shape_pod, pod_show(c->arena, definition), SHAPE_SHOWN);
         else if (!is_pod && !wants_pods)
-            show_stored(NULL, doc_parse(c->arena, at->value), c->arena, w);
+            show_stored(app_find(c->marathon, definition->id), doc_parse(c->arena, at->value),
+                        c->arena, w);
         asker_trim(c, definition_user(definition), start);
     }
     json_array_close(w);
@@ -504,6 +507,27 @@ static void keep_groups(const struct group_wish *wish)
     }
 }
 
+// A service that was deleted since has lost its digest, and takes that of another with its image.
+static void share_digests(struct group_wish *wish)
+{
+    struct map digests = MAP_INIT;
+    for (int pass = 0; pass < 2; pass++) {
+        for (struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
+            if (one->definition == NULL || !definition_is_of_stack(one->definition) ||
+                !runtime_has_tag(one->definition->container))
+                continue;
+            const char *key =
+                arena_printf(wish->call->arena, "%s %s", id_parent(wish->call->arena, one->id),
+                             one->definition->container->docker->image);
+            if (one->digest != NULL)
+                map_put(&digests, key, TEXT(one->digest));
+            else
+                one->digest = map_get(&digests, key);
+        }
+    }
+    map_free(&digests);
+}
+
 // Restores the group's contents to the version `time`. Apps that exist keep their numbers.
 static bool roll_back(struct group_wish *wish, const char *time)
 {
@@ -529,6 +553,7 @@ static bool roll_back(struct group_wish *wish, const char *time)
         if (!app->is_removed && id_is_in(app->id, c->id) && !map_has(&state.apps, app->id))
             add_change(wish, (struct change){.id = arena_strdup(c->arena, app->id)});
     }
+    share_digests(wish);
     map_put(&state.groups, c->id,
             map_has(&state.groups, c->id) ? map_get(&state.groups, c->id)
                                           : arena_strdup(c->arena, "[]"));
@@ -546,6 +571,27 @@ static bool names_members(const struct json_tree *given)
 {
     return json_tree_get(given, "apps")->count > 0 || json_tree_get(given, "pods")->count > 0 ||
            json_tree_get(given, "groups")->count > 0;
+}
+
+// Gives each app the digest that `imageDigests` has for its image's name.
+static bool read_digests(struct group_wish *wish, const struct json_tree *digests)
+{
+    JSON_TREE_FOREACH (digests, one) {
+        if (one->key == NULL || !image_is_digest(one->text)) {
+            answer_invalid(
+                wish->call->answer,
+                "'imageDigests' must map names of images to sha256: and 64 hexadecimal digits");
+            return false;
+        }
+    }
+    for (struct change *change = wish->changes;
+         digests->count > 0 && change < wish->changes + wish->count; change++) {
+        if (change->definition == NULL || !runtime_has_tag(change->definition->container))
+            continue;
+        change->digest = json_tree_get(digests, change->definition->container->docker->image)->text;
+        change->has_new_digest = change->digest != NULL;
+    }
+    return true;
 }
 
 static bool read_wish(struct group_wish *wish, struct json_tree *given, const char *id)
@@ -567,7 +613,8 @@ static bool read_wish(struct group_wish *wish, struct json_tree *given, const ch
     if (json_tree_get(given, "version")->type == JSON_TREE_TEXT &&
         given->count == 1U + (json_tree_get(given, "id")->type == JSON_TREE_TEXT))
         return roll_back(wish, json_tree_text(given, "version")) && guard_volumes(wish);
-    if (!read_group(wish, id, given, &root))
+    if (!read_group(wish, id, given, &root) ||
+        !read_digests(wish, json_tree_get(given, "imageDigests")))
         return false;
     remove_rest(wish);
     MAP_FOREACH (&wish->groups, entry)

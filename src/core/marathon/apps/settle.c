@@ -488,7 +488,7 @@ void app_settle(struct marathon *m, struct app *app)
     replace_inherited(app);
     neighbours_settle(app);
     sticky_settle(app);
-    bool awaits_image = !app_runs_once(app) && prepull_settle(app);
+    bool awaits_image = prepull_settle(app);
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
     move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
     if (is_stopped) {

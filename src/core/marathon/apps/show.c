@@ -65,6 +65,10 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     if (i->is_silent)
         JSON_KEY_BOOL(w, "agentSilent", true);
     DOC_KEY_OPTIONAL(w, "pull", i->pull);
+    if (i->awaits_port)
+        JSON_KEY_BOOL(w, "awaitsPort", true);
+    if (i->state == INSTANCE_RUNNING && watch_proof_left_ms(i) > 0)
+        JSON_KEY_BOOL(w, "awaitsProof", true);
     if (i->has_image_check)
         JSON_KEY_BOOL(w, "imageHealthCheck", true);
     if (!lacks_results(i)) {

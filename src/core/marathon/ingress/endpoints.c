@@ -18,7 +18,8 @@ static void open_task(const struct instance *i, struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
-    if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->readiness == READINESS_PENDING)
+    if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->readiness == READINESS_PENDING ||
+        i->awaits_port)
         JSON_KEY_BOOL(w, "ready", instance_seems_ready(i) || silent_may_serve(i));
     DOC_OPEN_ARRAY(w, "endpoints");
 }

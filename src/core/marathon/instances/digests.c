@@ -179,8 +179,11 @@ bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status
         queue_want_offers(i->marathon); // the others need not wait for it any more
     if (!image_is_digest(told) || i->is_reclaimed)
         return false;
+    i->has_image = true;
     if (known == NULL) {
         app_set_digest(app, i->configured_at, told);
+        if (app->owner->note_digest != NULL)
+            app->owner->note_digest(i);
         queue_want_offers(i->marathon);
     }
     if (known == NULL || strcmp(told, known) == 0) {

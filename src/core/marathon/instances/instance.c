@@ -124,6 +124,7 @@ void instance_clear_task(struct instance *i)
     i->probe_type = i->probe_body = i->check_result = NULL;
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;
+    i->awaits_port = i->has_image = false;
     health_clear(i);
     i->is_killing = i->is_unanswered = i->is_reclaimed = i->is_doubted = i->is_silent = false;
     i->killed_at = i->due_at = 0;
@@ -237,7 +238,7 @@ bool instance_is_alive(const struct instance *i)
 
 bool instance_seems_ready(const struct instance *i)
 {
-    return i->state == INSTANCE_RUNNING && !i->is_stopping && !i->is_killing &&
+    return i->state == INSTANCE_RUNNING && !i->is_stopping && !i->is_killing && !i->awaits_port &&
            i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
 }
 

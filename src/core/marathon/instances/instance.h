@@ -72,6 +72,8 @@ struct instance {
     struct health_plan *plan;   // the checks of that definition; NULL: none
     struct check_state *checks; // one for each of them
     bool has_image_check;       // its only check is the HEALTHCHECK of its image
+    bool has_image;             // its agent has reported its image's digest. Not stored
+    bool awaits_port;           // its task does not listen yet (model/ready_ports.h)
     enum readiness readiness;
     int probe_status;              // of the last readiness response; 0: none
     char *probe_type, *probe_body; // of that response, with `preserveLastResponse`

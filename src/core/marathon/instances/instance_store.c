@@ -61,6 +61,8 @@ static char *store_instance(const struct instance *i)
         JSON_KEY_BOOL(&w, "check", i->has_check);
         if (i->has_image_check)
             JSON_KEY_BOOL(&w, "imageCheck", true);
+        if (i->awaits_port)
+            JSON_KEY_BOOL(&w, "awaitsPort", true);
         if (i->readiness == READINESS_PENDING)
             JSON_KEY_BOOL(&w, "pending", true);
         if (i->readiness == READINESS_SHOWN)
@@ -130,6 +132,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_silent = json_tree_is_true(json, "silent");
     i->has_check = json_tree_is_true(json, "check");
     i->has_image_check = json_tree_is_true(json, "imageCheck");
+    i->awaits_port = json_tree_is_true(json, "awaitsPort");
     if (json_tree_is_true(json, "pending"))
         i->readiness = READINESS_PENDING;
     else if (json_tree_is_true(json, "ready"))

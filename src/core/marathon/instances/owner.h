@@ -48,6 +48,7 @@ struct owner {
     void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
     // Stores the digest of its image (digests.h), for an owner that has no `find`.
     void (*keep_digest)(struct app *app, const char *digest);
+    void (*note_digest)(struct instance *i); // its task has resolved its image's tag
     // Ends a task that has just been launched, and launches another. NULL: a kill does that.
     void (*repeat_launch)(struct instance *i);
     // Required for apps with volumes: the agent of the instance's volumes was marked as gone.

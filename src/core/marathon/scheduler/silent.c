@@ -120,7 +120,8 @@ void silent_note_status(struct instance *i, const Mesos__V1__TaskStatus *status)
 bool silent_may_serve(const struct instance *i)
 {
     return i->is_silent && i->state == INSTANCE_INACTIVE && i->started_at != 0 && !i->is_killing &&
-           i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
+           !i->awaits_port && i->readiness != READINESS_PENDING &&
+           (!i->has_check || i->health == HEALTH_GOOD);
 }
 
 bool silent_are_last_resort(const struct app *app)

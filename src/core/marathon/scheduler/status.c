@@ -21,6 +21,8 @@
 #include "marathon/state/listing.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
+#include "model/image_report.h"
+#include "model/ready_ports.h"
 #include "model/task_state.h"
 
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
@@ -286,6 +288,18 @@ static void take_published_ports(struct instance *i, const Mesos__V1__TaskStatus
     instance_keep(i);
 }
 
+// Only the first TASK_RUNNING starts the wait, since a reconciliation may repeat its labels.
+static void take_listening(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const char *told = image_report_label(status, LISTENS_LABEL);
+    bool awaits_port = text_is_equal(told, "false") && (i->awaits_port || i->started_at == 0);
+    if (told == NULL || awaits_port == i->awaits_port)
+        return;
+    i->awaits_port = awaits_port;
+    instance_keep(i);
+    app_touch(i->app);
+}
+
 static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(UNKNOWN)) {
@@ -316,6 +330,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         take_agent(i, status);
         take_published_ports(i, status);
         take_addresses(i, status);
+        take_listening(i, status);
         take_start(i, status);
         health_note_image(i, status); // before it could count as ready
         move(m, i, INSTANCE_RUNNING);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/definition/id.h"
+#include "marathon/definition/ingress_routes.h"
 #include "marathon/definition/oci_options.h"
 #include "marathon/definition/private_networks.h"
 #include "marathon/definition/runtime.h"
@@ -18,6 +19,7 @@
 #include "model/bridge.h"
 #include "model/image_report.h"
 #include "model/published_port.h"
+#include "model/ready_ports.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
@@ -408,6 +410,22 @@ static void add_image_variables(const struct launch *l, Mesos__V1__Environment *
     add_variable(environment, IMAGE_FALLBACK_VARIABLE, former != NULL ? former : "tag", arena);
 }
 
+// Names the ports at which the task itself must listen for the ingress.
+static void add_ready_ports(const struct launch *l, Mesos__V1__Labels *labels, struct arena *arena)
+{
+    const Marathon__App *app = l->version->definition;
+    AUTO_BUF struct buf ports = BUF_INIT;
+    WIRE_FOREACH (app, ingress, route) {
+        int at = ingress_route_port_index(app, route);
+        bool is_mapped = at >= 0 && (size_t)at < l->instance->port_count;
+        int32_t port = is_mapped ? task_inner_port(l, (size_t)at) : route->port;
+        if (port > 0)
+            buf_printf(&ports, "%s%d", ports.size > 0 ? " " : "", (int)port);
+    }
+    if (ports.size > 0)
+        task_add_label(labels, READY_PORTS_LABEL, arena_strdup(arena, ports.data), arena);
+}
+
 Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
                                struct arena *arena)
 {
@@ -426,7 +444,8 @@ Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID 
     task->health_check = app_health_make(l, arena);
     task->check = task_check_make(l, arena);
     task_add_limits(task, app->resource_limits, arena);
-    task->labels = task_labels(app->labels, app->n_labels, 0, arena);
+    task->labels = task_labels(app->labels, app->n_labels, 1, arena);
+    add_ready_ports(l, task->labels, arena);
     task->discovery = task_discovery(l, 0, l->version->spec.port_count, arena);
     if (app->has_task_kill_grace_period_seconds)
         task->kill_policy =

@@ -24,7 +24,7 @@ static const char fields[] =
     "tasks appId slaveId host ports servicePorts ipAddresses ipAddress protocol stagedAt startedAt "
     "nodeName nodeNames qos "
     "endsBy region zone healthCheckResults alive consecutiveFailures firstSuccess lastSuccess "
-    "lastFailure instanceId imageHealthCheck "
+    "lastFailure instanceId imageHealthCheck awaitsPort awaitsProof "
     // Apps.
     "version versionInfo lastScalingAt lastConfigChangeAt tasksStaged tasksRunning tasksHealthy "
     "tasksUnhealthy deployments lastTaskFailure timestamp portDefinitions port networks mode "

@@ -45,6 +45,19 @@ int cli_app_confirm_group(struct cli *cli, const char *text, struct error *err);
 // Shows what the change would do, and changes nothing (cli_app_preview.c).
 int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err);
 
+// ---- images (cli_app_image.c) ----
+
+const char *cli_app_image(const struct json_tree *app);  // its name, or ""
+const char *cli_app_digest(const struct json_tree *app); // of its tag; NULL: none is known
+// These two resolve the tag of an app that has a digest. An earlier release answers the first with
+// CLI_ERROR_NOT_FOUND. Unless the second `insists`, a failure is a warning, and the digest stays.
+int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
+int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insists,
+                       const char **ret_digest, struct error *err);
+// Adds the digest to the target of a restart. At a terminal, it asks before a new image gets data.
+int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **target,
+                                 struct error *err);
+
 // ---- differences of definitions (cli_app_diff.c) ----
 
 // Returns a list of {"path", "before", "after"}. A field that one side lacks is null there.
@@ -68,6 +81,7 @@ struct app_task {
     const char *health;    // for people; NULL: it has no known checks, or is a failure
     bool is_current;       // it has the newest definition
     bool is_ready;         // it runs, and passes its health checks
+    bool awaits_port;      // it does not listen at a routed port yet
     bool is_away;          // its node is silent or unreachable
     const char *message, *ended, *version; // of a failure; each may be ""
 };
@@ -178,6 +192,7 @@ int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *p
 
 // Returns why an instance finds no node, or NULL if none waits for a node.
 const char *cli_app_tell_wait(struct cli *cli, const struct app_view *view);
+double cli_app_count_not_listening(const struct app_view *view); // of its current instances
 // Puts an entry of the queue's `rejectSummaryLastOffers` into words.
 const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why);
 

@@ -301,6 +301,10 @@ int cli_app_deploy(struct cli *cli, struct error *err)
         return r;
     if (is_directory || compose_recognizes(path, text))
         return cli_stack_deploy(cli, text, (double)patience, err);
+    if (cli_has_flag(cli, "pull"))
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "--pull is for Compose files. For an app, `mesos app restart` runs a newer push");
     for (size_t i = 0; i < ARRAY_COUNT(compose_flags); i++)
         if (cli_has_flag(cli, compose_flags[i].name))
             return error_set(err, CLI_ERROR_USAGE,

@@ -83,6 +83,20 @@ static void print_change(struct cli *cli, const struct json_tree *change, const 
         cli_print("  Another change of it is under way, so this one needs --force.\n");
 }
 
+// A digest that the change sets counts like a field.
+static struct json_tree *find_differences(struct arena *arena, const struct json_tree *change)
+{
+    struct json_tree *before = json_tree_copy(arena, json_tree_get(change, "before"));
+    struct json_tree *after = json_tree_copy(arena, json_tree_get(change, "after"));
+    if (json_tree_has(change, "imageDigestAfter") && json_tree_has(change, "imageDigestBefore")) {
+        json_tree_set(before, "imageDigest",
+                      json_tree_copy(arena, json_tree_get(change, "imageDigestBefore")));
+        json_tree_set(after, "imageDigest",
+                      json_tree_copy(arena, json_tree_get(change, "imageDigestAfter")));
+    }
+    return cli_diff_find(arena, before, after);
+}
+
 // An earlier release of the service names only the steps.
 static void print_steps(struct cli *cli, const struct json_tree *steps)
 {
@@ -112,9 +126,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
     const struct json_tree *changes = json_tree_get(plan, "changes");
     const struct json_tree *steps = json_tree_get(plan, "steps");
     JSON_TREE_FOREACH (changes, one)
-        json_tree_set(
-            one, "differences",
-            cli_diff_find(cli->arena, json_tree_get(one, "before"), json_tree_get(one, "after")));
+        json_tree_set(one, "differences", find_differences(cli->arena, one));
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, plan);
         return 0;

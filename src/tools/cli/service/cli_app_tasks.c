@@ -100,6 +100,8 @@ static const char *name_health(const struct json_tree *app, const struct json_tr
     size_t wanted = has_current_checks ? count_checks(app, task) : 0;
     if (json_tree_is_true(task, "agentSilent"))
         return "agent silent";
+    if (json_tree_is_true(task, "awaitsPort"))
+        return "not listening";
     if (results->count == 0 && wanted == 0)
         return NULL;
     JSON_TREE_FOREACH (results, result)
@@ -123,7 +125,9 @@ static struct app_task read_app_task(struct arena *arena, const struct json_tree
     task.ended = json_tree_text(json, "timestamp");
     task.version = json_tree_text(json, "version");
     task.is_current = strcmp(task.version, configured) >= 0;
-    task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json);
+    task.awaits_port = json_tree_is_true(json, "awaitsPort");
+    task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json) &&
+                    !task.awaits_port && !json_tree_is_true(json, "awaitsProof");
     task.is_away =
         json_tree_is_true(json, "agentSilent") || strcmp(task.state, "TASK_UNREACHABLE") == 0;
     return task;

@@ -193,6 +193,14 @@ static void put_ending_tasks(struct cli *cli, const struct app_view *view, bool 
     }
 }
 
+double cli_app_count_not_listening(const struct app_view *view)
+{
+    double count = 0;
+    for (size_t i = 0; i < view->task_count; i++)
+        count += view->tasks[i].is_current && view->tasks[i].awaits_port;
+    return count;
+}
+
 // Describes why an app's change is not done: instances wait for an offer, are starting, are
 // unhealthy, or are ending.
 static void put_state(struct cli *cli, const struct app_view *view, const struct json_tree *queue,
@@ -220,6 +228,9 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
         buf_printf(out, "its one-time task: %s", running > 0 ? "running" : cli_app_once_state(app));
     else if (has_only_surplus)
         put_ending(app, running - view->instances, out);
+    else if (cli_app_count_not_listening(view) > 0)
+        put_count(cli_app_count_not_listening(view), "does not listen at its routed port yet",
+                  "do not listen at their routed port yet", out);
     else
         buf_printf(out, "%.0f of %.0f %sinstances %s", view->ready, view->instances,
                    view->outdated > 0 ? "new " : "", is_checked ? "are healthy" : "run");

@@ -21,16 +21,19 @@
 
 #define READY_S 3.0 // the service's default of minReadySeconds
 
+enum { LISTEN_PATIENCE_S = 300 };
 enum { FAILURES_FORGIVEN = 2 }; // for each instance, however long they take
 
 struct newcomer {
     const char *id;
-    double since;      // when it was last seen to fail, or to be short of instances after that
-    double failed_at;  // when its first failure was seen; 0: never
-    double blocked_at; // since when an instance finds no node; 0: all do
-    struct map failed; // the ids of the tasks that have failed
-    struct map counts; // an instance -> the number of its failures
-    bool has_finished; // its program has ended well since the last failure
+    double since;         // when it was last seen to fail, or to be short of instances after that
+    double failed_at;     // when its first failure was seen; 0: never
+    double blocked_at;    // since when an instance finds no node; 0: all do
+    double unready_count; // instances that do not listen at their routed port
+    double unready_at;    // when that number last changed
+    struct map failed;    // the ids of the tasks that have failed
+    struct map counts;    // an instance -> the number of its failures
+    bool has_finished;    // its program has ended well since the last failure
     bool is_settled;
     bool is_short;       // of ready instances
     const char *version; // of the deployment
@@ -182,6 +185,26 @@ static int check_placement(struct cli *cli, struct newcomer *n, const struct app
                      view->id);
 }
 
+// ---- an instance that never listens ----
+
+// Fails after five minutes, as for a first health check, unless --watch gives another time.
+static int check_listening(struct newcomer *n, const struct app_view *view, double patience,
+                           struct error *err)
+{
+    double count = cli_app_count_not_listening(view);
+    if (count != n->unready_count)
+        n->unready_at = cli_now();
+    n->unready_count = count;
+    patience = patience != CLI_APP_PATIENCE_S ? patience : LISTEN_PATIENCE_S;
+    if (count == 0 || cli_now() - n->unready_at < patience)
+        return 0;
+    return error_set(
+        err, CLI_ERROR_FAILED,
+        "%s runs, but does not listen at the port of its ingress, or only on 127.0.0.1. It gets "
+        "requests as soon as it does. Correct the port, or wait longer with --watch",
+        view->id);
+}
+
 // ---- the watch ----
 
 static void add_newcomer(struct cli *cli, struct app_watch *watch, const char *id)
@@ -229,6 +252,8 @@ int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct a
                          "%s has failed, so the deployment has stopped there. Deploy again%s, or "
                          "roll back. For its output: mesos app logs %s",
                          view->id, is_of_stack ? "" : " with --force", view->id);
+    if (n != NULL && check_listening(n, view, watch->patience, err) != 0)
+        return CLI_ERROR_FAILED;
     if (n == NULL || view->finished != NULL ||
         (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
         return 0;
@@ -271,6 +296,8 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
     if (n->is_settled && cli_stack_has_app(view.shown))
         cli_stack_warn(cli, &view);
     r = check_placement(cli, n, &view, patience, err);
+    if (r == 0)
+        r = check_listening(n, &view, patience, err);
     *ret_is_over = r != 0;
     return r;
 }
@@ -303,7 +330,8 @@ int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *er
     int r = cli_app_look_on(cli, look_at_newcomers, watch, err);
     bool is_down = false;
     for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++)
-        is_down = is_down || ((n->failed_at != 0 || n->blocked_at != 0) && !n->is_settled);
+        is_down = is_down || ((n->failed_at != 0 || n->blocked_at != 0 || n->unready_count > 0) &&
+                              !n->is_settled);
     if (r == 0 || is_down)
         return r;
     // The deployment has finished, and nothing is known against it.

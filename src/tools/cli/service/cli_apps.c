@@ -412,6 +412,9 @@ static int run_app_restart(struct cli *cli, struct error *err)
                          "Marathon's API cannot restart a pod: a change of it replaces its "
                          "instances, of a label for example");
     const char *rest = arena_printf(cli->arena, "/restart%s", query_of(cli));
+    r = cli_app_choose_restart_image(cli, cli->words[0], &rest, err);
+    if (r != 0)
+        return r;
     const struct cli_change change = {
         .method = "POST",
         .target = path_of(cli, cli->words[0], rest),
@@ -614,6 +617,8 @@ const struct cli_command cli_app_commands[] = {
                CLI_PROJECT_FLAG,
                FORCE,
                DRY_RUN,
+               {0, "pull", NULL, "For a stack: release the newest push of each image's tag.", NULL,
+                0},
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
                UNTIL_DONE,
@@ -654,9 +659,16 @@ const struct cli_command cli_app_commands[] = {
      .run = run_app_scale},
     {.name = "app restart",
      .summary = "Replace all instances of an app with new ones.",
-     .help = "The restart follows the app's upgrade strategy, so the app can stay available.",
+     .help = "The restart follows the app's upgrade strategy, so the app can stay available. "
+             "An image's tag is resolved first, and a newer push runs. At a terminal, the command "
+             "asks before a newer push gets a volume.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = APP_CHANGE_FLAGS,
+     .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
+               FORCE,
+               UNTIL_DONE,
+               {0, "keep-image", NULL, "Keep the image's present digest.", NULL, 0},
+               YES},
      .examples = {{"app restart shop/web", "replace every instance"}},
      .has_output = true,
      .has_ids = true,

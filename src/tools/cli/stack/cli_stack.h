@@ -41,6 +41,12 @@ int cli_stack_upload(struct cli *cli, const struct cli_stack *stack,
 void cli_stack_prune(struct cli *cli, const struct cli_stack *stack,
                      const struct compose_stack *file);
 
+// ---- stack_images.c ----
+
+// Sets `imageDigests` in the group that a deploy will send.
+int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct json_tree *group,
+                         struct error *err);
+
 // ---- stack_deploy.c ----
 
 // `text` is that of the first word's file, or NULL for a directory.

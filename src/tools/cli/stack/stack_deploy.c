@@ -168,6 +168,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
         r = check_binds(&stack, file, err);
     if (r == 0 && !cli_has_flag(cli, "force"))
         r = cli_app_check_sizes(cli, json_tree_get(file->group, "apps"), err);
+    if (r == 0)
+        r = cli_stack_pin_images(cli, &stack, file->group, err);
     if (r != 0)
         return r;
     struct cli_change change =

@@ -19,7 +19,7 @@ static int read_version(struct cli *cli, const struct cli_stack *stack, const ch
                        ret_group, err);
 }
 
-// Returns the definitions by their ids, without what scaling and restarts change.
+// Returns the definitions by their ids, with their digests, and without their numbers and versions.
 static struct json_tree *find_definitions(struct cli *cli, const struct json_tree *group)
 {
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
@@ -28,6 +28,9 @@ static struct json_tree *find_definitions(struct cli *cli, const struct json_tre
         json_tree_remove(copy, "instances");
         json_tree_remove(copy, "version");
         json_tree_remove(copy, "versionInfo");
+        if (cli_app_digest(app) != NULL)
+            json_tree_set(copy, "imageDigest",
+                          json_tree_new(cli->arena, JSON_TREE_TEXT, cli_app_digest(app)));
         json_tree_set(all, json_tree_text(app, "id"), copy);
     }
     return all;

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reports when a task listens at the ports that its label names (model/ready_ports.h). It reads the
+// kernel's table of the sockets in the executor's network, which is the task's. So the task sees no
+// connection.
+
+#pragma once
+
+#include "one_task.h"
+
+struct port_watch {
+    struct one_task *one;
+    const char *ports;
+    int64_t pause_ns;
+    struct timer timer;
+};
+
+// Sends the task's first TASK_RUNNING, and another when the task listens.
+void port_watch_report_running(struct port_watch *watch, struct one_task *one);

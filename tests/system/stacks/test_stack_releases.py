@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Later releases of a stack: one digest for each image, and instances that count only once they are ready."""
+
+import json
+import os
+import pathlib
+import signal
+
+import pytest
+
+import harness
+import imaged
+import netns
+from lib import new_cluster
+from registry import Registry, make_layer
+from secure import run_secure
+
+pytestmark = [pytest.mark.root, new_cluster.NEEDS_NAMESPACES]
+
+SHOP = """
+name: shop
+services:
+  migrate:
+    image: my
+    command: [sh, -c, "cat /release >>/state/schema"]
+    volumes: [state:/state]
+  web:
+    image: my
+    init: true
+    environment: [COLOUR]
+    command: [sh, -c, "cat /state/schema >/tmp/schema-at-start; exec sleep 1000"]
+    volumes: ["state:/state:ro"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+  worker:
+    image: my
+    init: true
+    command: [sleep, "1000"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {state: {}}
+"""
+SITE = """
+name: site
+services:
+  web:
+    image: base
+    init: true
+    command: [sh, -c, "${COMMAND}"]
+    scale: 2
+    x-ingress: site.example.com:8000
+"""
+SERVE = "exec busybox httpd -f -p 8000"
+
+
+class Team:
+    def __init__(self, lab, registry):
+        self.lab, self.registry = lab, registry
+
+    def push(self, release):
+        return self.registry.push("my", "latest", [imaged.make_base(), make_layer([("release", release + "\n")])])["digest"]
+
+    def run(self, *words, status=0, who="ann"):
+        done = self.lab.run(who, "mesos", "app", *words, timeout=180)
+        assert done.returncode == status, done.stderr + done.stdout
+        print(done.stderr + done.stdout)
+        return done.stderr + done.stdout
+
+    def deploy(self, text, *flags, status=0, **variables):
+        home = pathlib.Path(self.lab.home("ann"))
+        (home / "compose.yaml").write_text(text)
+        (home / ".env").write_text("".join(f"{name}='{value}'\n" for name, value in variables.items()))
+        return self.run("deploy", "compose.yaml", *flags, status=status)
+
+    def read(self, service, path):
+        return self.lab.mesos("ann", "app", "exec", "shop/" + service, "cat", path).split()
+
+    def list_apps(self, stack):
+        return json.loads(self.lab.mesos("ann", "app", "info", stack, "-o", "json"))
+
+    def list_digests(self):
+        return {app["versionInfo"]["imageDigest"] for app in self.list_apps("shop")}
+
+    def list_tasks(self, stack="shop"):
+        return {task["id"]: task for app in self.list_apps(stack) for task in app["tasks"] if task["state"] == "TASK_RUNNING"}
+
+
+@pytest.fixture(scope="module", name="shared")
+def make_cluster():
+    with netns.Network():
+        yield from harness.run_cluster()
+
+
+@pytest.fixture(scope="module", name="team")
+def make_team(shared):
+    registry = Registry(shared.path("registry"))
+    try:
+        registry.push("base", "latest", [imaged.make_base()])
+        for lab in run_secure(shared):
+            new_cluster.found(lab)
+            for who in "ann", "bob":
+                lab.mesos("admin", "user", "add", who)
+            node = lab.join("agent", address=netns.SUBNET + "1")
+            node.start_door()
+            node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:4000", launcher=None, isolation=None,
+                             container_limits="mem,pids", docker_registry="http://" + registry.address,
+                             launcher_dir=imaged.find_programs(shared))
+            lab.wait_for_roster()
+            yield Team(lab, registry)
+    finally:
+        registry.close()
+
+
+def test_all_services_get_a_newer_push_together_and_after_their_step(team):
+    first = team.push("1")
+    team.deploy(SHOP, "--wait", COLOUR="red")
+    tasks, second = team.list_tasks(), team.push("2")
+    assert "deploy with --pull" in team.deploy(SHOP, "--wait", COLOUR="red")
+    preview = team.deploy(SHOP, "--dry-run", COLOUR="blue")
+    assert "/ann/shop/migrate would run once" in preview
+    assert (preview.count(first), preview.count(second)) == (3, 3), preview
+    assert (team.list_tasks().keys(), team.list_digests()) == (tasks.keys(), {first})
+
+    team.deploy(SHOP, "--wait", COLOUR="blue")
+    assert team.list_digests() == {second}
+    assert (team.read("worker", "/release"), team.read("web", "/tmp/schema-at-start")) == (["2"], ["1", "2"])
+
+    tasks = team.list_tasks()
+    team.deploy(SHOP, "--wait", "--pull", COLOUR="blue")
+    assert team.list_tasks().keys() == tasks.keys()
+    third = team.push("3")
+    assert "my has a new digest: " + third[:19] in team.deploy(SHOP, "--wait", "--pull", COLOUR="blue")
+    assert team.read("web", "/tmp/schema-at-start") == ["1", "2", "3"]
+    assert len(team.run("versions", "shop", "-q").split()) == 3
+    team.run("rollback", "shop", "--wait")
+    assert (team.list_digests(), team.read("worker", "/release")) == ({second}, ["2"])
+
+    always = SHOP.replace("  worker:\n", "  worker:\n    pull_policy: always\n")
+    team.deploy(always, "--wait", COLOUR="blue")
+    fourth = team.push("4")
+    team.deploy(always, "--wait", COLOUR="blue")
+    assert team.list_digests() == {fourth}
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_a_restart_names_a_newer_push_and_stops_nothing_for_a_silent_registry(team):
+    first = team.push("5")
+    team.deploy(SHOP, "--wait")
+    second = team.push("6")
+    team.run("restart", "shop/web", "--keep-image", "--wait")
+    assert team.list_digests() == {first}
+    assert "my has a new digest: " + second[:19] in team.run("restart", "shop/web", "--wait")
+    assert team.read("web", "/release") == ["6"]
+    team.run("rollback", "shop", "--wait")
+    assert team.list_digests() == {first}
+
+    def ask(who, method, path):
+        return team.lab.request(who, method, path, to=team.lab.service)
+    assert [ask("bob", method, "/v2/images/ann/shop/web").status for method in ("GET", "POST")] == [403, 403]
+    tasks = team.list_tasks()
+    os.kill(team.registry.process.pid, signal.SIGSTOP)
+    try:
+        assert ask("ann", "POST", "/v2/apps/ann/shop/web/restart").status == 200
+        harness.wait_for(lambda: ask("ann", "GET", "/v2/apps/ann/shop/web").json()["app"]["tasksStaged"] == 1, 30, "the pull")
+        assert team.list_tasks().keys() == tasks.keys()
+    finally:
+        os.kill(team.registry.process.pid, signal.SIGCONT)
+    harness.wait_for(lambda: not ask("ann", "GET", "/v2/deployments").json(), 60, "the restart")
+    assert team.read("web", "/release") == ["6"]
+
+    tasks = team.list_tasks()
+    os.rename(team.lab.cluster.path("registry/blobs"), team.lab.cluster.path("registry/away"))
+    try:
+        assert "Nothing was changed, since my cannot be pulled" in team.deploy(SHOP, "--pull", status=1)
+        assert team.list_tasks().keys() == tasks.keys()
+    finally:
+        os.rename(team.lab.cluster.path("registry/away"), team.lab.cluster.path("registry/blobs"))
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_old_replicas_serve_until_the_new_replicas_listen(team):
+    team.deploy(SITE, "--wait", COMMAND=SERVE)
+    old = team.list_tasks("site")
+    assert "keeps failing" in team.deploy(SITE, "--wait", "--watch=6", status=1, COMMAND="sleep 4; exit 1")
+    assert team.list_tasks("site").keys() >= old.keys()
+    said = team.deploy(SITE, "--wait", "--watch=5", status=1, COMMAND="exec busybox httpd -f -p 127.0.0.1:8000")
+    assert "does not listen at the port of its ingress" in said
+    assert team.list_tasks("site").keys() >= old.keys()
+
+    team.deploy(SITE, COMMAND="until [ -e /tmp/go ]; do sleep 0.1; done; " + SERVE)
+    team.lab.service.kill()
+    harness.wait_for(team.lab.service.launch().serves, 30, "mesos-marathon")
+
+    def list_waiting():
+        apps = team.list_apps("site")
+        current = apps[0]["versionInfo"]["lastConfigChangeAt"]
+        return [task["id"] for task in apps[0]["tasks"] if task.get("awaitsPort") and task["version"] >= current]
+    harness.wait_for(lambda: len(list_waiting()) == 2, 60, "the new replicas")
+    assert team.list_tasks("site").keys() >= old.keys()
+    new = list_waiting()
+    for task in new:
+        team.lab.mesos("ann", "task", "exec", task, "busybox", "touch", "/tmp/go")
+    harness.wait_for(lambda: sorted(team.list_tasks("site")) == sorted(new), 60, "the end of the old replicas")
+    team.run("delete", "site", "--yes", "--wait")
+
+
+def test_a_wait_never_succeeds_on_a_crash_loop(team):
+    loop = "name: loop\nservices: {db: {image: base, command: [sh, -c, '${COMMAND}'], volumes: [data:/data]}}\nvolumes: {data: {}}"
+    team.deploy(loop, "--wait", COMMAND="trap exit TERM; sleep 1000 & wait")
+    crashes = "sleep 4; exit 1"
+    assert "keeps failing" in team.deploy(loop, "--wait", "--watch=1", status=1, COMMAND=crashes)
+    assert "keeps failing" in team.deploy(loop, "--wait", "--watch=1", status=1, COMMAND=crashes)
+    team.run("delete", "loop", "--yes", "--wait")
