@@ -101,16 +101,16 @@ IMAGES = {
 }
 
 
-def make_layers():
+def make_layers(packages=PACKAGES, left_out=LEFT_OUT):
     """Returns their directory. It needs Debian's mirror at its first use."""
     disk = disks.make_disk("bookworm")
 
     def make(entry):
         disks.copy_disk(disk, entry + "/disk")
         disks.run_apart(disks.WITH_MIRROR, DISK=entry + "/disk", RELEASE="bookworm", OUT=entry, CLONE="", INSIDE=MAKE_LAYERS,
-                        PACKAGES=PACKAGES, LEFT_OUT=LEFT_OUT)
+                        PACKAGES=packages, LEFT_OUT=left_out)
         os.unlink(entry + "/disk")
-    return pathlib.Path(cache.keep("real-images", [disk, MAKE_LAYERS, PACKAGES, LEFT_OUT], make))
+    return pathlib.Path(cache.keep("real-images", [disk, MAKE_LAYERS, packages, left_out], make))
 
 
 def push(target, layers):

@@ -34,10 +34,10 @@ NODES_PROGRAM = "import signal, socket; server = socket.create_server(('', 9100)
 
 
 class Story:
-    def __init__(self, lab, reader):
+    def __init__(self, lab, reader, site=SITE):
         self.lab, self.reader, self.login = lab, reader, lab.machines[0]
-        self.balancer = self.login
-        self.tls = ssl.create_default_context(cadata=team_cluster.start_pebble(lab, SITE, STAGING))
+        self.balancer, self.site = self.login, site
+        self.tls = ssl.create_default_context(cadata=team_cluster.start_pebble(lab, site, STAGING))
 
     def list_tasks(self, app, user="ann"):
         return json.loads(self.login.check(f"mesos app info {app} -o json", user))["tasks"]
@@ -50,8 +50,9 @@ class Story:
     def visit(self, timeout=60):
         """Returns the shop's version or the failure, and the certificate's serial number."""
         try:
-            with contextlib.closing(http.client.HTTPConnection(SITE)) as client:
-                client.sock = self.tls.wrap_socket(socket.create_connection((self.balancer.address, 443), timeout), server_hostname=SITE)
+            with contextlib.closing(http.client.HTTPConnection(self.site)) as client:
+                client.sock = self.tls.wrap_socket(socket.create_connection((self.balancer.address, 443), timeout),
+                                                   server_hostname=self.site)
                 serial = client.sock.getpeercert()["serialNumber"]
                 client.request("GET", "/")
                 response = client.getresponse()
