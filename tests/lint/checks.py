@@ -221,14 +221,17 @@ def check_scripts():
 
 
 def check_version():
-    """The version in meson.build is above that of each release that docs/admin/upgrading.md names by its commit."""
+    """The version in meson.build is above that of each release, and each version has its section in the release notes."""
     def parse(text):
-        return [int(number) for number in re.search(r"^  version: '([\d.]+)'", text, re.M).group(1).split(".")]
+        return tuple(int(number) for number in re.search(r"^  version: '([\d.]+)'", text, re.M).group(1).split("."))
 
-    commits = re.findall(r"^\| [\d.]+ \| ([0-9a-f]{8}) \|", read("docs/admin/upgrading.md"), re.M)
-    found = ["release %s has this version already: raise it in meson.build" % commit for commit in commits
-             if parse(linters.git(ROOT, "show", commit + ":meson.build")[0]) >= parse(read("meson.build"))]
-    return found if commits else ["docs/admin/upgrading.md names no release"]
+    commits = re.findall(r'"([0-9a-f]{40})"', read("tests/system/released.py"))
+    versions = {commit: parse(linters.git(ROOT, "show", commit + ":meson.build")[0]) for commit in commits}
+    own, notes = parse(read("meson.build")), read("docs/admin/release-notes.md")
+    found = ["release %.8s has this version already: raise it in meson.build" % commit for commit in commits if versions[commit] >= own]
+    found += ["docs/admin/release-notes.md has no section for %d.%d.%d" % version for version in sorted({own, *versions.values()})
+              if "\n## %d.%d.%d\n" % version not in notes]
+    return found if commits else ["tests/system/released.py names no release"]
 
 
 CHECKS = {

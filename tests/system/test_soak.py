@@ -466,7 +466,7 @@ class World:
 
     def replace(self):
         """All programs by the present ones, as an upgrade is done: one daemon after the other, while tasks run."""
-        if released.RELEASE == "1":  # docs/admin/upgrading.md: its agents cannot use the new helpers. They return with the first master
+        if released.RELEASE == "1":  # docs/admin/release-notes.md: its agents cannot use new helpers. They return with the first master
             for agent in self.agents:
                 self.kill(agent, signal.SIGTERM)
                 agent.process.wait(20 * PATIENCE)
