@@ -78,6 +78,7 @@ def test_the_reference_has_each_command_flag_and_problem(site):
     kinds = re.findall(r'K\(\w+, "(\w+)"', pathlib.Path(ROOT, "src/core/model/trouble_kinds.h").read_text("utf-8"))
     text = (site / "reference/problems.html").read_text("utf-8")
     assert len(kinds) > 60 and [kind for kind in kinds if 'id="%s"' % kind.replace("_", "-") not in text] == []
+    assert "The problem clears below 94 %" in text
     assert "minimumHealthCapacity" in read_text(site / "reference/fields/app.html")
     assert "spare_nodes" in read_text(site / "reference/packages/kubernetes.html")
 

@@ -213,12 +213,12 @@ def test_with_zookeeper(cluster):
         zk.close()
 
 
-def test_the_manual_has_each_kind():
+def test_each_kind_has_one_condition_for_the_manual():
     with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
-    with open(ROOT + "/docs/reference/status.md", encoding="utf-8") as file:
-        page = file.read()
-    assert len(kinds) > 30 and [kind for kind in kinds if "`%s`" % re.sub("^app_(down|short)_", "", kind) not in page] == []
+        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read())
+    with open(ROOT + "/src/core/model/trouble_conditions.tsv", encoding="utf-8") as file:
+        described = " ".join(re.findall(r"^([\w ]+)\t\S", file.read(), re.M)).split()
+    assert len(kinds) > 60 and sorted(described) == sorted(kinds)
 
 
 def test_remedies_name_only_flags_that_their_commands_have():

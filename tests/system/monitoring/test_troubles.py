@@ -15,7 +15,7 @@ import pytest
 
 import zookeeper
 from group import CALM, Masters
-from harness import BIN, ROOT, wait_for, wait_for_text
+from harness import BIN, wait_for, wait_for_text
 from lib.certificates import make_certificate
 from lib.small_disk import Disk, fill_up_to
 from lib.status import SERVICE
@@ -50,14 +50,6 @@ def apply_command(master, trouble):
     program, *words = shlex.split(trouble["command"])
     done = mesos(master, *words)
     assert program == "mesos" and done.returncode == 0, done.stderr
-
-
-def test_the_manual_has_each_kind_of_masters_and_agents():
-    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_CLUSTER")[0])
-    with open(ROOT + "/docs/reference/status.md", encoding="utf-8") as file:
-        page = file.read()
-    assert len(kinds) > 30 and [kind for kind in kinds if "`%s`" % kind not in page] == []
 
 
 @pytest.mark.root
