@@ -26,9 +26,8 @@ BIN = os.path.join(ROOT, "build", "bin")
 NEXT = """
 What to do next:
     ./dev demo --marathon      keep a cluster running, with a web service and the dashboard
-    ./dev all                  build all programs into build/bin; with that on your PATH, follow the first steps in README.md
     ./dev test                 run the short tests
-    docs/start/tutorial.md           install the package, and write a framework in Python"""
+    docs/start/tutorial.md     install the packages, and run a job and a Compose file"""
 TRY = """Try these in another terminal:
     export PATH="$PWD/build/bin:$PATH" MESOS_MASTER=%s
     mesos app list

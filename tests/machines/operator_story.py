@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/admin/operator.md, on the README's cluster. The test supplies what the outside world has: a registry, a GPU's driver, a group
+"""operator_story.md, on the README's cluster. The test supplies what the outside world has: a registry, a GPU's driver, a group
 of users, a further machine, and new addresses."""
 
 import contextlib
@@ -56,8 +56,8 @@ class Story:
 
     def __init__(self, lab, folder, others):
         self.lab, self.machines, self.folder, self.others = lab, list(lab.machines), str(folder), others
-        self.reader = pages.Reader(lab, "docs/admin/operator.md", user="ann")
-        self.firewall = self.reader.steps[0]
+        self.reader = pages.Reader(lab, "tests/machines/operator_story.md", user="ann")
+        (self.firewall,) = pages.read_steps("docs/admin/production.md")
         self.visit = [step for step in self.reader.steps if step.section == "Find it by name"][-1]
         self.tasks, self.settings = {}, {machine: machine.check(SETTINGS) for machine in self.machines}
         images = registry.Registry(os.path.join(self.folder, "registry"), ip=netns.SUBNET + "1", port=5000)
@@ -128,6 +128,8 @@ class Story:
         self.start_an_app_on_each_node()
         opened = {protocol: set(ports.split(",")) for protocol, ports in re.findall(r"-p (\w+) .*--dports (\S+)", self.firewall.commands)}
         assert opened == {"tcp": {"22", *read_manuals_ports("tcp")}, "udp": read_manuals_ports("udp")}
+        for machine in self.machines:
+            self.reader.run(self.firewall, machine)
         self.follow("Set up a firewall")
         with sparing(m1, m2):
             self.reader.follow("Run an image")

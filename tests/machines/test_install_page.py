@@ -77,9 +77,9 @@ def follow_the_variant(lab, variant, first=""):
 
 
 def follow_the_first_steps(reader, machine, prefix):
-    """The README's first task and service must run, on the programs below `prefix`."""
-    reader.turn_to("README.md")
-    output = reader.follow("A first task and a first service")
+    """The first task and service without an installation must run, on the programs below `prefix`."""
+    reader.turn_to("docs/start/rootless.md")
+    output = reader.follow("Try Meseta without installing it")
     assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
     for daemon in "mesos-master", "mesos-agent", "mesos-marathon":
         assert machine.check("readlink /proc/$(pidof -s %s)/exe" % daemon).startswith(prefix + "/")

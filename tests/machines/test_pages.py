@@ -47,12 +47,13 @@ def follow_the_readme(lab, machines):
     m1 = machines["m1"]
     for machine in machines.values():  # all programs in one folder, as in a clone
         machine.check("mkdir -p build/bin; ln -s /usr/*bin/mesos* build/bin; echo 'PATH=~/build/bin:$PATH' >>.profile", "bob")
-    reader = pages.Reader(lab, "README.md", user="bob")
-    output = reader.follow("A first task and a first service")
+    reader = pages.Reader(lab, "docs/start/rootless.md", user="bob")
+    output = reader.follow()
     assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
     reader.find_shell(m1, "bob").paste("kill $!; wait $!")
 
-    assert {step.section for step in reader.steps} == {"Three machines"}  # test_secure_cluster.py runs these
+    # test_tutorial_page.py and test_secure_cluster.py run these
+    assert {step.section for step in pages.read_steps("README.md")} == {"Meseta", "Three machines"}
     reader.turn_to("docs/mesos/manual-setup.md")
     reader.follow("Without packages or root")
     running = "mesos task list -m m1,m2,m3 | grep -E '^long .* running '"

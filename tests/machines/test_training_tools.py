@@ -134,9 +134,12 @@ def test_lightning_requeues_itself(ann):
     assert "Restarts=1" in ann.run(f"scontrol show job {job}")
 
 
-def test_torchrun_trains_on_two_nodes(ann):
+@pytest.mark.parametrize("script", ["torchrun.sh", "ranks.sh"])
+def test_pytorch_trains_on_two_nodes(ann, script):
     """Gloo listens on the address of the node's name, which is 127.0.1.1 on Debian. So it needs its variable under Slurm too."""
-    job = ann.submit("--nodelist=m3,m4 torchrun.sh", use_pytorch() + " GLOO_SOCKET_IFNAME=eth0")
+    (text,) = [text for _, _, info, text in pages.read_blocks("docs/jobs/pytorch.md") if info == "bash " + script]
+    ann.run(f"cat >{script} <<'END'\n{text}END")
+    job = ann.submit("--nodelist=m3,m4 " + script, use_pytorch() + " GLOO_SOCKET_IFNAME=eth0")
     assert ann.await_end(job) == ["COMPLETED|m[3-4]"], ann.read_logs()
     assert {"m3 has learned 2.00", "m4 has learned 2.00"} <= set(ann.run(f"cat slurm-{job}.out").splitlines())
 

@@ -6,25 +6,57 @@ import os
 import pytest
 
 import disks
+import netns
 import pages
+import real_images
+import registry
+from lab import VERSION_1_TREES, has_version_1
 
 PAGE = "docs/start/tutorial.md"
 BY_HAND = "docs/mesos/tutorial.md"
-PROGRAM = "The program of a framework"
 
 
-def test_the_secure_cluster(lab):
-    lab.boot("debian")
-    pages.Reader(lab, PAGE, user="ann").follow()
+def test_the_secure_cluster(lab, tmp_path):
+    """A registry of the test stands for Docker Hub. Before ann leaves, she follows the pages that go on from this cluster."""
+    layers = real_images.make_layers()
+    machine = lab.boot("m1", cgroups=1 if has_version_1(VERSION_1_TREES) else 2)
+    images = registry.Registry(str(tmp_path / "registry"), ip=netns.SUBNET + "1", port=5000)
+    lab.stack.callback(images.close)
+    real_images.push(images, layers)
+    reader = pages.Reader(lab, PAGE, user="ann")
+    *steps, leave = reader.steps
+    reader.follow("Install the packages", "Create the cluster")
+    machine.check("mesos cluster set docker_registry=http://" + images.address)
+    reader.follow(*{step.section for step in reader.steps} - {leave.section})
+
+    reader.turn_to("README.md")
+    reader.follow("Meseta")
+    machine.wait("grep -x 'Hello, job' slurm-*.out", "ann")
+    reader.run(steps[-1], machine)  # deletes the stack again
+
+    reader.turn_to("docs/troubleshooting/disk-space.md")
+    assert "nginx" in machine.check("mesos image list --agent=m1")
+    reader.follow()
+    assert "nginx" not in machine.check("mesos image list --agent=m1") and "hello_data" not in machine.check("mesos volume list")
+    reader.run(leave, machine)
+
+
+def test_the_framework_in_a_secure_cluster(lab):
+    """The tutorial by hand says which port pymesos needs there."""
+    machine = lab.boot("m1")
+    machine.install()
+    machine.check("mesos cluster init")
+    reader = pages.Reader(lab, BY_HAND)
+    for step in reader.steps:
+        step.commands = step.commands.replace("127.0.0.1:5050", "localhost:5049")
+    reader.follow("7. A framework in Python")
 
 
 @pytest.mark.parametrize("variant", ["group", "zookeeper"])
 @pytest.mark.parametrize("release", disks.RELEASES)
 def test_the_tutorial(lab, release, variant):
     machine = lab.boot("debian", release, is_bare=True)
-    reader = pages.Reader(lab, PAGE)
-    reader.follow(PROGRAM)
-    reader.turn_to(BY_HAND, [variant])
+    reader = pages.Reader(lab, BY_HAND, variants=[variant])
     reader.follow(*{step.section for step in reader.steps if not step.section.startswith(("9.", "10."))})
     if variant == "zookeeper":
         machine.reboot()

@@ -71,8 +71,8 @@ def read_block(page, info):
 
 
 def follow_the_readme(system, dist, title, architecture=OWN, wrapper=""):
-    """Downloads the archive, and runs the commands that unpack it and the README's first steps as one script."""
-    commands = read_block("docs/start/install.md", "sh archive") + read_block("README.md", "sh")
+    """Downloads the archive, and runs the commands that unpack it and the first steps of rootless.md as one script."""
+    commands = read_block("docs/start/install.md", "sh archive") + read_block("docs/start/rootless.md", "sh")
     if architecture != OWN:
         commands = commands.replace("$(uname -m)", architecture)
     with open(system.path("/first.sh"), "w", encoding="utf-8") as file:

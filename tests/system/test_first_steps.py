@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The first commands of the README and of docs/reference/apps-api.md, pasted at once by a user who is not root. They use the default
-ports, so each test has a network of its own."""
+"""The first commands of docs/start/rootless.md and docs/reference/apps-api.md, pasted at once by a user who is not root. They use the
+default ports, so each test has a network of its own."""
 
 import os
 import re
@@ -44,9 +44,9 @@ def paste(cluster, script, zk=""):
     return ended.stdout
 
 
-def test_the_readme_typed_twice(cluster):
+def test_the_first_steps_typed_twice(cluster):
     """The package is installed too, and its ZooKeeper does not run. tests/package tries the archive."""
-    commands = read_blocks("README.md")[0]
+    commands = read_blocks("docs/start/rootless.md")[0]
     output = paste(cluster, commands + "first=$!\n" + commands.replace("Hello, World", "Hello again") + "kill $first; wait $first",
                    zk="zk://localhost:2181/mesos\n")
     assert re.findall(r"^Hello.*", output, re.M) == ["Hello, World", "Hello again"]
