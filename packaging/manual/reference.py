@@ -209,7 +209,18 @@ def list_metrics() -> Iterator[tuple[str, str, list[str], str]]:
         yield "marathon_" + name, "GAUGE", [], text
 
 
+def alerts() -> str:
+    def row(rule: str) -> list[str]:
+        keys = dict(re.findall(r"^ +(for|severity|summary): '?(.*?)'?$", rule, re.M))
+        summary = re.sub(r"\{\{.*?\}\}", "…", re.sub(r"\{\{ if .*?\{\{ end \}\}", "", keys["summary"]))
+        return [code(rule.split()[0]), keys.get("severity", "the problem's"), keys.get("for", ""), prose(summary)]
+
+    rules = (ROOT / "packaging/monitoring/alerts.yml").read_text("utf-8").split("- alert: ")[1:]
+    return table(["alert", "severity", "fires after", "summary"], map(row, rules))
+
+
 def metrics() -> Pages:
+    yield "metrics", alerts()
     headings = {"mesos_master_": "Masters", "mesos_allocator_": "Masters", "mesos_registrar_": "Masters", "mesos_agent_": "Agents",
                 "marathon_": "mesos-marathon", "": "Other metrics"}
     sections: dict[str, dict[str, str]] = {heading: {} for heading in headings.values()}

@@ -21,6 +21,7 @@ import pages  # noqa: E402
 JOBS = ["submit", "arrays", "gpus", "mpi", "interactive", "cron", "pending", "cancel", "memory", "queue", "scavenger", "slurm"]
 SERVICES = ["deploy", "updates", "health-checks", "volumes", "secrets", "autoscaling", "pods", "placement", "graceful-shutdown"]
 GUIDES = [f"jobs/{name}" for name in JOBS] + [f"services/{name}" for name in SERVICES]
+REFERENCE = ["agent", "copy", "definitions", "packing", "partitions", "preemption", "replication", "usage"]
 ONE_HOST = {"OMPI_MCA_btl": "self,tcp", "UCX_TLS": "self,sm"}  # The two nodes have the same /dev/shm and host name.
 VARYING = re.compile(r"(?=[\w.:-]*\d)[\w.:-]{4,}|\b\d+m?s\b|\b[a-f]{8}\b|\bn[12]\b")
 
@@ -60,6 +61,15 @@ def test_a_guide_as_it_is_printed(secure, guide):
             wait_for(lambda step=step: type_step(secure, step) is None, 30, lambda step=step: type_step(secure, step))
         else:
             assert (fault := type_step(secure, step)) is None, fault
+    secure.run("ann", "scancel", "--me")
+    wait_for(lambda: secure.run("ann", "squeue", "-h").stdout == "", 60, "the end of the jobs")
+
+
+def test_the_examples_of_the_reference(secure):
+    start(secure)
+    for page in REFERENCE:
+        steps = pages.read_steps(f"docs/reference/{page}.md")
+        assert steps and [fault for step in steps if (fault := type_step(secure, step))] == [], page
     secure.run("ann", "scancel", "--me")
     wait_for(lambda: secure.run("ann", "squeue", "-h").stdout == "", 60, "the end of the jobs")
 

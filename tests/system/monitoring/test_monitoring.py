@@ -37,8 +37,7 @@ def test_the_rules():
         done = promtool(*words)
         assert done.returncode == 0, done.stdout
     names = re.findall(r"- alert: (\w+)", (FILES / "alerts.yml").read_text())
-    listed = pathlib.Path(ROOT, "docs/reference/metrics.md").read_text()
-    assert names and [name for name in names if name not in CASES.read_text() or "`%s`" % name not in listed] == []
+    assert names and [name for name in names if name not in CASES.read_text()] == []
 
 
 def test_the_panels_lie_apart_and_show_one_cluster():
