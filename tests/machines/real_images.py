@@ -57,6 +57,7 @@ exec "$@"
 """
 START_REDIS = """#!/bin/sh -e
 case $1 in -*) set -- redis-server "$@" ;; esac
+[ "$1" != redis-server ] || set -- "$@" --protected-mode no  # as the official image is built
 if [ "$(id -u)" = 0 ]; then
     chown -R redis .
     exec gosu redis "$@"
