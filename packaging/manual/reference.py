@@ -212,7 +212,8 @@ def list_metrics() -> Iterator[tuple[str, str, list[str], str]]:
 def alerts() -> str:
     def row(rule: str) -> list[str]:
         keys = dict(re.findall(r"^ +(for|severity|summary): '?(.*?)'?$", rule, re.M))
-        summary = re.sub(r"\{\{.*?\}\}", "…", re.sub(r"\{\{ if .*?\{\{ end \}\}", "", keys["summary"]))
+        summary = re.sub(r"\{\{ if .*?\{\{ end \}\}", "", keys["summary"]).replace("{{ $value }}", "N")
+        summary = re.sub(r"\{\{.*?\$labels\.(?:mesos_)?(\w+).*?\}\}", lambda label: label[1].upper(), summary)
         return [code(rule.split()[0]), keys.get("severity", "the problem's"), keys.get("for", ""), prose(summary)]
 
     rules = (ROOT / "packaging/monitoring/alerts.yml").read_text("utf-8").split("- alert: ")[1:]
