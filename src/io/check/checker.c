@@ -40,9 +40,9 @@ void checker_finish(struct checker *checker, const struct probe_result *result)
                  result->text);
         return;
     }
-    if (result->outcome == PROBE_SUCCEEDED)
-        log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id,
-                 result->value);
+    if (result->outcome == PROBE_SUCCEEDED) // This log is the task's own stderr.
+        log_debug("%s for task '%s' returned: %d", checker->name, checker->place.task_id,
+                  result->value);
     checker->on_result(checker, result);
 }
 
