@@ -26,6 +26,18 @@ def test_info_and_logs_read_the_files_of_sbatch(slurm):
     assert "Could not open stdout" in slurm.shell("mesos job logs --stderr $(submit -W --no-requeue -o /dev/null/x --wrap=true)")
 
 
+def test_info_names_the_script_and_its_directory(slurm):
+    def info(script):
+        here, *lines = slurm.shell(f"pwd; printf '#!/bin/sh\\n' >fit.sh; mesos job info $({script})").splitlines()
+        fields = dict(line.split(None, 1) for line in lines if line.startswith(("Command:", "Directory:")))
+        assert fields["Directory:"] == here
+        return fields["Command:"].replace(here, ".")
+
+    assert info("submit -H fit.sh") == "./fit.sh"
+    assert info("submit -H --wrap=true") == "a script of sbatch"
+    assert info("srun printenv SLURM_JOB_ID").endswith("printenv")
+
+
 @pytest.mark.root
 def test_logs_lead_to_a_file_that_only_the_node_has(cluster):
     slurm = SlurmCluster(cluster, 2, are_apart=True)  # Each node has its own /dev/shm.

@@ -291,7 +291,13 @@ static void put_command(struct cli *cli, const struct json_tree *run)
     const struct json_tree *definition = json_tree_get(run, "definition");
     const struct json_tree *command = json_tree_get(definition, "run");
     const char *args = cli_run_join(cli, json_tree_get(command, "args"), true);
-    if (json_tree_has(definition, "script"))
+    const struct json_tree *labels = json_tree_get(run, "labels");
+    // The args of Slurm's jobs name only mesos-slurm-node.
+    if (json_tree_has(labels, "slurm.command"))
+        cli_field(cli, "Command", cli_run_text(cli, labels, "slurm.command"));
+    else if (json_tree_has(labels, "slurm.chdir"))
+        cli_field(cli, "Command", cli_run_is_interactive(run) ? "salloc" : "a script of sbatch");
+    else if (json_tree_has(definition, "script"))
         cli_fieldf(cli, "Command", "a script%s%s", args[0] != '\0' ? " with " : "", args);
     else if (json_tree_has(command, "cmd"))
         cli_field(cli, "Command", cli_run_text(cli, command, "cmd"));
@@ -347,6 +353,7 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
         cli_field(cli, "Submitter", cli_run_text(cli, run, "owner"));
     put_command(cli, run);
     cli_field(cli, "Directory", cli_run_text(cli, run, "workDir"));
+    cli_field(cli, "Directory", cli_run_text(cli, json_tree_get(run, "labels"), "slurm.chdir"));
     cli_fieldf(cli, "Each task", "%s cpus, %s",
                cli_text_amount(cli->arena, json_tree_number(run, "cpus")),
                cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
