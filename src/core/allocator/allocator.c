@@ -411,6 +411,14 @@ void allocator_get_amounts(const struct allocator *a, const char *name, int64_t 
     }
 }
 
+int64_t allocator_get_reserved(const struct allocator *a, const char *name)
+{
+    for (size_t i = 0; i < a->name_count; i++)
+        if (strcmp(a->names[i]->text, name) == 0)
+            return amount_of(&a->root.reserved, i);
+    return 0;
+}
+
 void allocator_walk_filters(const struct allocator *a,
                             void (*visit)(void *ctx, const char *role, int64_t filters), void *ctx)
 {

@@ -170,6 +170,8 @@ void allocator_get_statistics(const struct allocator *a, struct allocator_statis
 // The cluster's total of a scalar, and how much is offered or used, in thousandths.
 void allocator_get_amounts(const struct allocator *a, const char *name, int64_t *ret_total,
                            int64_t *ret_held);
+// The sum of all reservations of a scalar, in use or not, in thousandths.
+int64_t allocator_get_reserved(const struct allocator *a, const char *name);
 // Visits each role that has a framework, with the role's number of filters.
 void allocator_walk_filters(const struct allocator *a,
                             void (*visit)(void *ctx, const char *role, int64_t filters), void *ctx);

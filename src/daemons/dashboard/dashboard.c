@@ -100,6 +100,8 @@ static void put_resources(struct json_writer *w, const struct master *m, size_t 
         json_key_double(w, "used", (double)used[i] / 1000);
         json_key_double(w, "offered", (double)offered[i] / 1000);
         json_key_double(w, "withheld", (double)withheld[i] / 1000);
+        json_key_double(w, "reserved",
+                        (double)allocator_get_reserved(m->allocator, resource_names[i]) / 1000);
         json_object_close(w);
     }
     json_object_close(w);
