@@ -17,7 +17,7 @@
     "These routes are for the service's own page, members and packages, and are not described: "   \
     "/ /assets /ui /page /page/sign-out /agent /shell /dns-query /package /members /members/add "  \
     "/members/remove /members/replace /members/recover /members/link /members/backup "             \
-    "/troubles/own"
+    "/troubles/own /page/secrets"
 
 int description_write(const char *name, struct buf *out, struct error *err)
 {

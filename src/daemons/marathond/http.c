@@ -644,6 +644,8 @@ const struct route http_routes[] = {
      "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest, "
      "/page/cluster, /page/troubles.",
      FOR_READERS, .serve = page_serve, .methods = "GET"},
+    {"/page/secrets", "Not in Marathon. For the page: lists secrets' names, and removes a secret.",
+     FOR_OWNERS, .serve = page_serve, .methods = "GET,DELETE"},
     {"/page/sign-out", "Not in Marathon. Lets a browser forget its login.", FOR_ANYBODY,
      .serve = page_sign_out, .methods = "GET"},
     {"/dns-query",

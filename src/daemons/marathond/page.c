@@ -135,6 +135,8 @@ static bool make_target(const struct marathon_server *server, struct http_reques
 {
     static const char *const resources[] = {"cpus", "mem", "disk", "gpus"};
     const char *path = http_path(r);
+    if (strcmp(http_method(r), "DELETE") == 0 && strcmp(http_own_path(r), "/page/secrets") != 0)
+        return false;
     if (text_ends_with(path, "/page/master"))
         buf_puts(target, "/health");
     if (text_ends_with(path, "/page/troubles") && may_show_cluster(server, r))
@@ -146,6 +148,12 @@ static bool make_target(const struct marathon_server *server, struct http_reques
         text_percent_encode(target, marathon_framework_id(server->core));
         pass_on(target, r, "prefix");
         pass_on(target, r, "until");
+    }
+    // Only in the reader's name, so that the master decides whose secrets she may use.
+    if (text_ends_with(path, "/page/secrets") && api_speak_for(r) != NULL) {
+        buf_puts(target, "/meseta/secrets?");
+        pass_on(target, r, "owner");
+        pass_on(target, r, "name");
     }
     for (size_t i = 0; text_ends_with(path, "/page/largest") && i < ARRAY_COUNT(resources); i++)
         if (text_is_equal(http_query(r, "resource"), resources[i]))

@@ -120,6 +120,8 @@ def make_routes(task, output):
         ("GET", "/package/v2/tasks", None, "task"),
         ("GET", "/troubles/own", None, ""),  # it is for the leader's key, at a standby
         ("POST", "/dns-query", None, ANYBODY),  # with --dns_port it wants the key of a standby
+        ("GET", "/page/secrets?owner=bob", None, OWNER),
+        ("DELETE", "/page/secrets?owner=bob&name=none", None, OWNER),
         ("GET", "/page/sign-out", None, NOBODY),
         ("GET", "/members/link", None, NOBODY),
     ]

@@ -43,6 +43,7 @@ static const struct destination {
     {"/usage", RELAY_MASTER, false},
     {"/agent", RELAY_SERVICE, false},
     {"/page/", RELAY_SERVICE, false},
+    {"/page/secrets", RELAY_SERVICE, true},
     {SERVICES "/members", RELAY_SERVICE, false},
     {"/shell", RELAY_SERVICE, true},
     {"/shell/", RELAY_SERVICE, true},
