@@ -28,13 +28,13 @@ function stack(lists, count, slots, max) {
 
 /**
  * `series`: [{name, kind, values}], the lowest first; `total`: the upper end, over time; `show(value)` as text;
- * `newest`: seconds since 1970; `interval`: seconds between two values; `slots`: how many fit.
+ * `newest`: seconds since 1970; `interval`: seconds between two values; `slots`: how many fit; `top`: the end of the scale, if not the total.
  */
-export function Chart({ label, series, total, show, newest, interval, slots = 360 }) {
+export function Chart({ label, series, total, show, newest, interval, slots = 360, top }) {
   const [at, setAt] = useState(null);
   const box = useRef(null);
   const count = total.length;
-  const max = Math.max(...total, 0);
+  const max = top ?? Math.max(...total, 0);
   const paths = useMemo(() => stack(series.map((one) => one.values), count, slots, max), [series, total, slots]);
   const point = (event) => {
     const { left, width } = box.current.getBoundingClientRect();

@@ -44,11 +44,14 @@ export const Newer = ({ first, present }) => compare(first, present).length > 0 
   <${Changes} before=${first} after=${present} />
   <label class="check"><input type="checkbox" required /> ${t('Yes, overwrite these changes')}</label></div>`;
 
+/** Pairs from `flatten`, a value a line. */
+export const Values = ({ of }) => html`<dl class="changes">${of.map(([path, value]) => html`<div key=${path}>
+  <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;
+
 /** A whole definition, a value a line. An outline's empty lists and objects are hidden ones, so they are left out. */
 export const Definition = ({ of, isOutline }) => html`
   ${isOutline && html`<p id="outline" class="muted">${t('You see only the outline of another user’s work. Its commands, variables and other settings are hidden.')}</p>`}
-  <dl class="changes">${flatten(of).filter(([, value]) => !isOutline || typeof value !== 'object').map(([path, value]) => html`<div key=${path}>
-    <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;
+  <${Values} of=${flatten(of).filter(([, value]) => !isOutline || typeof value !== 'object')} />`;
 
 // Each whole definition has these fields, and no outline has.
 export const isAppOutline = (app) => app.killSelection === undefined;

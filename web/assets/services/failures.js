@@ -22,7 +22,7 @@ export async function tailOf(agent, path, signal, count = LINES_MAX) {
   return all.slice(start > 0 && all.length > 1 ? 1 : 0).filter((line) => line !== '').slice(-count);
 }
 
-function LastLines({ agent, task }) {
+export function LastLines({ agent, task }) {
   const path = useStore(info, () => info.get()?.frameworkId) && sandboxPath(task);
   const [state, setState] = useState(null);
   useEffect(() => {

@@ -23,6 +23,9 @@ function useRows(params, key, isOn) {
 /** A map from keyOf to {cpus, mem}, for all apps, pods and runs of jobs. */
 export const useSums = (isOn = true) => useRows({ until: '.instance-' }, (id) => id, isOn);
 
+/** The same for the apps of one group. */
+export const useGroupSums = (group, isOn) => useRows({ prefix: `${keyOf(group)}_`, until: '.instance-' }, (id) => id, isOn);
+
 /** A map from instanceOf to {cpus, mem}, for one app or pod. */
 export const useInstances = (id, isOn) => useRows({ prefix: `${keyOf(id)}.instance-` }, instanceOf, isOn);
 
