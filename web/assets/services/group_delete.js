@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Deleting a group or a stack. The files beside a Compose file are its owner's secrets "compose.STACK.…".
+// mesos-marathon leaves them, so the page removes them, as `mesos app delete` does.
+import { createStore, html, useStore } from '../lib.js';
+import { getJson, withQuery } from '../data.js';
+import { reader } from '../live.js';
+import { date } from '../format.js';
+import { t } from '../words.js';
+import { AskButton, listOf } from '../parts/ask.js';
+import { LostVolumes, groupHref, nameOf, parentOf, seconds, useForce, volumesOf } from './bits.js';
+import { call } from './data.js';
+import { groupPath, isService, mountsOf } from './stack_bits.js';
+
+/**
+ * @typedef {import('./stack_bits.js').App} App
+ * @typedef {{owner: string, name: string}} Secret
+ * @typedef {{apps: string[], pods: string[], volumes: string[], kept: string[], uploads: Secret[], versions: string[][]}} Content
+ */
+
+/** Which uploads could not be removed, and why. The question is gone by then, with the group's page. */
+const leftovers = createStore('');
+
+/** @type {(apps: App[]) => Promise<Secret[]>} */
+async function findUploads(apps) {
+  const stacks = apps.filter(isService).map((app) => ({ owner: app.user ?? 'root', prefix: `compose.${nameOf(parentOf(app.id))}.` }));
+  if (stacks.length === 0 || !reader.get()?.is_secure) return []; // An open cluster stores no secrets.
+  /** @type {{secrets: Secret[]}} */
+  const { secrets } = await getJson('/page/secrets').catch((error) => {
+    if (error.status !== 404) throw error;
+    return { secrets: [] }; // During an upgrade, the leading mesos-marathon may lack the route.
+  });
+  return secrets.filter((one) => stacks.some(({ owner, prefix }) => one.owner === owner && one.name.startsWith(prefix)))
+    .map(({ owner, name }) => ({ owner, name })).sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** @type {(uploads: Secret[]) => Promise<void>} */
+async function removeUploads(uploads) {
+  leftovers.set('');
+  for (const [i, one] of uploads.entries()) {
+    const error = await call('DELETE', withQuery('/page/secrets', one)).then(() => null, (reason) => reason);
+    if (!error || error.status === 404) continue;
+    const names = uploads.slice(i).map(({ name }) => name).join(', ');
+    leftovers.set(`${t('The stack is deleted, but these secrets of it remain: {0}.', names)} ${error.message}`);
+    return;
+  }
+}
+
+export function Leftovers() {
+  const text = useStore(leftovers);
+  return text && html`<p class="problem" id="leftovers" role="alert">${text}</p>`;
+}
+
+/** @type {(group: string) => Promise<Content>} all that goes with a group */
+async function readContent(group) {
+  const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
+  /** @type {App[][]} */
+  const [apps, pods] = [allApps, allPods].map((all) => all.filter((/** @type {App} */ one) => one.id.startsWith(`${group}/`)));
+  return {
+    apps: apps.map((app) => app.id).sort(),
+    pods: pods.map((pod) => pod.id).sort(),
+    volumes: [...apps, ...pods].flatMap(volumesOf).sort(),
+    kept: [...new Set(apps.flatMap(mountsOf).map((one) => one.volume))].sort(),
+    uploads: await findUploads(apps),
+    versions: [...apps, ...pods].map((one) => [one.id, one.version]).sort(),
+  };
+}
+
+/** @param {Content} content */
+function sayContent({ apps, pods, volumes, kept, uploads, versions }) {
+  const changed = versions.map(([, version]) => version).sort().at(-1);
+  return html`<${LostVolumes} of=${volumes} />
+    ${changed && html`<p>${t('Its content was last changed at {0}.', date(seconds(changed)))}</p>`}
+    <p id="group-apps">${apps.length > 0 ? t('These apps end, and their definitions go: {0}', apps.join(', ')) : t('No app is in it.')}</p>
+    ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}
+    ${uploads.length > 0
+      && html`<p id="group-uploads">${t('These uploaded files are removed: {0}', listOf(uploads.map(({ name }) => name)))}</p>`}
+    ${kept.length > 0 && html`<p id="kept-volumes">${t('These volumes are kept: {0}', kept.join(', '))}</p>`}`;
+}
+
+/** @param {{group: string, isStack?: boolean}} props A stack is deleted even during a deployment, as a failing one has. */
+export function DeleteGroup({ group, isStack = false }) {
+  const force = useForce(false);
+  const text = isStack ? t('Delete this stack') : t('Delete this group');
+  const send = async (/** @type {Content} */ { uploads }) => {
+    await force.call('DELETE', `${groupPath(group)}${isStack ? '?force=true' : ''}`, undefined);
+    await removeUploads(uploads);
+    location.hash = groupHref(parentOf(group));
+  };
+  return html`<${AskButton} text=${text} title=${t('Delete {0}?', group)} submit=${text} onOpen=${force.reset}
+    subject=${{ read: () => readContent(group), say: sayContent }} send=${send}>${force.box}<//>`;
+}
