@@ -35,8 +35,7 @@ def certificate(tmp_path_factory):
     return make_certificate(str(tmp_path_factory.mktemp("site") / "site.pem"), HOST, SIBLING)
 
 
-@pytest.fixture(scope="module")
-def browser(certificate):
+def run_browser(certificate):
     """It trusts only that certificate, and finds the site's names on loopback."""
     key = subprocess.run(["openssl", "pkey", "-in", certificate, "-pubout", "-outform", "der"], capture_output=True, check=True).stdout
     one = Browser("--host-resolver-rules=MAP *.meseta.test 127.0.0.1", "--no-proxy-server",
@@ -44,6 +43,11 @@ def browser(certificate):
     one.page().close()
     yield one
     one.close()
+
+
+@pytest.fixture(scope="module")
+def browser(certificate):
+    yield from run_browser(certificate)
 
 
 class Client:

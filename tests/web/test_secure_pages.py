@@ -77,7 +77,8 @@ def test_a_member_uses_both_sites(cluster, secure, pages):
     page.open("http://%s/" % dashboard.address)
     page.click("#to-members")
     page.wait("document.querySelectorAll('#group .member').length == 3")
-    page.click(".tabs a[href='#/members/people']")
+    assert page.text(".tabs").split() == ["Masters", "Schedulers"]
+    page.run("location.hash = '#/members/people'")
     page.wait_text("Only admins see this list")
     page.click("#to-apps")
     page.wait("location.host == '%s'" % page.masters[1])

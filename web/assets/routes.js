@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The master's pages: where each is, what it is called, and the file that draws it. That exports a component which gets
-// {params, query}: its default, or the one that `part` names. `key`: with `g` before it goes there; `css`: a style sheet of its
+// {params, query}: its default, or the one that `part` names. `key`: with `g` before it goes there; `css`: style sheets of its
 // own below assets/; `tab`: its place in sections.js, if its path does not tell. More specific paths need no order: a part
 // never matches a slash. A page that `isPublic` needs no login.
 import { t } from './words.js';
@@ -22,7 +22,7 @@ export const routes = [
   { path: '/usage', title: t('Usage'), key: 'u', css: 'pages/usage.css', page: () => import('./pages/usage.js') },
   { path: '/maintenance', title: t('Maintenance'), key: 'm', page: () => import('./pages/maintenance.js') },
   { path: '/members', title: t('Masters'), key: 'e', page: () => import('./pages/masters.js') },
-  { path: '/members/machines', title: t('Machines'), part: 'Machines', page: () => import('./pages/access.js') },
+  { path: '/members/machines', title: t('Nodes'), part: 'Machines', page: () => import('./pages/access.js') },
   { path: '/members/people', title: t('Users'), part: 'People', page: () => import('./pages/access.js') },
   { path: '/services', title: t('Schedulers'), part: 'Services', page: () => import('./pages/services.js') },
   { path: '/agents/:agent/browse', title: t('Files'), css: 'pages/files.css', page: () => import('./pages/browse.js') },

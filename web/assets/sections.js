@@ -3,7 +3,10 @@
 // The navigation, which is the same at every port. It names only paths: the lists of routes say who serves each.
 import { t } from './words.js';
 
-/** @typedef {{path: string, title: string, under?: string[]}} Tab `under`: other paths that belong to it */
+/**
+ * `under`: other paths that belong to it. `needs`: a secure cluster; or, in a secure cluster, an admin.
+ * @typedef {{path: string, title: string, under?: string[], needs?: 'secure' | 'admin'}} Tab
+ */
 /** @typedef {{id: string, title: string, tabs: Tab[]}} Section */
 
 /** @type {Section[]} */
@@ -16,12 +19,15 @@ export const SECTIONS = [
     { path: '/roles', title: t('Roles') },
     { path: '/offers', title: t('Offers') },
     { path: '/maintenance', title: t('Maintenance') },
-    { path: '/log', title: t('Log'), under: ['/file'] },
+    { path: '/log', title: t('Log'), under: ['/file'], needs: 'admin' },
   ] },
   { id: 'apps', title: t('Apps'), tabs: [
     { path: '/apps', title: t('Apps'), under: ['/group', '/instances', '/new', '/edit'] },
     { path: '/pods', title: t('Pods') },
     { path: '/volumes', title: t('Volumes') },
+    { path: '/secrets', title: t('Secrets'), needs: 'secure' },
+    { path: '/hosts', title: t('Host names') },
+    { path: '/projects', title: t('Projects'), needs: 'secure' },
     { path: '/deployments', title: t('Deployments') },
   ] },
   { id: 'jobs', title: t('Jobs'), tabs: [
@@ -40,10 +46,16 @@ export const SECTIONS = [
   { id: 'members', title: t('Members'), tabs: [
     { path: '/members', title: t('Masters') },
     { path: '/members/services', title: t('Schedulers'), under: ['/services'] },
-    { path: '/members/machines', title: t('Machines') },
-    { path: '/members/people', title: t('Users') },
+    { path: '/members/machines', title: t('Nodes'), needs: 'admin' },
+    { path: '/members/people', title: t('Users'), needs: 'admin' },
   ] },
 ];
+
+/** @type {(tab: Tab, who: {is_secure?: boolean, is_admin?: boolean} | null) => boolean} The others' pages would only refuse. */
+export function isOffered({ needs }, who) {
+  if (needs === 'admin') return !who?.is_secure || Boolean(who.is_admin);
+  return needs === undefined || Boolean(who?.is_secure);
+}
 
 /**
  * The tab that a path belongs to: the one with the longest match.

@@ -25,7 +25,7 @@ function Page({ route, params, query }) {
   const [error, setError] = useState(null);
   useEffect(() => {
     if (loaded.has(route.path)) return;
-    if (route.css) addStyle(route.css);
+    [route.css ?? []].flat().forEach(addStyle);
     setError(null);
     route.page().then((module) => {
       loaded.set(route.path, module[route.part ?? 'default']);

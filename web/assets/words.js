@@ -71,5 +71,5 @@ export function said(text, depth = 0) {
 export function troubleWords({ kind, subject, values, text, remedy, service }) {
   if (!Object.hasOwn(troubles, kind)) return [text, remedy];
   const [what, help] = troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
-  return [service === undefined ? what : `${what} ${t('This is from the service {0}.', service)}`, help];
+  return [service === undefined ? what : `${what} ${t('This is from the scheduler {0}.', service)}`, help];
 }

@@ -25,7 +25,7 @@ const RANKS = { admin: t('Admin'), member: t('Member'), viewer: t('Viewer') };
 
 /** @type {import('../parts/columns.js').Column<Machine>[]} */
 const MACHINE_COLUMNS = [
-  { key: 'name', title: t('Machine'), sort: true, cell: (one) => one.name },
+  { key: 'name', title: t('Node'), sort: true, cell: (one) => one.name },
   { key: 'kind', title: t('Kind'), sort: true, width: '7rem', phone: '5rem', cell: (one) => (one.kind === 'master' ? t('Master') : t('Agent')) },
   { key: 'hosts', title: t('Names'), hide: 'phone', cell: (one) => one.hosts.join(', ') },
   { key: 'may_vouch', title: t('Login node'), sort: true, width: '11rem', hide: 'narrow', cell: (one) => (one.may_vouch ? t('yes') : t('no')) },
@@ -46,7 +46,7 @@ const ACCOUNT_COLUMNS = [
 
 function MachineTable() {
   const { data, error, reload } = useLive('/meseta/machines', {}, LIVE);
-  return html`<div id="machines"><${DataTable} label=${t('Machines')} rows=${data?.machines} error=${error} retry=${reload} columns=${MACHINE_COLUMNS}
+  return html`<div id="machines"><${DataTable} label=${t('Nodes')} rows=${data?.machines} error=${error} retry=${reload} columns=${MACHINE_COLUMNS}
     sort="name" tall search=${data?.machines.length > 10} /></div>`;
 }
 
@@ -67,9 +67,9 @@ function ForAdmins({ children }) {
   if (who.is_admin) return children;
   if (who.is_secure) return html`<div class="card"><${Empty} title=${t('Only admins see this list')}>${t('You are signed in as {0}.', who.principal)}<//></div>`;
   return html`<div class="card"><${Empty} title=${t('This cluster keeps no list of members')}>
-    ${t('A secure cluster admits each machine and person by name. {0} makes this one secure.', html`<code>mesos cluster lock</code>`)}${' '}
+    ${t('A secure cluster admits each node and person by name. {0} makes this one secure.', html`<code>mesos cluster lock</code>`)}${' '}
     <a href=${href('/agents')}>${t('All agents')}</a><//></div>`;
 }
 
-export const Machines = () => html`<${PageHead} title=${t('Machines')} /><${ForAdmins}><${MachineTable} /><//>`;
+export const Machines = () => html`<${PageHead} title=${t('Nodes')} /><${ForAdmins}><${MachineTable} /><//>`;
 export const People = () => html`<${PageHead} title=${t('Users')} /><${ForAdmins}><${PeopleTable} /><//>`;

@@ -41,7 +41,7 @@ const STATES = { up: ['good', t('Up')], draining: ['warn', t('Draining')], down:
 
 const columns = [
   {
-    key: 'name', title: t('Machine'), sort: true, width: '34%',
+    key: 'name', title: t('Node'), sort: true, width: '34%',
     cell: (m) => html`<a href=${href('/agents', { search: m.machine.hostname || m.machine.ip })}>${m.name}</a>`, hint: (m) => m.name,
   },
   { key: 'state', title: t('State'), sort: true, width: '9rem', cell: (m) => html`<${Pill} kind=${STATES[m.state][0]}>${STATES[m.state][1]}<//>` },
@@ -53,8 +53,8 @@ function MaintenanceWindow({ of, index, states, nodes }) {
     machine, name: nameOf(machine, nodes.get(keyOf(machine))), ...(states.get(keyOf(machine)) ?? { state: 'up', answers: answers() }),
   }));
   const [text, relative] = windowText(of.unavailability);
-  return html`<${Section} id=${`window-${index}`} title=${text} count=${tn(machines.length, '{0} machine', '{0} machines')} note=${relative}>
-    <${DataTable} label=${t('Machines of window {0}', index + 1)} prefix=${`w${index}`} rows=${machines} columns=${columns} sort="name" search=${machines.length > 12} /><//>`;
+  return html`<${Section} id=${`window-${index}`} title=${text} count=${tn(machines.length, '{0} node', '{0} nodes')} note=${relative}>
+    <${DataTable} label=${t('Nodes of window {0}', index + 1)} prefix=${`w${index}`} rows=${machines} columns=${columns} sort="name" search=${machines.length > 12} /><//>`;
 }
 
 export default function Maintenance() {
@@ -63,7 +63,7 @@ export default function Maintenance() {
   const named = useLive('/maintenance/status', { nodes: true }, { topics: ['maintenance'] });
   const error = schedule.error ?? status.error;
   const head = html`<${PageHead} title=${t('Maintenance')}><p class="muted">
-    ${t('Agents on machines in the schedule are offered with their window; frameworks are asked to leave by inverse offers. Down machines have no agent.')}</p><//>`;
+    ${t('Agents on nodes in the schedule are offered with their window; frameworks are asked to leave by inverse offers. Down nodes have no agent.')}</p><//>`;
   if (error) return html`${head}<${Failure} error=${error} retry=${() => { schedule.reload(); status.reload(); }} />`;
   if (!schedule.data || !status.data) return html`${head}<${Skeleton} lines=${6} />`;
   const states = new Map();

@@ -3,7 +3,7 @@
 // The frame around every page: navigation, search, the sum of the troubles, how it is with the link, language, theme, help.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { go, href, place, routes, shortest } from '../router.js';
-import { SECTIONS, findTab } from '../sections.js';
+import { SECTIONS, findTab, isOffered } from '../sections.js';
 import { link, overview, reader, signOut, warning } from '../live.js';
 import { helpIsOpen } from '../keys.js';
 import { chooseLanguage, language, languages, t } from '../words.js';
@@ -110,6 +110,8 @@ export function Layout({ site, children }) {
   const cluster = useStore(overview, (state) => state?.cluster);
   const isOut = useStore(link, (state) => state.kind === 'out');
   const at = findTab(route?.tab ?? path);
+  const who = useStore(reader);
+  const tabs = at?.section.tabs.filter((tab) => tab === at.tab || isOffered(tab, who));
   const main = useRef(null);
   const skip = (event) => {
     event.preventDefault();
@@ -135,7 +137,7 @@ export function Layout({ site, children }) {
         onClick=${() => helpIsOpen.set(true)}><span aria-hidden="true">?</span></button>
     </div><div class="second">
       <nav aria-label=${t('Pages')} class="pages tabs">
-        ${at?.section.tabs.map((tab) => html`<a key=${tab.path} href=${href(shortest(tab.path))} aria-current=${tab === at.tab ? 'page' : undefined}>${tab.title}</a>`)}
+        ${tabs?.map((tab) => html`<a key=${tab.path} href=${href(shortest(tab.path))} aria-current=${tab === at.tab ? 'page' : undefined}>${tab.title}</a>`)}
       </nav>
       ${site.Aside && html`<${site.Aside} />`}
       <${Search} ...${route?.search ?? site.search} />

@@ -75,7 +75,7 @@ function machineOf({ command, part, subject }) {
   if (command.startsWith('mesos ')) return '';
   const host = subject.replace(/:\d+$/, '');
   const isHost = part === 'agent' || (['master', 'service'].includes(part) && host !== subject);
-  return isHost ? t('On {0}:', host) : t('On its machine:');
+  return isHost ? t('On {0}:', host) : t('On its node:');
 }
 
 /** @param {{trouble: Trouble}} props */

@@ -94,6 +94,8 @@ const STATES = {
   delayed: ['bad', t('Failing')], deploying: ['busy', t('Changing')], suspended: ['quiet', t('Stopped')],
   unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')], succeeded: ['good', t('Succeeded')],
 };
+/** From the state that asks most for a look. */
+export const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended', 'succeeded'];
 export const stateText = (state) => STATES[state][1];
 
 /** Of a row of the list; `item` is what the queue has of it. */
@@ -305,8 +307,8 @@ export function Waiting({ item }) {
     <p><b>${tn(item.count, '{0} instance waits.', '{0} instances wait.')}</b>${' '}
       ${isDelayed ? t('The last one has ended; the next is started in {0} s.', delay.timeLeftSeconds)
     : isAway ? t('Without a master, no agent is offered.') : reasons.length === 0 ? t('No agent has been offered yet.') : ''}</p>
-    ${!isDelayed && reasons.length > 0 && html`<p>${last.length > 0 ? tn(total, 'Of the last offers {0} was of no use:', 'Of the last offers {0} were of no use:')
-    : tn(total, '{0} offer was of no use so far:', '{0} offers were of no use so far:')}</p>
+    ${!isDelayed && reasons.length > 0 && html`<p>${last.length > 0 ? tn(total, '{0} node does not fit:', '{0} nodes do not fit:')
+    : tn(total, '{0} offer has not fitted so far:', '{0} offers have not fitted so far:')}</p>
       <ul>${reasons.map((one) => html`<li key=${one.reason} title=${one.reason}><b>${number(one.declined)}</b> ${LACKS[one.reason] ?? one.reason}${SHORT_OF[one.reason] && html`<${Against} item=${item} name=${SHORT_OF[one.reason]} />`}</li>`)}</ul>`}
     ${isDelayed && mayChange && html`<p><button type="button" onClick=${() => call('DELETE', `/v2/queue${encoded(id)}/delay`).catch(() => {})}>${t('Start it now')}</button></p>`}
   </div>`;

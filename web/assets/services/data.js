@@ -75,12 +75,15 @@ export const pathOf = (id) => `/v2/apps${id.split('/').map(encodeURIComponent).j
 
 // ---- rows of the list ----
 
+const OWN_LABELS = ['MESOS_STACK', 'MESOS_MEMBER']; // no user's; the list shows the stack and the owner instead
+
 /** What lists need of an app; the rest goes, so that thousands are light. */
 const rowOf = (app) => ({
   id: app.id, user: app.user, instances: app.instances, running: app.tasksRunning, staged: app.tasksStaged, healthy: app.tasksHealthy,
   unhealthy: app.tasksUnhealthy, cpus: app.cpus, mem: app.mem, once: app.runOnceState?.state, isChanging: app.deployments.length > 0,
   hasAddress: app.ingress?.length > 0 || app.container?.portMappings?.some((one) => one.publishedPort !== undefined),
-  labels: Object.entries(app.labels ?? {}).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
+  stack: app.labels?.MESOS_STACK === undefined ? undefined : app.id.replace(/\/[^/]*$/, ''), hosts: app.ingress?.map((one) => one.host) ?? [],
+  labels: Object.entries(app.labels ?? {}).filter(([key]) => !OWN_LABELS.includes(key)).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
 });
 
 const changed = new Set(); // ids since the last question
@@ -238,7 +241,8 @@ async function readStatus() {
       if (link.get().kind === 'out') return;
       status.set(known);
       if (isConnected && known.showsCluster) readCluster();
-      reader.set({ principal, member, owners, projects: projects.sort(), forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
+      const rank = { is_secure: known.projects !== undefined, is_admin: mayChange && !member }; // as the master's stream names them
+      reader.set({ ...rank, principal, member, owners, projects: projects.sort(), forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
       hasMaster.set(isConnected);
       if (isConnected && !info.get()?.frameworkId) readInfo();
       const trouble = await findTrouble(isConnected);

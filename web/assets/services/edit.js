@@ -154,5 +154,8 @@ export default function Edit({ params, query }) {
   const mayChange = useMay();
   if (!mayChange) return isKnown ? html`<${PageHead} title=${t('Edit')} /><${Empty} title=${t('You may only read')} />` : html`<${Skeleton} lines=${8} />`;
   if (params.app) return html`<${Change} key=${query.version} id=${idOf(params.app)} version=${query.version} />`;
-  return html`<${PageHead} title=${t('New app')} trail=${[[t('Apps'), href('/')]]} /><${Editor} id=${null} opened=${{}} first=${example(idOf(query.group))} />`;
+  return html`<${PageHead} title=${t('New app')} trail=${[[t('Apps'), href('/')]]}>
+      <p class="muted" id="compose">${t('A Compose file becomes a stack by a command, which also uploads the files beside it: {0}',
+    html`<code>mesos app deploy compose.yaml</code>`)}</p><//>
+    <${Editor} id=${null} opened=${{}} first=${example(idOf(query.group))} />`;
 }

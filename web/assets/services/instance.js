@@ -12,6 +12,7 @@ import { ChangeButton, SandboxLinks, appHref, appOfTask, nameOf, seconds, shortT
 import { isAppOutline } from './compare.js';
 import { Addresses, Health } from './one_app.js';
 import { Shell } from './shell.js';
+import { memoryOf } from './stack_bits.js';
 import { instanceOf, useInstances } from './use.js';
 
 function EndButton({ id, task }) {
@@ -36,7 +37,7 @@ export default function Instance({ params }) {
   const { data, error, isLoading, reload } = useLive(pathOf(id), {}, { topics: [id, 'link'], keep: true });
   const task = data?.app.tasks.find((one) => one.id === params.task);
   const use = useInstances(id, Boolean(task)).get(instanceOf(params.task));
-  const usedOf = (name) => use?.[name] !== undefined ? t('{0} of {1}', amount(name, use[name]), amount(name, data.app[name])) : null;
+  const usedOf = (name) => use?.[name] !== undefined ? t('{0} of {1}', amount(name, use[name]), name === 'mem' ? memoryOf(data.app) : amount(name, data.app[name])) : null;
   const mayChange = useMayChange(data?.app.user);
   const trail = [...trailOf(id), [nameOf(id), appHref(id)]];
   const head = html`<${PageHead} title=${shortTask(params.task)} trail=${trail}>

@@ -12,6 +12,7 @@ import { measuredColumns } from '../parts/measured.js';
 import { Code, PageHead, Pill, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, ForOwner, seconds } from './bits.js';
+import { mineFirst, useOwnersKey } from './owners.js';
 import { keyOfJob, sumOf, useSums } from './use.js';
 
 const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 }, schedules: [{ id: 'daily', cron: '0 3 * * *', enabled: true }] };
@@ -73,7 +74,7 @@ export const usedByRun = (sums, job, run) => sums.get(`${keyOfJob(job)}_${run.id
 const countRunning = (job) => job.activeRuns?.filter((run) => run.status === 'ACTIVE' && !run.tasks?.at(-1)?.completedAt).length ?? 0;
 
 const columns = (reload) => [
-  { key: 'id', title: t('Job'), sort: true, width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
+  { key: 'id', title: t('Job'), sort: (job) => mineFirst(job.run.user, job.id), width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
   { key: 'cron', title: t('Schedule'), width: '20%', hide: 'phone', sort: (job) => job.schedules?.[0]?.cron ?? '',
     cell: (job) => (job.schedules?.[0] ? html`<${Schedule} of=${job.schedules[0]} />` : html`<span class="muted">${t('none')}</span>`) },
   { key: 'next', title: t('Next run'), width: '12.5rem', hide: 'phone', sort: (job) => seconds(job.schedules?.[0]?.nextRunAt), cell: (job) => html`<${Moment} at=${seconds(job.schedules?.[0]?.nextRunAt)} />` },
@@ -94,7 +95,8 @@ export function Moment({ at }) {
 export default function Jobs() {
   const { data, error, reload } = useLive('/v1/jobs?embed=activeRuns&embed=schedules&embed=historySummary', {}, { topics: ['apps', 'link'], keep: true });
   const sums = useSums(data?.some((job) => job.activeRuns?.length > 0) ?? false);
-  const rows = useMemo(() => data?.map((job) => ({ ...job, measured: sumOf((job.activeRuns ?? []).map((run) => usedByRun(sums, job.id, run))) })) ?? null, [data, sums]);
+  const ownersKey = useOwnersKey();
+  const rows = useMemo(() => data?.map((job) => ({ ...job, measured: sumOf((job.activeRuns ?? []).map((run) => usedByRun(sums, job.id, run))) })) ?? null, [data, sums, ownersKey]);
   return html`<${PageHead} title=${t('Cron jobs')}>
       <div class="agent-actions beside"><${DefinitionButton} text=${t('New cron job')} title=${t('New cron job')} submit=${t('Make it')} value=${EXAMPLE}
         method="POST" path="/v1/scheduled-jobs" done=${reload} /></div><//>

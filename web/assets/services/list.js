@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Apps and groups: a folder at a time, or, once something is searched or filtered, all apps below it.
+// A member's own work comes first, and the top folder shows her stacks directly.
 import { html, useMemo, useStore } from '../lib.js';
-import { getJson } from '../data.js';
 import { reader } from '../live.js';
 import { href, setQuery } from '../router.js';
-import { amount, date, megabytes, number } from '../format.js';
+import { amount, megabytes, number } from '../format.js';
 import { t, tn } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { useMay } from '../parts/ask.js';
@@ -13,7 +13,9 @@ import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
 import { GroupAddresses } from './addresses.js';
 import { reload, store } from './data.js';
-import { AppState, ChangeButton, LostVolumes, appHref, groupHref, idOf, nameOf, parentOf, seconds, stateOf, stateText, trailOf, volumesOf } from './bits.js';
+import { AppState, WORST, appHref, groupHref, idOf, parentOf, stateOf, stateText, trailOf } from './bits.js';
+import { DeleteGroup, Leftovers } from './group_delete.js';
+import { MineChip, isMine, mineFirst, ownerName, useOwnersKey } from './owners.js';
 import { OwnProjects } from './projects.js';
 import { keyOf, sumOf, useSums } from './use.js';
 
@@ -32,10 +34,12 @@ function folderRows(apps, group) {
       rows.push(app);
       continue;
     }
-    const id = app.id.slice(0, slash);
-    const folder = folders.get(id) ?? { id, isGroup: true, apps: 0, instances: 0, running: 0, staged: 0, healthy: 0, unhealthy: 0, cpus: 0, mem: 0, labels: [], states: {} };
+    const id = group === '/' && app.stack && isMine(app.user) ? app.stack : app.id.slice(0, slash);
+    const folder = folders.get(id) ?? { id, isGroup: true, isStack: true, users: [], apps: 0, instances: 0, running: 0, staged: 0, healthy: 0, unhealthy: 0, cpus: 0, mem: 0, labels: [], states: {} };
     if (folder.apps === 0) folders.set(id, folder);
     folder.apps += 1;
+    folder.isStack &&= app.stack === id;
+    if (app.user && !folder.users.includes(app.user)) folder.users.push(app.user);
     for (const name of SUMS) folder[name] += app[name];
     folder.cpus += app.cpus * app.instances;
     folder.mem += app.mem * app.instances;
@@ -47,12 +51,10 @@ function folderRows(apps, group) {
 
 const SUMS = ['instances', 'running', 'staged', 'healthy', 'unhealthy'];
 
-const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended', 'succeeded'];
-
 /** The state that asks most for a look. */
 function FolderState({ states }) {
   const state = WORST.find((one) => states[one]);
-  const isAll = Object.keys(states).length === 1;
+  const isAll = Object.keys(states).every((one) => one === state || (one === 'succeeded' && state === 'running'));
   return html`<${AppState} state=${state} />${!isAll && html` <span class="muted">${number(states[state])}</span>`}`;
 }
 
@@ -69,11 +71,17 @@ function HealthBar({ of }) {
     ${parts.map(([kind, count]) => html`<i key=${kind} class=${kind} style=${{ width: `${(100 * count) / all}%` }}></i>`)}</span>`;
 }
 
-const columns = (group, isFlat) => [
+const usersOf = (row) => row.users ?? [row.user];
+const ownersOf = (row) => usersOf(row).map((user) => ownerName(user)).join(', ');
+
+const columns = (group, isFlat, hasOwners) => [
   {
-    key: 'id', title: t('Name'), width: '24%', sort: (row) => `${row.isGroup ? 0 : 1}${row.id}`, hint: (row) => row.id,
-    cell: (row) => html`<span class=${row.isGroup ? 'entry directory' : 'entry'}>${isFlat ? row.id.slice(group === '/' ? 0 : group.length + 1) : nameOf(row.id)}${row.isGroup ? '/' : ''}</span>`,
+    key: 'id', title: t('Name'), width: '24%', hint: (row) => row.id,
+    sort: (row) => mineFirst(usersOf(row).find(isMine), `${row.isGroup ? 0 : 1}${row.id}`),
+    cell: (row) => html`<span class=${row.isGroup ? 'entry directory' : 'entry'}>
+      ${row.id.slice(group !== '/' ? group.length + 1 : isFlat ? 0 : 1)}${row.isGroup && !row.isStack ? '/' : ''}</span>`,
   },
+  ...(hasOwners ? [{ key: 'owner', title: t('Owner'), width: '10%', hide: 'phone', sort: ownersOf, cell: ownersOf }] : []),
   {
     key: 'state', title: t('State'), width: '9rem', phone: '6.6rem', sort: (row) => stateText(row.state ?? WORST.find((one) => row.states[one])),
     cell: (row) => (row.isGroup ? html`<${FolderState} states=${row.states} />` : html`<${AppState} state=${row.state} />`),
@@ -94,12 +102,13 @@ const columns = (group, isFlat) => [
   },
   {
     key: 'labels', title: t('Labels'), width: '15%', hide: 'narrow', hint: (row) => row.labels.join(', '),
-    cell: (row) => (row.isGroup ? html`<span class="muted">${tn(row.apps, '{0} app', '{0} apps')}</span>`
+    cell: (row) => (row.isGroup ? html`<span class="muted">
+      ${row.isStack ? tn(row.apps, '{0} service', '{0} services') : tn(row.apps, '{0} app', '{0} apps')}</span>`
       : row.labels.map((label) => html`<button type="button" class="chip" key=${label} aria-pressed="false" onClick=${() => setQuery({ label })}>${label}</button> `)),
   },
 ];
 
-function Filters({ apps, states, chosen, label }) {
+function Filters({ apps, states, chosen, label, query }) {
   const labels = useMemo(() => {
     const counts = new Map();
     for (const app of apps) for (const one of app.labels) counts.set(one, (counts.get(one) ?? 0) + 1);
@@ -108,7 +117,9 @@ function Filters({ apps, states, chosen, label }) {
   }, [apps]);
   const change = (state) => setQuery({ state: (chosen.includes(state) ? chosen.filter((one) => one !== state) : [...chosen, state]).join(',') });
   const shown = WORST.filter((state) => states[state] || chosen.includes(state));
-  return html`<div class="states" role="group" aria-label=${t('States')}>
+  return html`<${MineChip} isOn=${Boolean(query.mine)} />
+    ${query.owner && html`<button type="button" class="chip" aria-pressed="true" onClick=${() => setQuery({ owner: '' })}>${ownerName(query.owner)}</button>`}
+    <div class="states" role="group" aria-label=${t('States')}>
       ${shown.map((state) => html`<button type="button" key=${state} class="chip" aria-pressed=${chosen.includes(state)} data-state=${state}
         onClick=${() => change(state)}>${stateText(state)} <b>${number(states[state] ?? 0)}</b></button>`)}</div>
     ${(labels.length > 0 || label) && html`<select aria-label=${t('Label')} value=${label} onChange=${(event) => setQuery({ label: event.target.value })}>
@@ -117,31 +128,15 @@ function Filters({ apps, states, chosen, label }) {
       ${labels.map(([one, count]) => html`<option key=${one} value=${one}>${one} (${number(count)})</option>`)}</select>`}`;
 }
 
-/** @type {(group: string) => import('../parts/ask.js').Subject} all that goes with a group */
-const contentOf = (group) => ({
-  read: async () => {
-    const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
-    const [apps, pods] = [allApps, allPods].map((all) => all.filter((one) => isBelow(one.id, group)));
-    return {
-      apps: apps.map((app) => app.id).sort(), pods: pods.map((pod) => pod.id).sort(), volumes: [...apps, ...pods].flatMap(volumesOf).sort(),
-      versions: [...apps, ...pods].map((one) => [one.id, one.version]).sort(),
-    };
-  },
-  say: ({ apps, pods, volumes, versions }) => html`<${LostVolumes} of=${volumes} />
-    ${versions.length > 0 && html`<p>${t('Its content was last changed at {0}.', date(seconds(versions.map(([, version]) => version).sort().at(-1))))}</p>`}
-    <p id="group-apps">${apps.length > 0 ? t('These apps end, and their definitions go: {0}', apps.join(', ')) : t('No app is in it.')}</p>
-    ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}`,
-});
-
 function GroupActions({ group, apps }) {
   const owners = useStore(reader)?.owners;
   if (group === '/' || (owners !== undefined && apps.some((app) => !owners.includes(app.user)))) return null;
-  return html`<${ChangeButton} id=${group} text=${t('Delete this group')} title=${t('Delete {0}?', group)} submit=${t('Delete this group')} method="DELETE"
-    path=${`/v2/groups${group}`} subject=${contentOf(group)} done=${() => { location.hash = groupHref(parentOf(group)); }} />`;
+  return html`<${DeleteGroup} group=${group} />`;
 }
 
 /** What is going on besides, in a line each. */
-function Notes({ deployments }) {
+function Notes({ group, all }) {
+  const deployments = all.filter((one) => [...one.affectedApps, ...one.affectedPods ?? []].some((id) => isBelow(id, group)));
   if (deployments.length === 0) return null;
   return html`<p id="changes"><${Pill} kind="busy"><a href=${href('/deployments')}>${tn(deployments.length, '{0} deployment is under way', '{0} deployments are under way')}</a><//></p>`;
 }
@@ -153,6 +148,7 @@ export default function List({ params, query }) {
   const label = query.label ?? '';
   const isFlat = chosen.length > 0 || label !== '' || Boolean(query.search);
   const mayChange = useMay();
+  const ownersKey = useOwnersKey();
   const sums = useSums(useMemo(() => [...known?.values() ?? []].some((app) => app.running > 0), [known]));
   const apps = useMemo(() => {
     if (!known) return null;
@@ -163,9 +159,10 @@ export default function List({ params, query }) {
     const counts = {};
     for (const app of apps ?? []) counts[app.state] = (counts[app.state] ?? 0) + 1;
     if (!apps) return [counts, null];
-    return [counts, isFlat ? apps.filter((app) => (chosen.length === 0 || chosen.includes(app.state)) && (label === '' || app.labels.includes(label)))
-      : folderRows(apps, group)];
-  }, [apps, isFlat, chosen.join(), label]);
+    const owned = apps.filter((app) => (!query.mine || isMine(app.user)) && (!query.owner || app.user === query.owner));
+    return [counts, isFlat ? owned.filter((app) => (chosen.length === 0 || chosen.includes(app.state)) && (label === '' || app.labels.includes(label)))
+      : folderRows(owned, group)];
+  }, [apps, isFlat, chosen.join(), label, query.mine, query.owner, ownersKey]);
   const trail = group === '/' ? [] : trailOf(group);
   if (!apps) return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${6} />`}`;
   const isNothing = apps.length === 0 && group === '/';
@@ -177,12 +174,13 @@ export default function List({ params, query }) {
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     ${group === '/' && html`<${OwnProjects} />`}
     ${group !== '/' && served.length > 0 && html`<${GroupAddresses} key=${group} group=${group} ids=${served} />`}
-    <${Notes} deployments=${deployments} />
+    <${Leftovers} />
+    <${Notes} group=${group} all=${deployments} />
     <div id="apps">
-      <${DataTable} label=${t('Apps')} rows=${rows} columns=${columns(group, isFlat)} sort="id" tall search=${!isNothing}
+      <${DataTable} label=${t('Apps')} rows=${rows} columns=${columns(group, isFlat, apps.some((app) => app.user))} sort="id" tall search=${!isNothing}
         rowHref=${(row) => (row.isGroup ? groupHref(row.id) : appHref(row.id))}
-        tools=${apps.length > 1 && html`<${Filters} apps=${apps} states=${states} chosen=${chosen} label=${label} />`}
-        empty=${isNothing ? t('No app yet') : isFlat ? t('No app is like that') : t('This group is empty')}
+        tools=${(apps.length > 1 || query.mine || query.owner) && html`<${Filters} apps=${apps} states=${states} chosen=${chosen} label=${label} query=${query} />`}
+        empty=${isNothing ? t('No app yet') : isFlat || query.mine || query.owner ? t('No app is like that') : t('This group is empty')}
         emptyNote=${isNothing ? t('An app keeps so many instances of a program running.') : ''} />
     </div>`;
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One app: its state and address, its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
+// One app: its state and address, what is being changed, why it waits, how it failed last, its definition with former ones, and its
+// instances with their use and logs.
 import { html, useEffect, useLayoutEffect, useMemo, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
-import { href, seg } from '../router.js';
+import { href, seg, setQuery } from '../router.js';
 import { amount, date, megabytes, number } from '../format.js';
 import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
@@ -11,17 +12,24 @@ import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { AppAddresses } from './addresses.js';
 import { pathOf, store } from './data.js';
-import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, stateOf, trailOf, useQueueItem, useMayChange } from './bits.js';
+import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
+import { OwnDefinition } from './defaults.js';
 import { Failures } from './failures.js';
-import { projectOf } from './projects.js';
+import { Logs, sourcesOf } from './logs.js';
+import { ownerName } from './owners.js';
+import { isWell, memoryOf, mountsOf, stateOfApp } from './stack_bits.js';
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
+import { UseCharts } from './use_charts.js';
 import { Mounts } from './volume_bits.js';
 
 /** What an instance's ports lead to: those of a checked HTTPS port by HTTPS. */
 export function Addresses({ app, task }) {
-  if (task.ports.length === 0) return task.ipAddresses?.[0]?.ipAddress ?? task.host;
+  const ip = task.ipAddresses?.[0]?.ipAddress;
+  // Each node's bridge has the same addresses.
+  if (task.ports.length === 0 && ip && app?.networks?.[0]?.mode === 'container/bridge') return t('{0}, only on {1}', ip, task.nodeName ?? task.host);
+  if (task.ports.length === 0) return ip ?? task.host;
   const secure = (app?.healthChecks ?? []).filter((check) => check.protocol?.includes('HTTPS')).map((check) => check.portIndex ?? 0);
   return task.ports.map((port, i) => html`<a key=${port} rel="noreferrer" target="_blank"
     href=${`${secure.includes(i) ? 'https' : 'http'}://${task.host}:${port}/`}>${task.host}:${port}</a> `);
@@ -39,7 +47,7 @@ const columns = (app) => [
   { key: 'id', title: t('Instance'), width: '10%', phone: '5.6rem', sort: true, hint: (task) => task.id, cell: (task) => shortTask(task.id) },
   { key: 'state', title: t('State'), width: '8rem', phone: '6.2rem', sort: true, cell: (task) => html`<${TaskState} state=${task.state} />` },
   { key: 'health', title: t('Health'), width: '8rem', hide: 'phone', sort: (task) => task.healthCheckResults?.map((check) => check.alive).join(), cell: (task) => html`<${Health} task=${task} />` },
-  { key: 'host', title: t('Address'), width: '18%', sort: true, hint: (task) => task.host, cell: (task) => html`<${Addresses} app=${app} task=${task} />` },
+  { key: 'host', title: t('Address'), width: '21%', sort: true, hint: (task) => task.host, cell: (task) => html`<${Addresses} app=${app} task=${task} />` },
   ...(app.tasks?.some((task) => task.nodeName) ? [{ key: 'nodeName', title: t('Node'), width: '10%', hide: 'phone', sort: true, cell: (task) => task.nodeName }] : []),
   ...measuredColumns(undefined, []),
   { key: 'startedAt', title: t('Started'), width: '8rem', hide: 'phone', descends: true, sort: (task) => seconds(task.startedAt), cell: (task) => html`<${Time} at=${seconds(task.startedAt)} />` },
@@ -62,23 +70,30 @@ function Versions({ app }) {
   const actions = others.length > 0 && html`<label>${t('Compare with')}${' '}<select id="versions" value=${chosen} onChange=${(event) => choose(event.target.value)}>
     <option value="">${t('no other')}</option>${others.map((version) => html`<option key=${version} value=${version}>${date(seconds(version))}</option>`)}</select></label>`;
   return html`<${Section} id="configuration" title=${t('Configuration')} note=${html`${t('Changed')} <${Time} at=${seconds(app.version)} />`} actions=${actions}>
-    <div class="card">${chosen === '' ? html`<${Definition} of=${definition} isOutline=${isAppOutline(app)} />`
+    <div class="card">${chosen === '' ? html`<${isAppOutline(app) ? Definition : OwnDefinition} of=${definition} isOutline />`
     : former.error ? html`<${Failure} error=${former.error} />` : !former.data ? html`<${Skeleton} />`
       : html`<p>${t('What has changed since {0}:', date(seconds(chosen)))}</p><${Changes} before=${definitionOf(former.data)} after=${definition} />
         ${digestOf(former.data) && html`<p>${t('Digest')}: ${digestOf(former.data)}</p>`}
         ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Roll back to that one')}</a></p>`}`}</div><//>`;
 }
 
-function App({ app, warnings, reload }) {
+/** Following them costs the nodes work, so that begins on request. */
+function AppLogs({ app, isOpen }) {
+  const actions = html`<button type="button" id="show-logs" aria-expanded=${isOpen} onClick=${() => setQuery({ logs: isOpen ? '' : 'true' })}>
+    ${isOpen ? t('Hide') : t('Show')}</button>`;
+  return html`<${Section} id="logs" title=${t('Logs')} actions=${actions} note=${t('The last lines of each instance, and then new lines as they come.')}>
+    ${isOpen && html`<${Logs} sources=${sourcesOf(app)} />`}<//>`;
+}
+
+function App({ app, warnings, reload, query }) {
   const item = useQueueItem(app.id);
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const use = useInstances(app.id, app.tasksRunning > 0);
   const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
   const once = app.runOnceState;
-  const state = stateOf({ once: once?.state, isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
+  const state = stateOfApp(app, item);
   const pulling = app.tasks.find((task) => task.pull);
-  const mounts = app.container?.volumes?.filter((one) => one.volume) ?? [];
-  const isWell = ['running', 'suspended', 'succeeded'].includes(state); // Then its failures are history.
+  const mounts = mountsOf(app);
   const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
@@ -88,7 +103,7 @@ function App({ app, warnings, reload }) {
     <//>
     <${Warnings} of=${warnings} />
     <${Facts} of=${[
-      [t('Project'), projectOf(app.user)], ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
+      [t('Owner'), ownerName(app.user)], ['CPUs', amount('cpus', app.cpus)], [t('Memory'), memoryOf(app)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Digest'), digestOf(app)],
       [t('Pull'), pulling && `${pulling.pull} (${pulling.nodeName ?? pulling.host})`], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
@@ -96,12 +111,14 @@ function App({ app, warnings, reload }) {
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    ${!isWell && failures}
+    ${!isWell(state) && failures}
+    <${Versions} app=${app} />
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>
       <${DataTable} label=${t('Instances')} prefix="instances" rows=${rows} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
         rowHref=${(task) => instanceHref(task.id)} empty=${t('No instance runs')} /><//>
-    ${isWell && failures}
-    <${Versions} app=${app} />`;
+    <${UseCharts} apps=${[app]} parts=${rows.filter((task) => task.measured).map((task) => [shortTask(task.id), task.measured])} />
+    ${!isAppOutline(app) && html`<${AppLogs} app=${app} isOpen=${Boolean(query.logs)} />`}
+    ${isWell(state) && failures}`;
 }
 
 /** Troubles call a pod an app, as `mesos app` does. So the id may be a pod's. */
@@ -113,7 +130,7 @@ function NoApp({ id }) {
   return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Empty} title=${t('There is no such app')}><a href=${href('/')}>${t('All apps')}</a><//>`;
 }
 
-export default function OneApp({ params }) {
+export default function OneApp({ params, query }) {
   const id = idOf(params.app);
   const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
   const isPulling = data?.app.tasks.some((task) => task.pull);
@@ -123,5 +140,5 @@ export default function OneApp({ params }) {
   }, [isPulling]);
   if (error?.status === 404) return html`<${NoApp} id=${id} />`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
-  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} reload=${reload} />`}`;
+  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} reload=${reload} query=${query} />`}`;
 }

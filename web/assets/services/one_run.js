@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One submitted run: its command, its progress, what it has used, why elements have failed, and all of them as a picture and a table.
+// One submitted run: its program and output, its progress, what it has used, why elements have failed, and all of them as a picture and a table.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
-import { href, seg } from '../router.js';
+import { href, seg, setQuery } from '../router.js';
 import { date, duration, megabytes, number, percent } from '../format.js';
 import { said, t, tn } from '../words.js';
 import { Ask } from '../parts/ask.js';
@@ -12,8 +12,11 @@ import { Empty, Facts, Failure, Meter, PageHead, Section, Skeleton, Time } from 
 import { call, info } from './data.js';
 import { sandboxHref, useMayChange } from './bits.js';
 import { Warnings } from './compare.js';
+import { ownerName } from './owners.js';
 import { Causes } from './run_causes.js';
+import { Output } from './run_output.js';
 import { Picture } from './run_picture.js';
+import { Program, directoryOf, fileOf } from './run_program.js';
 import { cancelOf, endOf, failuresOf, heldFor, holdsOf, limitTo } from './run_subjects.js';
 import { FAILED_STATES, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
@@ -69,18 +72,6 @@ function Actions({ run, path, every, done }) {
 
 // ---- what it is ----
 
-/** @type {(word: string) => string} as a shell takes it */
-const quoted = (word) => (/^[\w@%+=:,./{}-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-
-/** @type {(props: {definition: Record<string, any>}) => unknown} */
-function Command({ definition: { run, script } }) {
-  const line = run.cmd ?? (run.args ?? []).map(quoted).join(' ');
-  return html`<${Section} id="command" title=${t('Command')}><div class="card stack">
-    ${script !== undefined && html`<pre class="command last-lines" tabindex="0">${script}</pre>`}
-    ${line && html`<pre class="command last-lines" tabindex="0">${line}</pre>`}
-  </div><//>`;
-}
-
 /** @type {(run: Run) => [string, unknown][]} what the ended elements have used, beside what was asked */
 function factsOfUse(run) {
   const use = run.summary?.use ?? {};
@@ -126,8 +117,10 @@ const columnsOf = (run, mayRead) => [
   { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: took },
   { key: 'maxMem', title: t('Peak memory'), width: '9rem', align: 'end', hide: 'narrow', cell: (element) => (element.maxMem ? megabytes(element.maxMem) : '') },
   { key: 'why', title: t('Why'), hide: 'phone', cell: (element) => why(run, element) },
-  { key: 'files', title: t('Files'), width: '6rem', cell: (element) => mayRead && element.taskId
-    && html`<a href=${sandboxHref(element.agentId, element.taskId, '', element.frameworkId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>` },
+  { key: 'files', title: t('Files'), width: run.count > 1 ? '9.5rem' : '6rem', cell: (element) => mayRead && element.taskId && html`<span class="links">
+    <a href=${sandboxHref(element.agentId, element.taskId, '', element.frameworkId)} aria-label=${t('Files of {0}', element.index)}>${t('Files')}</a>
+    ${run.count > 1 && html`<button type="button" class="link" aria-label=${t('Output of {0}', element.index)}
+      onClick=${() => setQuery({ output: element.index })}>${t('Output')}</button>`}</span>` },
 ];
 
 /** @type {(props: {run: Run, path: string, mayRead: boolean, query: Record<string, string>}) => unknown} */
@@ -159,6 +152,7 @@ function LiveRun({ first, query, trail }) {
   const { data, error, reload } = useLive(path, { embed: 'summary,picture,firstWaiting' }, { topics: ['link'], every });
   const run = data ?? first;
   const mayRead = Boolean(first.definition) || run.summary?.use?.measured !== undefined;
+  const shown = run.count > 1 ? query.output : first.elements[0]?.index; // whose output is shown
   const [warnings, setWarnings] = useState([]);
   const done = (/** @type {{warnings?: string[]} | null} */ answer) => {
     setWarnings(answer?.warnings ?? []);
@@ -169,14 +163,16 @@ function LiveRun({ first, query, trail }) {
     <${Warnings} of=${warnings} />
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     <${Facts} of=${[
-      [t('State'), html`<${State} of=${run} />`], [t('User'), run.user], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
+      [t('State'), html`<${State} of=${run} />`], [t('User'), ownerName(run.user)], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
       [t('Each task'), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('GPUs'), run.gpus ? number(run.gpuShare ?? run.gpus, 3) : null], [t('Time limit'), run.timeLimit ? duration(run.timeLimit) : null],
-      [t('Directory'), run.workDir], [t('Output'), run.stdout], [t('Digest'), run.imageDigest?.slice(0, 19)], [t('Pull'), run.pull], ...factsOfUse(run),
+      [t('Nodes'), run.nodes > 1 ? number(run.nodes) : null], [t('Directory'), directoryOf(run)],
+      [t('Output'), run.count > 1 ? fileOf(run, 'stdout') : null], [t('Digest'), run.imageDigest?.slice(0, 19)], [t('Pull'), run.pull], ...factsOfUse(run),
     ]} />
     <${Waits} run=${run} />
-    ${first.definition && html`<${Command} definition=${first.definition} />`}
+    ${first.definition && html`<${Program} run=${first} />`}
     ${run.count > 1 && html`<${Progress} run=${run} />`}
     <${Causes} run=${run} mayRead=${mayRead} />
+    ${mayRead && shown !== undefined && html`<${Output} key=${shown} run=${run} index=${shown} />`}
     <${Elements} run=${run} mayRead=${mayRead} path=${path} query=${query} />`;
 }
 

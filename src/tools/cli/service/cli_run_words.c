@@ -12,7 +12,7 @@
 
 static const char *const reasons[][2] = {
     {"Resources", "waits for resources"},
-    {"Priority", "waits for earlier runs"},
+    {"Priority", "waits for earlier jobs"},
     {"NeverFits", "fits on no agents"},
     {"NodeResting", "only a quarantined node has room"},
     {"NodeCannotStart", "only nodes that cannot start it have room"},
@@ -25,7 +25,7 @@ static const char *const reasons[][2] = {
     {"Held", "is held"},
     {"HeldByAdmin", "is held by an admin"},
     {"HeldByRestore", "is held by a restore"},
-    {"Dependency", "waits for another run"},
+    {"Dependency", "waits for another job"},
     {"DependencyNeverSatisfied", "its condition cannot come true"},
     {"BeginTime", "waits for its time"},
     {"MaxRunning", "waits for its turn"},

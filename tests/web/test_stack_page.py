@@ -1,0 +1,316 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The pages for what users own, on a new secure cluster: as the member ann, and as the guest carla of the project team."""
+
+import functools
+import json
+import pathlib
+import types
+
+import pytest
+
+import harness
+import imaged
+import looks
+import netns
+from harness import wait_for
+from lib import new_cluster
+from lib.dashboard_command import Dashboard
+from lib.ingress import Ingress, make_certificate
+from lib.oci_tasks import save_images
+from secure import run_secure
+from test_invitation import HOST, SIBLING, invite, run_browser
+from test_secure_pages import GONE, find_other_port, wait_live
+from test_services import press
+
+pytestmark = [pytest.mark.root, new_cluster.NEEDS_NAMESPACES]
+
+MARKUP = "<b id=injected>hello</b>"
+ASKED = "dialog[open]"
+SHOP = """
+name: shop
+services:
+  migrate:
+    image: plain
+    command: [sh, -c, "echo migrating to ${RELEASE}; test ${RELEASE} != bad"]
+    volumes: [data:/state]
+  web:
+    image: plain
+    init: true
+    command: [sh, -c, "echo '%s'; echo serving ${RELEASE} >&2; exec busybox httpd -f -p 8000 -h /site"]
+    environment: {COLOUR: blue}
+    deploy: {replicas: 2}
+    volumes: ["data:/state:ro", "./site:/site:ro"]
+    healthcheck: {test: [CMD, busybox, "true"], interval: 1s}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+  worker:
+    image: plain
+    init: true
+    command: [sh, -c, "test ${RELEASE} != crash || { echo cannot reach the database >&2; exit 3; }; echo working; exec sleep 1000"]
+volumes: {data: {}}
+""" % MARKUP
+SITE = SHOP.replace("    deploy:", f"    x-ingress: {{host: {SIBLING}, port: 8000}}\n    deploy:")
+
+
+@pytest.fixture(scope="module", name="cluster")
+def make_cluster():
+    with netns.Network():
+        yield from harness.run_cluster()
+
+
+@pytest.fixture(scope="module", name="certificate")
+def make_site_certificate(cluster):
+    path = make_certificate(cluster.path("site.pem"), HOST, SIBLING)
+    pathlib.Path(path).chmod(0o644)
+    return path
+
+
+@pytest.fixture(scope="module", name="browser")
+def make_browser(certificate):
+    """It is in the cluster's network namespace."""
+    yield from run_browser(certificate)
+
+
+@pytest.fixture(scope="module", name="lab")
+def make_lab(cluster):
+    """bob's stack waits for a larger node, so a deployment of another owner is always under way."""
+    for lab in run_secure(cluster):
+        new_cluster.found(lab)
+        for who in "ann", "bob":
+            lab.mesos("admin", "user", "add", who)
+        lab.mesos("admin", "project", "create", "team", "bob")
+        node = lab.join("agent", address=netns.SUBNET + "1")
+        node.start_door()
+        node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:2000", launcher=None, isolation=None,
+                         container_limits="mem,pids", docker_registry=save_images(cluster.path("images"), plain={}),
+                         launcher_dir=imaged.find_programs(cluster), prefix=lab.prefix)
+        lab.wait_for_roster()
+        lab.mesos("bob", "secret", "set", "bobs_key", stdin="HUSH")
+        deploy(lab, "bob", "1", "--force", text="name: big\nservices: {app: {image: plain, command: [sleep, '9'], mem_limit: 64g}}")
+        yield lab
+
+
+def deploy(lab, who, release, *flags, text=SHOP):
+    for name, content in {"compose.yaml": text, ".env": f"RELEASE={release}", "site/index.html": release}.items():
+        path = pathlib.Path(lab.home(who), name)
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(content)
+    lab.mesos(who, "app", "deploy", "compose.yaml", *flags, timeout=120)
+
+
+def open_as(lab, pages, who, view):
+    dashboard = Dashboard(lab.cluster, functools.partial(lab.popen, who))
+    page = pages(dashboard, "/", width=1360)
+    page.expected += GONE
+    page.open(dashboard.link)
+    wait_live(page, who)
+    page.masters.append(find_other_port(page))
+    page.open(f"http://{page.masters[1]}/#{view}")
+    wait_live(page, who)
+    return page
+
+
+def wait_in(page, selector, *texts):
+    for text in texts:
+        page.wait_text(text, f"document.querySelector({json.dumps(selector)})", 60)
+
+
+def wait_column(page, table, column, expected):
+    wait_for(lambda: [row[column] for row in page.rows(table)] == expected, 60, lambda: f"{expected} in {page.rows(table)}")
+
+
+def confirm(page, button, submit, *texts, where=".page-head"):
+    press(page, button, where)
+    wait_in(page, ASKED, *texts)
+    press(page, submit, ASKED)
+    page.wait("!document.querySelector('main dialog')", timeout=60)
+
+
+def look(page, name):
+    """Keeps a picture, wide and on a phone."""
+    looks.settle(page)
+    looks.check_barriers(page)
+    looks.keep(page, name)
+    page.resize(390, 780, phone=True)
+    looks.settle(page)
+    looks.check_width(page)
+    looks.keep(page, name + "-phone")
+    page.resize(1360, 900)
+
+
+def tasks_of(lab, app):
+    return {task["id"] for task in lab.service.get("/v2/apps" + app)["app"]["tasks"]}
+
+
+def check_a_healthy_stack(lab, page):
+    wait_in(page, "#state", "Running", "A stack with 3 services", "Owner: ann")
+    assert [row[:3] for row in page.rows("#services")] == [
+        ["migrate", "Succeeded", "one-time"], ["web", "Running", "2 of 2"], ["worker", "Running", "1 of 1"]]
+    assert all(row[3].startswith("plain sha256:") for row in page.rows("#services"))
+    assert page.rows("#services")[1][-1] == "128 MB, up to 4 GB"
+    wait_in(page, "#volumes", "ann.shop_data", "Ready", "migrate at /state, web at /state (read only)")
+    wait_in(page, "#logs", "migrating to 1", MARKUP, "serving 1", "working")
+    assert page.text("#logs").count("serving 1") == 2 and page.text("#injected") is None
+    assert page.text("#deployment") is None and page.text("#reasons") == "" and "Roll back" not in page.text(".page-head")
+    page.wait("document.querySelector('#use-mem path.area')?.getAttribute('d')", "the chart", 60)
+    wait_in(page, "#use-mem", "web", "worker", "reserved 384 MB")
+    assert "returned: 0" not in lab.mesos("ann", "task", "logs", "--stderr", min(tasks_of(lab, "/ann/shop/web")))
+    look(page, "stack")
+    page.run("const list = document.querySelector('#logs-of'); list.value = 'worker'; list.dispatchEvent(new Event('change'))")
+    page.wait("/^worker\\/\\w+\\s+working$/.test(document.querySelector('.logs').innerText.trim())", timeout=30)
+
+
+def check_a_service(page):
+    page.click("#services a[href='#/apps/ann/shop/web']")
+    wait_in(page, "#own-settings", "env.COLOUR", "instances", "intervalSeconds: 1", "containerPath: /state, mode: RO")
+    assert [one for one in ("killSelection", "MESOS_MEMBER", "ipProtocol", "privileged", "runtime") if one in page.text("main")] == []
+    assert "128 MB, up to 4 GB" in page.text(".facts") and ", only on " in page.rows("#instances")[0][3]
+    page.click("#show-logs")
+    wait_in(page, "#logs", "serving 1")
+    look(page, "stack-service")
+    page.click("#defaults summary")
+    wait_in(page, "#defaults", "YOUNGEST_FIRST")
+    page.click(".trail a[href='#/group/ann/shop']")
+
+
+def check_failures_and_rollbacks(lab, page):
+    deploy(lab, "ann", "2", "--wait")
+    deploy(lab, "ann", "bad")
+    wait_in(page, "#reasons [data-service=migrate]", "Failing", "exited with status 1", "migrating to bad")
+    wait_in(page, "#state", "Failing")
+    look(page, "stack-failed-step")
+    press(page, "Restart", ".page-head")
+    wait_in(page, ASKED, "Its last deploy has not finished")
+    press(page, "Cancel", ASKED)
+
+    deploy(lab, "ann", "crash")
+    wait_in(page, "#reasons [data-service=worker]", "Failing", "exited with status 3", "cannot reach the database")
+    wait_column(page, "#history", 1, ["Current", "Given up", "Earlier", "Earlier"])
+    wait_in(page, "#logs", "cannot reach the database")
+    look(page, "stack-failing")
+    press(page, "Roll back", ".page-head")
+    wait_in(page, "#differences ins", "migrating to 2")
+    looks.check_barriers(page)
+    page.picture(looks.PICTURES + "/stack-rollback.png")
+    press(page, "Roll it back", ASKED)
+    wait_for(lambda: len(lab.service.get("/v2/deployments")) == 1 and "Running" in page.text("#state"), 90, lambda: page.text("main"))
+    assert lab.mesos("ann", "app", "exec", "shop/web", "cat", "/site/index.html") == "2"
+    states = [line.split()[1] for line in lab.mesos("ann", "app", "versions", "shop").splitlines()[1:]]
+    wait_column(page, "#history", 1, [state.capitalize().replace("Given", "Given up") for state in states])
+
+
+def test_a_member_and_her_stack(lab, pages):
+    deploy(lab, "ann", "1", "--wait")
+    lab.mesos("ann", "secret", "set", "anns_key", stdin="HUSH")
+    page = open_as(lab, pages, "ann", "/")
+    wait_column(page, "#apps", 0, ["ann/shop", "bob/"])
+    assert [row[1] for row in page.rows("#apps")] == ["ann", "bob"] and "MESOS_MEMBER" not in page.text("#apps")
+    look(page, "stack-apps")
+    page.click("#mine")
+    wait_column(page, "#apps", 0, ["ann/shop"])
+    page.click("#apps .row-link")
+    check_a_healthy_stack(lab, page)
+    check_a_service(page)
+    check_failures_and_rollbacks(lab, page)
+
+    page.click(".tabs a[href='#/secrets']")
+    wait_in(page, "#secrets", "anns_key", "A file of the stack shop")
+    assert "bobs_key" not in page.text("main") and "HUSH" not in page.text("main")
+    look(page, "stack-secrets")
+    page.run("location.hash = '#/group/ann'")
+    wait_column(page, "#apps", 0, ["shop"])
+    assert page.text("#changes") is None
+    confirm(page, "Delete this group", "Delete this group", "are removed: compose.shop.", "are kept: ann.shop_data")
+    wait_for(lambda: "compose." not in lab.mesos("ann", "secret", "list"), 30, "the uploads to go")
+    assert "anns_key" in lab.mesos("ann", "secret", "list")
+
+    page.click("#to-cluster")
+    wait_in(page, "#reserved-disk", "100 MB (5 %) is reserved")
+    assert "Log" not in page.text(".tabs").split()
+    looks.keep(page, "stack-overview")
+
+
+def test_a_stack_says_what_it_waits_for(lab, pages):
+    page = open_as(lab, pages, "bob", "/group/bob/big")
+    wait_in(page, "#reasons", "1 instance waits", "too little memory free", "No agent is large enough")
+    look(page, "stack-waiting")
+
+
+def test_uploads_that_remain_are_named(lab, pages):
+    deploy(lab, "bob", "1", text="name: tiny\nservices: {app: {image: plain, deploy: {replicas: 0}, volumes: ['./site:/site:ro']}}")
+    page = open_as(lab, pages, "bob", "/group/bob/tiny")
+    page.call("Network.setBlockedURLs", urls=["*/page/secrets?owner=*"])
+    confirm(page, "Delete this stack", "Delete this stack", "compose.tiny.")
+    wait_in(page, "#leftovers", "these secrets of it remain: compose.tiny.")
+
+
+def test_a_member_sees_her_jobs_first(lab, pages):
+    for who in "ann", "bob":
+        lab.run(who, "sbatch", "--hold", "--wrap=echo HUSH").check_returncode()
+    page = open_as(lab, pages, "ann", "/runs")
+    wait_column(page, "#runs", 2, ["ann", "bob"])
+    page.click("#mine")
+    wait_column(page, "#runs", 2, ["ann"])
+    page.run("location.hash = '#/runs/2'")
+    wait_in(page, "#elements", "Is held")
+    assert page.text("#command") is None and page.text("#output") is None
+
+    lab.run("ann", "sbatch", "--wrap=echo I am $(id -un); exec sleep 1000").check_returncode()
+    page.run("location.hash = '#/runs/3'")
+    wait_in(page, "#output", "Show the end of slurm-3.out")
+    wait_for(lambda: "I am" in lab.run("ann", "cat", "slurm-3.out").stdout, 60, "the output")
+    press(page, "Show the end")
+    wait_in(page, "#output .logs", "I am ann")
+    lab.run("ann", "scancel", "3").check_returncode()
+
+
+def test_a_guest_and_her_projects_stack(lab, pages, certificate):
+    ingress = Ingress(lab, certificate=certificate, dashboard=HOST, address="127.0.0.1")
+    deploy(lab, "bob", "1", "--project=team", "--wait", text=SITE)
+    deploy(lab, "bob", "2", "--project=team", "--wait", text=SITE)
+    wait_for(lambda: all("url" in one for one in lab.service.get("/v2/ingress")["hosts"]), 60, lambda: lab.service.get("/v2/ingress"))
+    page = pages(types.SimpleNamespace(address=f"{HOST}:{ingress.https_port}"), width=1360, dark=True)
+    page.expected += GONE
+    page.open(invite(lab, "carla", "--project=team"))
+    page.click("#invitation button")
+    wait_live(page, "carla")
+    page.click("#to-apps")
+    wait_in(page, "#apps tr[data-row='0']", "team/shop", "project team")
+    assert "bob/" in page.text("#apps")
+
+    page.click(".tabs a[href='#/hosts']")
+    wait_in(page, "#hosts", "/team/shop/web")
+    assert [SIBLING, "Ready", "project team", "/team/shop/web"] in [row[:4] for row in page.rows("#hosts")]
+    look(page, "guest-hosts")
+    page.click(".tabs a[href='#/secrets']")
+    wait_column(page, "#secrets", 1, ["project team"] * 2)
+    page.run("location.hash = '#/group/bob/big'")
+    wait_in(page, "main", "bob", "0 of 1")
+    assert page.run("document.querySelectorAll('.page-head button, #logs').length") == 0
+    page.click(".tabs a[href='#/projects']")
+    wait_column(page, "#project-list", 3, ["3 of 3"])
+    assert page.rows("#project-list")[0][:3] == ["team", "1", "3"]
+    look(page, "guest-projects")
+    page.click("#project-list .row-link")
+    wait_column(page, "#apps", 0, ["team/shop"])
+
+    page.click("#apps .row-link")
+    wait_in(page, "#addresses", f"https://{SIBLING}", "→ web")
+    wait_in(page, "#logs", "serving 2")
+    before, step = tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker"), lab.service.get("/v2/apps/team/shop/migrate")
+    confirm(page, "Restart", "Restart", "These services restart: web, worker")
+    wait_for(lambda: before.isdisjoint(tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker")), 90, "new instances")
+    assert lab.service.get("/v2/apps/team/shop/migrate")["app"]["version"] == step["app"]["version"]
+    page.wait("document.querySelector('#logs').innerText.split('serving 2').length == 5", "the new instances' lines", 60)
+    wait_column(page, "#history", 1, ["Current", "Earlier"])
+    look(page, "guest-stack")
+    confirm(page, "Roll back", "Roll it back", "serving 1", where="#history")
+    wait_in(page, "#logs", "serving 1")
+
+    page.click("button.language")
+    wait_in(page, "#state", "Uma stack com 3 serviços")
+    wait_in(page, "#logs", "serving 1")
+    look(page, "guest-stack-pt")
+    confirm(page, "Apagar esta stack", "Apagar esta stack", "compose.shop.", "team.shop_data")
+    wait_for(lambda: "compose." not in lab.mesos("bob", "secret", "list", "--project=team"), 30, "the uploads to go")
+    page.wait("location.hash == '#/group/team'")
+    assert not lab.service.get("/v2/apps?id=/team/")["apps"] and "team.shop_data" in lab.mesos("admin", "volume", "list")
