@@ -76,7 +76,7 @@ def test_what_never_started_and_the_search_for_the_page_s_words(cluster, master,
     page.run("location.hash = '#/runs/1'")
     page.wait_text("O usuário 'nosuchuser' não existe", CAUSES)
     page.run("location.hash = '#/runs/%d'" % submit(service, "true", {"cpus": 999}))
-    page.wait_text("A execução não pode começar: ela precisa de 999 CPUs")
+    page.wait_text("O job não pode começar: precisa de 999 CPUs")
     page.run("localStorage.clear()")
 
 

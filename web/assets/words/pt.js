@@ -438,7 +438,7 @@ export default {
   'Stopped': 'Parado',
   'Submit it again with a larger {0}': 'Envie de novo com um {0} maior',
   'Submit it again with a larger {0}, and {1}': 'Envie de novo com um {0} maior, e {1}',
-  'Submitted': 'Enviada',
+  'Submitted': 'Enviado',
   'Succeeded': 'Concluído',
   'Suspend': 'Suspender',
   'Suspend {0}?': 'Suspender {0}?',
