@@ -54,6 +54,9 @@ SITE = SHOP.replace("    deploy:", f"    x-ingress: {{host: {SIBLING}, port: 800
 @pytest.fixture(scope="module", name="cluster")
 def make_cluster():
     with netns.Network():
+        # Chromium aborts its requests when an address appears, and each container's link would get one.
+        for path in pathlib.Path("/proc/sys/net").glob("ipv6/conf/default/disable_ipv6"):
+            path.write_text("1")
         yield from harness.run_cluster()
 
 
