@@ -156,7 +156,9 @@ def check_a_healthy_stack(lab, page):
     assert page.text("#deployment") is None and page.text("#reasons") == "" and "Roll back" not in page.text(".page-head")
     page.wait("document.querySelector('#use-mem path.area')?.getAttribute('d')", "the chart", 60)
     wait_in(page, "#use-mem", "web", "worker", "reserved 384 MB")
-    assert "returned: 0" not in lab.mesos("ann", "task", "logs", "--stderr", min(tasks_of(lab, "/ann/shop/web")))
+    sandbox = lab.cluster.sandbox(lab.agent, lab.service.get("/v2/info")["frameworkId"], min(tasks_of(lab, "/ann/shop/web")))
+    errors = pathlib.Path(sandbox, "stderr").read_text()
+    assert "healthy: true" in errors and "returned: 0" not in errors  # Only the first passed check leaves a line.
     look(page, "stack")
     page.run("const list = document.querySelector('#logs-of'); list.value = 'worker'; list.dispatchEvent(new Event('change'))")
     page.wait("/^worker\\/\\w+\\s+working$/.test(document.querySelector('.logs').innerText.trim())", timeout=30)
