@@ -15,7 +15,7 @@ groups:
           or (last_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]) and on (job, instance) up == 0
           and on (cluster, severity, part, kind) ALERTS{alertname="MesetaTrouble"})) > 0
         annotations:
-          summary: 'Cluster {{ $labels.cluster }} has the trouble {{ $labels.kind }}{{ if gt $value 1.0 }} {{ $value }} times{{ end }}.'
+          summary: 'Cluster {{ $labels.cluster }} has the problem {{ $labels.kind }}{{ if gt $value 1.0 }} {{ $value }} times{{ end }}.'
           description: >-
             `mesos status` says what it concerns, and what helps.
             {{- with printf "topk(5, mesos_troubles_of_kind{cluster=%q,kind=%q})" $labels.cluster $labels.kind | query | sortByLabel "instance" }}
@@ -28,7 +28,7 @@ groups:
           max by (cluster, severity, part, kind) (max_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m]))
           > max by (cluster, severity, part, kind) (max_over_time(mesos_troubles_of_kind{severity!="unknown"}[2m] offset 10m))
         annotations:
-          summary: 'Cluster {{ $labels.cluster }} has the trouble {{ $labels.kind }} more often than before: {{ $value }} times.'
+          summary: 'Cluster {{ $labels.cluster }} has the problem {{ $labels.kind }} more often than before: {{ $value }} times.'
           description: '`mesos status` says what it concerns, and what helps.'
 
       # A standby never has the whole list, so only the leader counts.
@@ -41,7 +41,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Cluster {{ $labels.cluster }} may have troubles that nobody sees: {{ $labels.kind }}.'
+          summary: 'Cluster {{ $labels.cluster }} may have problems that nobody sees: {{ $labels.kind }}.'
           description: '`mesos status` says what is not known, and what helps.'
 
       - alert: MesetaLeaderTooOld
@@ -50,7 +50,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The leading master {{ $labels.instance }} of cluster {{ $labels.cluster }} reports no troubles.'
+          summary: 'The leading master {{ $labels.instance }} of cluster {{ $labels.cluster }} reports no problems.'
           description: It is of an earlier release. Upgrade it.
 
   # What a daemon cannot say of itself.
@@ -63,7 +63,7 @@ groups:
           severity: critical
         annotations:
           summary: 'No master of cluster {{ $labels.cluster }} leads and answers Prometheus.'
-          description: Without a leader no task starts. Start a majority of the masters. `mesos status` says which are down.
+          description: Without a leader no task starts. Start a quorum of the masters. `mesos status` says which are down.
 
       # A service of an earlier release does not say whether it leads, so it may.
       - alert: MesetaNoServiceLeader
@@ -76,7 +76,7 @@ groups:
           severity: critical
         annotations:
           summary: 'No mesos-marathon of cluster {{ $labels.cluster }} leads and answers Prometheus.'
-          description: Without a leader no app is repaired, and no job starts. Start a majority of the services. `mesos status` says which are down.
+          description: Without a leader no app is repaired, and no job starts. Start a quorum of the replicas of mesos-marathon. `mesos status` says which are down.
 
       - alert: MesetaSeveralLeaders
         expr: sum by (cluster) (mesos_master_elected) > 1

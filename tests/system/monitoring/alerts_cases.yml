@@ -23,7 +23,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, severity: critical, part: agent, kind: agent_disk_full}
             exp_annotations:
-              summary: Cluster a has the trouble agent_disk_full 2 times.
+              summary: Cluster a has the problem agent_disk_full 2 times.
               description: '`mesos status` says what it concerns, and what helps. Among those that report it: agent a1. master m1.'
     promql_expr_test:
       - {expr: ALERTS, eval_time: 3m}
@@ -67,7 +67,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, severity: warning, kind: door_down}
             exp_annotations:
-              summary: Cluster a has the trouble door_down.
+              summary: Cluster a has the problem door_down.
               description: '`mesos status` says what it concerns, and what helps.'
 
   - name: A failover raises nothing. The leader of one cluster does not hide that another has none.

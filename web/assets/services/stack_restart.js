@@ -19,7 +19,7 @@ async function restartStack(id, services) {
   /** @type {string[]} */
   const done = [];
   for (const service of services) {
-    await call('POST', `${pathOf(service.id)}/restart`).catch((error) => {
+    await call('POST', `${pathOf(service.id)}/restart?keepImage=true`).catch((error) => {
       if (done.length > 0) error.message += ` ${t('Of {0}, these restart already: {1}', id, done.join(', '))}`;
       throw error;
     });
@@ -44,7 +44,7 @@ const servicesOf = (id) => ({
   },
   say: (/** @type {Service[]} */ services) => html`
     <p id="restarted">${t('These services restart: {0}', services.map((one) => nameOf(one.id)).join(', '))}</p>
-    <p>${t('Each gets the image that its tag names now. One-time steps do not run again.')}</p>`,
+    <p>${t('Each keeps its image. One-time steps do not run again.')}</p>`,
 });
 
 /** @param {{id: string}} props */

@@ -117,7 +117,7 @@ export default {
   'Download it': 'Baixe-o',
   'Download {0}': 'Baixar {0}',
   'Dropped': 'Descartada',
-  'Each gets the image that its tag names now. One-time steps do not run again.': 'Cada um recebe a imagem que a sua tag indica agora. As etapas únicas não rodam de novo.',
+  'Each keeps its image. One-time steps do not run again.': 'Cada um mantém a sua imagem. As etapas únicas não rodam de novo.',
   'Each instance is replaced by a new one, as its upgrade strategy allows.': 'Cada instância é substituída por uma nova, como a estratégia de atualização permite.',
   'Each square is one task.': 'Cada quadrado é uma tarefa.',
   'Each square stands for {0} tasks. It shows a failure if one of them has failed.': 'Cada quadrado representa {0} tarefas. Ele mostra uma falha se uma delas falhou.',
