@@ -77,11 +77,18 @@ static void release(struct env_pools *all)
 }
 
 // Waits for the pool's next work; returns NULL at shutdown. Call it with the lock held.
-static struct env_work *take(struct pool *pool)
+// With `has_result` it first wakes the loop. It unlocks for that, or the loop would sleep again at
+// the lock. The handle stays valid meanwhile, because env_work_close waits for idle threads.
+static struct env_work *take(struct pool *pool, bool has_result)
 {
     struct env_pools *all = pool->all;
     pool->idle_count++;
     all->idle_count++;
+    if (has_result) {
+        pthread_mutex_unlock(&all->lock);
+        uv_async_send(all->async);
+        pthread_mutex_lock(&all->lock);
+    }
     while (list_is_empty(&pool->waiting) && !all->is_ending)
         pthread_cond_wait(&pool->is_asked, &all->lock);
     pool->idle_count--;
@@ -101,7 +108,7 @@ static void *run_thread(void *ctx)
     struct env_pools *all = pool->all;
     check_is_on_worker = true;
     pthread_mutex_lock(&all->lock);
-    for (struct env_work *work; (work = take(pool)) != NULL;) {
+    for (struct env_work *work = take(pool, false); work != NULL; work = take(pool, true)) {
         pthread_mutex_unlock(&all->lock);
         work->run(work);
         pthread_mutex_lock(&all->lock);
@@ -113,7 +120,6 @@ static void *run_thread(void *ctx)
         }
         work->state = ENV_WORK_RUN;
         list_append(&all->done, &work->link);
-        uv_async_send(all->async);
         pthread_cond_broadcast(&all->is_run);
     }
     pthread_t self = pthread_self();
@@ -235,8 +241,8 @@ void env_work_start_at(struct env *env, enum env_pool which, struct env_work *wo
     list_append(&pool->waiting, &work->link);
     pool->waiting_count++;
     bool is_enough = add_thread(pool);
-    pthread_cond_signal(&pool->is_asked);
     pthread_mutex_unlock(&all->lock);
+    pthread_cond_signal(&pool->is_asked); // only now, or the thread would sleep again at the lock
     if (!is_enough) {
         log_warning("The system allows no more threads; trying again");
         env_timer_set(env, &env->thread_retry, THREAD_RETRY_NS);

@@ -240,7 +240,9 @@ static void *run_worker(void *ctx)
         if (w->order == order)
             w->order = NOTHING;
         w->is_done = true;
+        pthread_mutex_unlock(&w->lock); // or the loop would sleep again at the lock
         wake_loop(w);
+        pthread_mutex_lock(&w->lock);
         look_at_path(w);
     }
     pthread_mutex_unlock(&w->lock);
@@ -253,8 +255,8 @@ static void give_order(struct worker *w, enum order order)
     pthread_mutex_lock(&w->lock);
     w->order = order;
     w->is_done = false;
-    pthread_cond_signal(&w->ordered);
     pthread_mutex_unlock(&w->lock);
+    pthread_cond_signal(&w->ordered);
 }
 
 // A thread that is stuck in the kernel is abandoned with its state, since the process ends soon.

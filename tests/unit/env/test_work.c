@@ -158,6 +158,24 @@ static void test_end_without_waiting(void **state)
     sem_destroy(&has_begun);
 }
 
+// A thread wakes the loop without the lock. No result may get lost, also when the loop ends then.
+static void test_end_while_threads_report(void **state)
+{
+    (void)state;
+    enum { ROUNDS = 200, JOBS = 4 };
+    for (int round = 0; round < ROUNDS; round++) {
+        run_count = done_count = drop_count = 0;
+        for (int i = 0; i < JOBS; i++)
+            start(ENV_POOL_FILES, NULL, NULL);
+        while (done_count < round % (JOBS + 1))
+            env_run(env);
+        env = env_free(env);
+        wait_for(&drop_count, JOBS - done_count);
+        assert_int_equal(done_count + drop_count, JOBS);
+        assert_int_equal(env_new(&env, NULL), 0);
+    }
+}
+
 static void test_wait(void **state)
 {
     (void)state;
@@ -343,6 +361,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_kind_hangs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_forget, setup, teardown),
         cmocka_unit_test_setup_teardown(test_end_without_waiting, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_end_while_threads_report, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_names, setup, teardown),
         cmocka_unit_test_setup_teardown(test_long_turns, setup, teardown),
