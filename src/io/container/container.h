@@ -147,6 +147,7 @@ struct container {
     size_t image_count;
     bool keeps_images;         // they are safe from pruning
     const struct image *image; // the root image once pulled; NULL: the host's root
+    bool lacks_images;         // it is known to have none; a recovered container may have some
     bool has_root;             // its root comes from an image
     bool is_oci;               // it runs by Docker's rules (oci/), or is a session in one that does
     bool has_gpu_driver;       // its image gets the files of NVIDIA's driver

@@ -186,7 +186,7 @@ static void container_finish(struct container *container)
     container_read_early_task(container);
     if (container->io != NULL)
         container_io_end(container->io);
-    if (owner->images != NULL)
+    if (owner->images != NULL && !container->lacks_images)
         images_leave(owner->images, container->id);
     container_note_end(container);
     struct container *parent = container->parent;

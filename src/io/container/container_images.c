@@ -286,7 +286,8 @@ bool container_keeps_images(struct container *container)
 {
     struct images *images = container->owner->images;
     struct error err;
-    if (container->image_count == 0 || container->keeps_images)
+    container->lacks_images = container->image_count == 0;
+    if (container->lacks_images || container->keeps_images)
         return true;
     AUTO_BUF struct buf layers = BUF_INIT;
     for (size_t i = 0; i < container->image_count; i++) {
