@@ -144,10 +144,13 @@ def start_with_defaults(secure: Secure, options: argparse.Namespace) -> None:
     for i in range(options.nodes):
         node = secure.join("agent", address=f"127.0.0.{i + 2}")
         node.start_door()
-        named = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', node.name]
+        # An agent whose --runtime_dir is in /dev/shm gives its jobs no /dev/shm of their own.
+        runtime = secure.cluster.path(f"run{i}")
+        os.mkdir(runtime)
+        named = ["unshare", "--uts", "--mount", "sh", "-c", 'hostname "$0" && mount -t tmpfs -o mode=755 run "$1" && shift && exec "$@"',
+                 node.name, runtime]
         node.start_agent(prefix=[*secure.prefix, *named], ip=node.address, hostname=node.address, launcher=None, isolation=None,
-                         resources=f"cpus:{options.slots};mem:8192;disk:1000", container_limits="cpus,mem,pids",
-                         runtime_dir=f"{options.runtime}/run{i}",
+                         resources=f"cpus:{options.slots};mem:8192;disk:1000", container_limits="cpus,mem,pids", runtime_dir=runtime,
                          docker_store_dir=secure.cluster.path(f"images{i}"), cgroups_root=f"{os.path.basename(options.runtime)}/{i}")
     secure.wait_for_roster()
 
