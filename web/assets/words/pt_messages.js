@@ -53,7 +53,7 @@ export default {
   'requeue a job with a priority above 0; lower it first': 'repetir um job com prioridade acima de 0; reduza-a antes',
   'start apps or cron jobs, since mesos-marathon has --members_queue_only. Use `mesos job submit` or sbatch': 'iniciar apps ou jobs agendados, pois o mesos-marathon tem --members_queue_only. Use `mesos job submit` ou sbatch',
   '{0}: its commands, variables and messages are hidden from you': '{0}: os comandos, as variáveis e as mensagens estão ocultos para você',
-  'Run {0} belongs to \'{1}\'': 'O job {0} pertence a \'{1}\'',
+  'Job {0} belongs to \'{1}\'': 'O job {0} pertence a \'{1}\'',
   'Only sandboxes of this service\'s tasks are shown': 'Só são mostradas as sandboxes das tarefas deste mesos-marathon',
   // who is away
   'No leader elected': 'Nenhum líder foi eleito',
