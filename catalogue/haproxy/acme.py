@@ -7,37 +7,26 @@ without knowing of the order, and nobody reads lego's web root.
 
 from __future__ import annotations
 
-import base64
 import contextlib
-import hashlib
+import json
 import re
 import subprocess
+import sys
 import time
-import urllib.parse
 
+import order
 from task import ENV, Json, log, private_files
 
 ORDER_S = 180
-KEY_FILE = "accounts/{server}/{email}/keys/{email}.key"  # where lego looks
-
-
-def make_key() -> str:
-    return subprocess.check_output(["openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout"], text=True)
-
-
-def make_thumbprint(key: str) -> str:
-    """RFC 7638. A public P-256 key in DER ends with its two coordinates."""
-    def encode(data: bytes) -> str:
-        return base64.urlsafe_b64encode(data).decode().rstrip("=")
-
-    public = subprocess.check_output(["openssl", "pkey", "-pubout", "-outform", "DER"], input=key.encode())
-    jwk = '{"crv":"P-256","kty":"EC","x":"%s","y":"%s"}' % (encode(public[-64:-32]), encode(public[-32:]))
-    return encode(hashlib.sha256(jwk.encode()).digest())
 
 
 def find_error(output: str) -> str:
-    """lego's last message, or only the CA's words in it."""
-    message = " ".join(re.split(r"^\d+/\d+/\d+ [\d:]+ ", output, flags=re.M)[-1].split())
+    """lego's last message, or only the CA's words in it. lego 5 writes lines of JSON, and lego 4 begins each message with a date."""
+    try:
+        message = str(json.loads(output.splitlines()[-1])["error"])
+    except (IndexError, KeyError, TypeError, ValueError):
+        message = re.split(r"^\d+/\d+/\d+ [\d:]+ ", output, flags=re.M)[-1]
+    message = " ".join(message.split())
     return message.split("urn:ietf:params:acme:error:")[-1].replace(" :: ", ": ").encode("ascii", "replace").decode()[:600].rstrip(".")
 
 
@@ -46,14 +35,10 @@ class Order:
 
     def __init__(self, host: str, key: str) -> None:
         self.host, self.deadline = host, time.monotonic() + ORDER_S
-        server = urllib.parse.urlsplit(ENV["ACME_URL"]).netloc.replace(":", "_")
-        command = ["lego", "--path=.", "--server=" + ENV["ACME_URL"], "--email=" + ENV["EMAIL"], "--accept-tos", "--domains=" + host,
-                   "--http", "--http.webroot=.", "--pem", "run"]
-        trust = {"LEGO_CA_CERTIFICATES": ENV["ACME_CA"]} if ENV["ACME_CA"] else {}
         with contextlib.ExitStack() as stack:
-            self.directory = stack.enter_context(private_files({KEY_FILE.format(server=server, email=ENV["EMAIL"]): key.encode()}))
+            self.directory = stack.enter_context(private_files({order.ACCOUNT_KEY: key.encode()}))
             with open(self.directory / "log", "wb") as output:
-                self.process = subprocess.Popen(command, cwd=self.directory, env={**ENV, **trust}, stdin=subprocess.DEVNULL,
+                self.process = subprocess.Popen([sys.executable, "-B", order.__file__, host], cwd=self.directory, stdin=subprocess.DEVNULL,
                                                 stdout=output, stderr=output)
             self.cleanup = stack.pop_all()
 
@@ -61,9 +46,9 @@ class Order:
         """Returns the outcome, once there is one."""
         if self.process.poll() is None:
             return {"error": f"the CA has not finished within {ORDER_S} seconds"} if time.monotonic() > self.deadline else None
-        for path in self.directory.glob("certificates/*.pem"):
-            if self.process.returncode == 0:
-                return {"pem": path.read_text(encoding="ascii"), "issuer": ENV["ACME_URL"]}
+        if self.process.returncode == 0 and (self.directory / order.CHAIN).exists():
+            pem = "".join((self.directory / name).read_text(encoding="ascii") for name in (order.CHAIN, order.SITE_KEY))
+            return {"pem": pem, "issuer": ENV["ACME_URL"]}
         return {"error": find_error((self.directory / "log").read_text(encoding="utf-8", errors="replace")) or "lego was killed"}
 
     def close(self) -> None:
@@ -76,7 +61,7 @@ class Account:
     """The cluster's ACME account, and this balancer's order. The service keeps the first key that a balancer proposes."""
 
     def __init__(self) -> None:
-        self.proposal = make_key() if ENV["EMAIL"] else ""
+        self.proposal = order.make_key() if ENV["EMAIL"] else ""
         self.key = self.thumbprint = ""
         self.order: Order | None = None
         self.outcome: Json | None = None  # until the service has it
@@ -97,7 +82,7 @@ class Account:
         self.outcome = None
         self.proposal = "" if "accountKey" in answer else self.key or self.proposal
         if answer.get("accountKey", self.key) != self.key:
-            self.key, self.thumbprint = answer["accountKey"], make_thumbprint(answer["accountKey"])
+            self.key, self.thumbprint = answer["accountKey"], order.make_thumbprint(answer["accountKey"])
         if "order" in answer:
             try:
                 self.order = Order(answer["order"], self.key)

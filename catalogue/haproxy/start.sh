@@ -15,7 +15,7 @@ check acme_ca "$ACME_CA" '/.*' /etc/ssl/ca.pem
 [ -z "$ACME_CA" ] || [ -r "$ACME_CA" ] || lacks "readable $ACME_CA (option acme_ca)"
 [ -n "${MARATHON_PACKAGE_TOKEN:-}" ] || fail "This mesos-marathon is too old for the package haproxy"
 [ -z "$INGRESS" ] || [ -z "${MARATHON_PACKAGE_TOKEN##*"?$MESOS_TASK_ID:"*}" ] || fail "This mesos-marathon is too old for an ingress"
-for part in acme admission certificates config controller hosts labels plan process service task; do
+for part in acme admission certificates config controller hosts labels order plan process service task; do
     printenv "SOURCE_$part" >"$part.py"
     unset "SOURCE_$part"
 done

@@ -48,6 +48,7 @@ NEEDS = {
     "hadoop": Need(20, "tests/system/hadoop/lib/.ready", after=("java",)),
     "java": Need(20, "tests/system/jvm/jars/.ready"),
     "kubernetes": Need(20, "build-kubernetes/.ready"),
+    "lego": Need(90, "build-lego/.ready", after=("go",)),
     "node": Need(5, "tests/system/node/node_modules/.ready"),
     "official": Need(10, ".venv/.official", after=("python",)),
     "openapi": Need(20, ".venv-openapi/.ready"),

@@ -9,13 +9,15 @@ import ssl
 import subprocess
 import urllib.request
 
-from harness import find_port, wait_for
+from harness import ROOT, find_port, wait_for
+
+PACKAGE = pathlib.Path(ROOT, "catalogue/haproxy")
 
 
-def make_certificate(path, *names, ca=None):
+def make_certificate(path, *names, ca=None, key=("ec", "-pkeyopt", "ec_paramgen_curve:P-256")):
     """Writes a certificate with its key, and returns the path. It is self-signed, unless `ca` is another such path."""
     others = ",".join(("IP:" if name[0].isdigit() else "DNS:") + name for name in names)
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=" + names[0],
+    subprocess.run(["openssl", "req", "-x509", "-newkey", *key, "-nodes", "-subj", "/CN=" + names[0],
                     "-addext", "subjectAltName=" + others, "-keyout", path, "-out", path, *(["-CA", ca] if ca else [])],
                    check=True, capture_output=True)
     return path
