@@ -114,6 +114,31 @@ def test_the_life_of_a_named_volume(site):
     assert b"is now a directory inside the volume" in mesos.run("volume import --replace data " + archive).stderr
 
 
+def test_a_volume_grows_for_its_own_export(site):
+    mesos, archive = site.mesos, pathlib.Path(site.cluster.path("data.tar.gz"))
+    mesos("volume create data --size=1")
+    (site.path("data") / "rows").write_bytes(bytes(5 << 20))
+    mesos(f"volume export data {archive}")
+    whole, before = archive.read_bytes(), describe(site.path("data"))
+    piped = mesos.run("volume import --replace data -", input=whole)
+    assert piped.returncode == FAILED and b"mesos volume resize" in piped.stderr
+    archive.write_bytes(whole[:-500])
+    mesos.fails(f"volume import --replace data {archive}", FAILED, "cut off")
+    assert site.info("data")["size"] == 1
+    archive.write_bytes(whole)
+    (site.path("data") / "rows").unlink()
+    assert "has grown to 6MB" in mesos(f"volume import --replace data {archive}")
+    assert describe(site.path("data")) == before
+
+
+def test_new_volumes_avoid_the_node_that_has_some(site):
+    """That node has the most room."""
+    site.mesos("volume create large --size=2G --node=n1")
+    for name in "ab":
+        site.mesos(f"volume create {name} --size=1 --node=n2")
+    assert site.mesos("volume create c --size=1").endswith("on n1\n")
+
+
 def test_a_move_outlives_its_command_and_the_service(site):
     mesos, source = site.mesos, site.agents["n1"].process
     mesos("volume import data - --node=n1 --size=64", input=make_tar(("rows", b"1\n2\n")))

@@ -48,6 +48,13 @@ static bool check_nodes_known(struct rest_call *c)
 
 // ---- nodes ----
 
+// Whether the copy is promised on that node, but not in the master's list yet.
+static bool is_promised(const struct marathon *m, struct volume_copy *copy, const struct node *node)
+{
+    return copy->state != COPY_REMOVING && strcmp(copy->agent_id, node->id) == 0 &&
+           volume_row_listed(m, &(struct volume_row){.copy = copy}) == NULL && !copy->is_missing;
+}
+
 // In MB, without what is promised to volumes that are not made yet.
 static int64_t find_room(const struct marathon *m, const struct node *node)
 {
@@ -55,8 +62,7 @@ static int64_t find_room(const struct marathon *m, const struct node *node)
     int64_t size = (int64_t)scalar_to_double(amounts_rest(room, node_by_runs(node)).of[ROOM_DISK]);
     MAP_FOREACH (&m->volumes->copies, entry) {
         struct volume_copy *copy = entry->value;
-        if (copy->state != COPY_REMOVING && strcmp(copy->agent_id, node->id) == 0 &&
-            volume_row_listed(m, &(struct volume_row){.copy = copy}) == NULL && !copy->is_missing)
+        if (is_promised(m, copy, node))
             size -= copy->size;
     }
     return size > 0 ? size : 0;
@@ -92,12 +98,36 @@ static const struct node *find_node(struct rest_call *c, const char *word)
     return NULL;
 }
 
-// A task can only run where its volume is, so nodes with GPUs come last.
+static size_t count_volumes(const struct marathon *m, const struct node *node)
+{
+    size_t count = 0;
+    for (size_t at = 0; at < node->volume_count; at++)
+        count += node->volumes[at].id != NULL;
+    MAP_FOREACH (&m->volumes->copies, entry)
+        count += is_promised(m, entry->value, node);
+    return count;
+}
+
+// What decides between the nodes for a new volume, in this order.
+struct fitness {
+    bool has_gpus;       // a task can only run where its volume is, so these nodes come last
+    size_t volume_count; // a node's loss takes the apps of all its volumes down
+    int64_t room;        // MB
+};
+
+static bool is_better(struct fitness a, struct fitness b)
+{
+    if (a.has_gpus != b.has_gpus)
+        return b.has_gpus;
+    return a.volume_count != b.volume_count ? a.volume_count < b.volume_count : a.room > b.room;
+}
+
 static const struct node *choose_node(struct rest_call *c, const char *user, int64_t size)
 {
     const struct marathon *m = c->marathon;
     const struct node *best = NULL, *forbidden = NULL;
-    int64_t best_room = 0, most = 0;
+    struct fitness best_fitness = {0};
+    int64_t most = 0;
     MAP_FOREACH (nodes_all(m), entry) {
         const struct node *node = entry->value;
         int64_t room = takes_volumes(m, node) ? find_room(m, node) : 0;
@@ -108,11 +138,10 @@ static const struct node *choose_node(struct rest_call *c, const char *user, int
             forbidden = node;
             continue;
         }
-        bool is_plain = !nodes_has_gpus(m, node->id);
-        if (best == NULL ||
-            (is_plain == !nodes_has_gpus(m, best->id) ? room > best_room : is_plain)) {
+        struct fitness fitness = {nodes_has_gpus(m, node->id), count_volumes(m, node), room};
+        if (best == NULL || is_better(fitness, best_fitness)) {
             best = node;
-            best_room = room;
+            best_fitness = fitness;
         }
     }
     if (best == NULL && forbidden != NULL)

@@ -48,6 +48,9 @@ int cli_volume_read_size(const char *text, int64_t *ret_megabytes, struct error 
 // Creates the volume that the first word names, by --node and --user, and waits until it exists.
 int cli_volume_make(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
                     struct error *err);
+// Resizes the volume, and waits until it has that size.
+int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
+                        struct error *err);
 
 // ---- commands ----
 

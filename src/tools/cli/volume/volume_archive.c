@@ -110,6 +110,32 @@ static int undo_creation(struct cli *cli, int code, struct error *err)
                     status == 413 ? " (give a larger --size)" : "");
 }
 
+// Tasks may write beyond a volume's size, so its own export may not fit. The volume then grows to
+// the archive's size, and the import is repeated. A pipe cannot be read again.
+static int import_growing(struct cli *cli, const struct json_tree *row,
+                          const struct cli_volume_transfer *transfer, uint64_t *ret_bytes,
+                          struct error *err)
+{
+    struct error ignored;
+    uint64_t bytes = 0;
+    bool is_input = strcmp(transfer->file, "-") == 0;
+    off_t start = is_input ? lseek(STDIN_FILENO, 0, SEEK_CUR) : 0;
+    int r = cli_volume_import(cli, transfer, ret_bytes, err);
+    if (r == 0 || cli->status != 413 || measure_archive(cli, transfer->file, &bytes, &ignored) != 0)
+        return r;
+    int64_t before = json_tree_integer(row, "size"), size = (int64_t)(bytes >> 20) + 1;
+    if (size <= before || (is_input && lseek(STDIN_FILENO, start, SEEK_SET) < 0))
+        return r;
+    const char *shown = cli_text_megabytes(cli->arena, (double)size);
+    if ((r = cli_volume_set_size(cli, row, size, err)) != 0)
+        return cli_wrap(err, r, "The archive needs a volume of %s", shown);
+    if ((r = cli_volume_import(cli, transfer, ret_bytes, err)) == 0)
+        cli_say(cli, "The volume %s has grown to %s", json_tree_text(row, "name"), shown);
+    else if (cli->status == 400) // the archive is bad, so the volume has its former content
+        (void)cli_volume_set_size(cli, row, before, &ignored);
+    return r;
+}
+
 static int check_flags_of_new(struct cli *cli, const struct json_tree *row, struct error *err)
 {
     static const char *const flags[] = {"size", "node", "user"};
@@ -165,7 +191,8 @@ int cli_volume_run_import(struct cli *cli, struct error *err)
                                                  .file = cli->words[1],
                                                  .replaces =
                                                      !is_new && cli_has_flag(cli, "replace")};
-    r = cli_volume_import(cli, &transfer, &bytes, err);
+    r = is_new ? cli_volume_import(cli, &transfer, &bytes, err)
+               : import_growing(cli, row, &transfer, &bytes, err);
     if (r != 0)
         return is_new ? undo_creation(cli, r, err) : name_users(cli, row, r, err);
     if (is_new)

@@ -169,6 +169,24 @@ static int check_shrinking(struct cli *cli, const struct json_tree *row, int64_t
                      cli_text_megabytes(cli->arena, (double)size));
 }
 
+int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
+                        struct error *err)
+{
+    const char *name = json_tree_text(row, "name");
+    struct volume_change change = {.method = "POST",
+                                   .name = name,
+                                   .verb = "/resize",
+                                   .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    json_tree_set(change.body, "size", json_tree_new_integer(cli->arena, megabytes));
+    int r = cli_volume_change(cli, &change, NULL, err);
+    if (r != 0)
+        return r;
+    if (json_tree_has(row, "app") && cli_volume_users(cli, row) != NULL &&
+        megabytes != json_tree_integer(row, "size"))
+        cli_say(cli, "The instance of %s restarts for this", json_tree_text(row, "app"));
+    return await_size(cli, name, megabytes, err);
+}
+
 int cli_volume_resize(struct cli *cli, struct error *err)
 {
     const struct json_tree *row;
@@ -181,18 +199,7 @@ int cli_volume_resize(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *name = json_tree_text(row, "name");
-    struct volume_change change = {.method = "POST",
-                                   .name = name,
-                                   .verb = "/resize",
-                                   .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
-    json_tree_set(change.body, "size", json_tree_new_integer(cli->arena, size));
-    r = cli_volume_change(cli, &change, NULL, err);
-    if (r != 0)
-        return r;
-    if (json_tree_has(row, "app") && cli_volume_users(cli, row) != NULL &&
-        size != json_tree_integer(row, "size"))
-        cli_say(cli, "The instance of %s restarts for this", json_tree_text(row, "app"));
-    r = await_size(cli, name, size, err);
+    r = cli_volume_set_size(cli, row, size, err);
     if (r == 0)
         cli_done(cli, "volume", name, "resized", "The volume %s has %s", name,
                  cli_text_megabytes(cli->arena, (double)size));

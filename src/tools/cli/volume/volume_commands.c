@@ -77,7 +77,8 @@ const struct cli_command cli_volume_commands[] = {
     {.name = "volume import",
      .summary = "Fill a volume from a tar archive.",
      .help = "FILE is a tar or tar.gz archive, or - for standard input. A volume that does not "
-             "exist is created. No task may have the volume. A bad or cut archive changes nothing.",
+             "exist is created, and one that is too small for a file grows. No task may have the "
+             "volume. A bad or cut archive changes nothing.",
      .words = {NAME, ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE,
                {0, "replace", NULL, "Destroy the files that the volume holds.", NULL, 0},
