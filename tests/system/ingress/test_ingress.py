@@ -185,6 +185,13 @@ def update_and_renew(site):
     assert site.find_certificates(SHOP).isdisjoint(before)
 
 
+def renew_too_often(site):
+    """The page and the update have each renewed once."""
+    before = site.pebble.count_certificates()
+    third, fourth = (site.secure.run("ann", "mesos", "ingress", "renew", SHOP, timeout=120) for _ in range(2))
+    assert third.returncode == 0 and "five a week" in fourth.stderr and site.pebble.count_certificates() == before + 1
+
+
 @pytest.fixture
 def site(hub, secure):
     yield Site(secure, hub)
@@ -203,6 +210,7 @@ def test_a_site_with_https(hub, secure, site):
         replace_certificates(site)
         secure.mesos("admin", "cluster", "authority", "replace")  # The running tasks keep their permits for private networks.
         update_and_renew(site)
+        renew_too_often(site)
     assert set(counts) == {"Hello", "Again"}, counts
     survivor = ["edge1", "edge2"].index(secure.service.tasks("ann/shop/web")[0]["host"])
 

@@ -261,6 +261,64 @@ static void test_one_balancer_orders_with_backoff(void **state)
     close_cluster(&w);
 }
 
+#define THREE_DUE                                                                                  \
+    "'canOrder':true,'hosts':{'shop.test':{'acme':true,'due':true},"                               \
+    "'a.test':{'acme':true,'due':true},'b.test':{'acme':true,'due':true}}"
+
+static const char *find_order(struct world *w, const char *report)
+{
+    return json_tree_text(exchange(w, balancer(w, 0), report), "order");
+}
+
+static void test_failing_names_leave_orders_for_new_names(void **state)
+{
+    static const char failed[] = "'outcome':{'host':'%s','error':'no DNS'}";
+    struct world w;
+    open_site(&w, state);
+    claim(&w, "ann", "a.test", 201, "");
+    exchange(&w, balancer(&w, 0), FORMAT(&w, failed, "shop.test"));
+    exchange(&w, balancer(&w, 0), FORMAT(&w, failed, "a.test"));
+    skip_time(&w, 130);
+    const char *first = find_order(&w, THREE_DUE);
+    assert_string_not_equal(first, "");
+    exchange(&w, balancer(&w, 0), FORMAT(&w, failed, first));
+    assert_string_equal(find_order(&w, THREE_DUE), "");
+    claim(&w, "bob", "b.test", 201, "");
+    assert_string_equal(find_order(&w, THREE_DUE), "b.test");
+    exchange(&w, balancer(&w, 0), FORMAT(&w, failed, "b.test"));
+    skip_time(&w, 80);
+    assert_string_not_equal(find_order(&w, THREE_DUE), "");
+    close_cluster(&w);
+}
+
+static void renew(struct world *w, const char *login, const char *query, int status)
+{
+    as(w, login, "POST", FORMAT(w, "/v2/ingress/shop.test/renew%s", query), "", status, "");
+    exchange(w, balancer(w, 0), status == 202 ? ISSUED : DUE);
+}
+
+static void test_renewals_stay_within_the_limits_of_the_ca(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    exchange(&w, balancer(&w, 0), ISSUED);
+    for (int i = 0; i < 4; i++)
+        renew(&w, "ann", "", i < 3 ? 202 : 429);
+    world_store(&w);
+    world_crash(&w);
+    exchange(&w, balancer(&w, 0), DUE);
+    w.now.wall += 33 * 3600 * NS_PER_S;
+    renew(&w, "ann", "?force=true", 429);
+    renew(&w, "zoe", "", 429);
+    renew(&w, "zoe", "?force=true", 202);
+    exchange(&w, balancer(&w, 0), FAILED);
+    renew(&w, "ann", "", 202); // the order would be repeated anyway
+    w.now.wall += 2 * 3600 * NS_PER_S;
+    renew(&w, "ann", "", 202);
+    renew(&w, "ann", "", 429);
+    close_cluster(&w);
+}
+
 static void test_keys_are_stored_and_go_only_to_balancers(void **state)
 {
     struct world w;
@@ -310,6 +368,8 @@ int main(void)
         cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),
         cmocka_unit_test(test_the_dashboards_former_name_stays_reserved),
         cmocka_unit_test(test_one_balancer_orders_with_backoff),
+        cmocka_unit_test(test_failing_names_leave_orders_for_new_names),
+        cmocka_unit_test(test_renewals_stay_within_the_limits_of_the_ca),
         cmocka_unit_test(test_keys_are_stored_and_go_only_to_balancers),
         cmocka_unit_test(test_an_instance_is_dropped_before_its_kill),
     };

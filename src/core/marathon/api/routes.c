@@ -228,7 +228,8 @@ const struct route marathon_routes[] = {
                  "Gives a host name to an owner. Other owners' routes to it are no longer served.",
                  STATUS(204), .errors = "409 422"},
                 {"renewCertificate", "POST", "/v2/ingress/{hostName}/renew",
-                 "Orders a new certificate now.", STATUS(202), .errors = "409 429"})},
+                 "Orders a new certificate now. With `force`, an admin exceeds the limit on that.",
+                 STATUS(202), .errors = "409 429", .obeys = "force"})},
 
     {"/v2/volumes", "Not in Marathon. Named volumes, and the apps' own persistent volumes.",
      FOR_OWNERS, .handler = rest_volumes, .section = "volumes", .has_narrower_paths = true,

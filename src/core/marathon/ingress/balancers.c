@@ -122,10 +122,10 @@ static void put_masters(const struct roster *roster, struct json_writer *w)
     json_object_close(w);
 }
 
-static void put_order(const struct marathon *m, struct balancer *b, struct json_writer *w)
+static void put_order(struct marathon *m, struct balancer *b, struct json_writer *w)
 {
     DOC_KEY_OPTIONAL(w, "accountKey", m->ingress->account_key);
-    const struct host *host = b->ordering[0] == '\0' ? orders_find_next(m) : NULL;
+    const struct host *host = b->ordering[0] == '\0' ? orders_take_next(m) : NULL;
     if (host == NULL)
         return;
     b->ordering = arena_strdup(b->arena, host->name);

@@ -259,6 +259,8 @@ static char *write_host(const struct marathon *m, const char *name)
     DOC_KEY_OPTIONAL(&w, "failure", host->failure);
     JSON_KEY_I64(&w, "failures", host->failure_count);
     JSON_KEY_I64(&w, "retryAt", host->retry_at);
+    if (host->refilled_at != 0)
+        JSON_KEY_I64(&w, "refilledAt", host->refilled_at);
     json_object_close(&w);
     return mem_strdup(text.data);
 }
@@ -279,6 +281,7 @@ static int read_host(struct marathon *m, const struct stored_record *record, str
     host->failure = mem_strdup(doc_filled(json_tree_text(json, "failure")));
     host->failure_count = json_tree_integer(json, "failures");
     host->retry_at = json_tree_integer(json, "retryAt");
+    host->refilled_at = json_tree_integer(json, "refilledAt");
     return 0;
 }
 

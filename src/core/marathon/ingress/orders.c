@@ -9,6 +9,8 @@
 // That makes five tries in the first hour, which is what Let's Encrypt allows for one name.
 #define RETRY_FIRST_MS (2 * MINUTE_MS)
 #define RETRY_MAX_MS (6 * HOUR_MS)
+// It allows an account one order in 36 seconds. Names that keep failing may take half of those.
+#define REPEAT_PAUSE_NS (72 * NS_PER_S)
 
 enum { PEM_SIZE_MAX = 64 * 1024 };
 
@@ -50,11 +52,19 @@ void orders_take_outcome(struct marathon *m, const struct json_tree *outcome)
     host_keep(m, host);
 }
 
+// Whether the next order only tries again for a name's first certificate, and nobody has asked.
+static bool is_repeat(const struct host *host)
+{
+    return host->failure != NULL && host->pem == NULL;
+}
+
 // The CA may ask any balancer, so each must be ready for the challenge.
 static bool is_due(const struct marathon *m, const struct host *host)
 {
     int64_t wait = host->retry_at - marathon_now_ms(m);
     if (host->apps.count == 0 || (wait > 0 && wait <= RETRY_MAX_MS))
+        return false;
+    if (is_repeat(host) && m->now.mono < m->ingress->next_repeat_at)
         return false;
     bool is_wanted = host->is_forced;
     MAP_FOREACH (&m->ingress->balancers, entry) {
@@ -77,12 +87,14 @@ static int64_t find_rank(const struct host *host)
     return 2 * host->failure_count + (host->pem == NULL);
 }
 
-const struct host *orders_find_next(const struct marathon *m)
+const struct host *orders_take_next(struct marathon *m)
 {
     const struct host *next = NULL;
     MAP_FOREACH (&m->ingress->hosts, entry)
         if (is_due(m, entry->value) && (next == NULL || find_rank(entry->value) < find_rank(next)))
             next = entry->value;
+    if (next != NULL && is_repeat(next))
+        m->ingress->next_repeat_at = m->now.mono + REPEAT_PAUSE_NS;
     return next;
 }
 

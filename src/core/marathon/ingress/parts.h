@@ -26,6 +26,7 @@ struct host {
     bool is_forced;    // a person has asked for a new certificate
     char *failure;     // of the last order; NULL: it has succeeded
     int64_t failure_count, retry_at;
+    int64_t refilled_at; // when the CA will have forgotten the renewals that people asked for
     // Not stored.
     struct map apps;                    // id -> struct app: those that name it, and may
     bool covers_used_name;              // with --owned_domains: an app names a host below it
@@ -44,10 +45,11 @@ struct balancer {
 
 struct ingress {
     const struct map *apps;
-    struct map hosts;     // name -> struct host
-    struct map balancers; // task id -> struct balancer
-    struct map installed; // id -> struct app: the apps whose tasks are balancers
-    char *account_key;    // for ACME, as PEM; NULL: none yet
+    struct map hosts;       // name -> struct host
+    struct map balancers;   // task id -> struct balancer
+    struct map installed;   // id -> struct app: the apps whose tasks are balancers
+    char *account_key;      // for ACME, as PEM; NULL: none yet
+    int64_t next_repeat_at; // monotonic: from when a failed first order may be repeated
 };
 
 // ---- hosts.c ----
@@ -102,7 +104,7 @@ void endpoints_put_tasks(struct routing *r, const struct host_route *served, str
 
 // ---- orders.c ----
 void orders_take_outcome(struct marathon *m, const struct json_tree *outcome);
-const struct host *orders_find_next(const struct marathon *m); // NULL: no order is due
+const struct host *orders_take_next(struct marathon *m); // NULL: no order is due
 
 // ---- status.c ----
 void status_show_host(struct marathon *m, const struct host *host, struct json_writer *w);

@@ -13,6 +13,11 @@
 
 enum { RENEWALS_PER_HOUR_MAX = 5 }; // for members, since the CA's limits are the whole cluster's
 
+// Let's Encrypt issues five certificates for a name at once, and then one in 34 hours. People may
+// use three of the five. The others stay for the first order and for automatic renewals.
+#define REFILL_MS (34 * HOUR_MS)
+enum { EARLY_RENEWALS_MAX = 3 };
+
 static void list_hosts(struct rest_call *c)
 {
     struct json_writer w;
@@ -100,6 +105,27 @@ static bool is_ordered(const struct marathon *m, const struct host *host)
     return false;
 }
 
+// Counts a renewal that would not happen anyway. Returns false after it has refused one.
+static bool count_early_renewal(struct rest_call *c, struct host *host)
+{
+    char time[TIME_TEXT_SIZE];
+    int64_t now = marathon_now_ms(c->marathon);
+    int64_t allowed_at = host->refilled_at - (EARLY_RENEWALS_MAX - 1) * REFILL_MS;
+    if (host->pem == NULL || host->is_forced || host->failure != NULL)
+        return true;
+    if (now >= allowed_at) {
+        host->refilled_at = (host->refilled_at > now ? host->refilled_at : now) + REFILL_MS;
+        return true;
+    }
+    if (c->request->rights == MARATHON_ADMIN && rest_is_set(c, "force", false))
+        return true;
+    marathon_answer_error(c->answer, 429,
+                          "'%s' has a new certificate, and Let's Encrypt issues only five a week. "
+                          "Renew it after %s, or as an admin with --force",
+                          host->name, marathon_time(allowed_at, time));
+    return false;
+}
+
 static void renew(struct rest_call *c, struct host *host)
 {
     if (!is_ordered(c->marathon, host)) {
@@ -120,6 +146,8 @@ static void renew(struct rest_call *c, struct host *host)
                               host->name, RENEWALS_PER_HOUR_MAX);
         return;
     }
+    if (!count_early_renewal(c, host))
+        return;
     host->is_forced = true;
     host->retry_at = 0;
     mem_free(TAKE_PTR(host->failure));

@@ -95,7 +95,8 @@ static int renew(struct cli *cli, struct error *err)
     const char *name = cli->words[0];
     const struct json_tree *host = NULL;
     double deadline = cli_now() + CLI_INGRESS_PATIENCE_S;
-    int r = cli_app_ask(cli, "POST", cli_app_path(cli, PATH, name, "/renew"), "{}", NULL, err);
+    const char *verb = cli_has_flag(cli, "force") ? "/renew?force=true" : "/renew";
+    int r = cli_app_ask(cli, "POST", cli_app_path(cli, PATH, name, verb), "{}", NULL, err);
     if (r != 0)
         return r;
     do {
@@ -181,7 +182,8 @@ const struct cli_command cli_ingress_commands[] = {
      .help = "Certificates renew themselves. Use this after you have fixed the cause of a failed "
              "order. It waits until all balancers serve the new certificate.",
      .words = {ONE("HOST", CLI_TEXT)},
-     .flags = {AT_SERVICE},
+     .flags = {AT_SERVICE,
+               {0, "force", NULL, "As an admin, also after three recent renewals.", NULL, 0}},
      .examples = {{"ingress renew shop.example.com", "after a fix in the DNS"}},
      .has_output = true,
      .run = renew},
