@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import math
 import os
 import pathlib
@@ -33,6 +34,9 @@ class Backend(NamedTuple):
     balance: str = "hash rand"
     is_checked: bool = True
     port: int = 0  # its service port here, or 0
+    timeout: int = 0  # in seconds, for its servers' silence; 0: the option's
+    is_sticky: bool = False
+    location: str = ""  # the origin to which it redirects all requests, or ""
 
 
 class Setup(NamedTuple):
@@ -45,6 +49,7 @@ class Setup(NamedTuple):
     certificates: dict[str, bytes]  # host name -> PEM
     challenged: list[str]  # the host names whose ACME challenges it answers
     thumbprint: str  # of the ACME account
+    exact: tuple[str, ...] = ()  # the host names that no wildcard may serve; none without a wildcard
 
 
 Servers = dict[str, set[Server]]  # by the backend's name
@@ -78,17 +83,38 @@ frontend names
   option idle-close-on-response
   bind fd@{http}
   {https}
-  http-request set-var(txn.host) req.hdr(host),field(1,:),lower
-  http-request set-var(txn.path) path
+{http_rules}  http-request set-var(txn.site) var(txn.host)
+  {wildcards}
   http-request return status 400 if {{ var(txn.host) -m sub / }}
   acl challenged var(txn.host) -m str -f {files}/challenged
   acl challenge path_reg '^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$'
   http-request return status 200 content-type text/plain lf-string %[path,field(-1,/)].{thumbprint} if challenged challenge
-  use_backend %[var(txn.host),concat(,txn.path,?),map_beg({name}.map)]
+  use_backend %[var(txn.site),concat(,txn.path,?),map_beg({name}.map)]
   default_backend unknown
 backend unknown
   mode http
   http-request return status 404
+"""
+# A host gets a wildcard's routes only if it has none of its own, and no other owner.
+WILDCARDS = "http-request set-var(txn.site) var(txn.host),regsub(^[^.]+,*) if !{{ var(txn.host) -m str -f {files}/exact }}"
+# Every HTTP frontend has these.
+REQUEST = """  http-request set-var(txn.host) req.hdr(host),field(1,:),lower
+  http-request set-var(txn.path) path
+"""
+# Only a trusted proxy may say who the client is. CGI and its heirs read "_" in a header's name as "-".
+FORWARDING = """  acl is_proxy {condition}
+  http-request del-header '^(forwarded|x.forwarded(..+)?|x.real.ip|(x.|x.cluster.|true.)?client.ip|cf.connecting.ip)$' -m reg if !is_proxy
+  http-request set-header X-Real-IP %[src] if !is_proxy
+  http-request set-header X-Forwarded-Host %[req.fhdr(host)] if !is_proxy
+"""
+# Apache's vhost_combined, and then the milliseconds and HAProxy's termination state. Queries may have secrets, so they are left out.
+# A client's text is cut and escaped, so that it stays in its field. The level keeps HAProxy's own messages out.
+ACCESS_LOG = """  log stdout len 4096 format raw local0 crit
+  http-request set-log-level crit
+  http-request set-var(txn.referer) req.fhdr(referer),field(1,?),bytes(0,120)
+  http-request set-var(txn.agent) req.fhdr(user-agent),bytes(0,160)
+  log-format '%[var(txn.host),bytes(0,253),url_enc]:%fp %ci - - [%trg] "%HM %[var(txn.path),bytes(0,200),json] %HV" %ST %B \
+"%[var(txn.referer),json]" "%[var(txn.agent),json]" %Ta %ts'
 """
 # HAProxy waits before a retry only if it stays with a server, and only balancing by a hash lets it
 # stay. So "random" is the hash of a random number, and every other retry waits a second. In that
@@ -105,9 +131,17 @@ HTTP = """  option http-server-close
   http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
   http-request set-header X-Forwarded-Port %[dst_port]
 """
+# Requests that wait long must not take all of the balancer's connections from the other sites.
+PATIENT = "  http-request return status 503 if {{ be_conn gt {share} }}\n"
+# The cookie's value is a hash of the server's address, so it is the same at all balancers. Apps may share a host, so each has its own name.
+STICKY = """  cookie meseta_{key} insert indirect nocache httponly dynamic attr SameSite=Lax{secure}
+  dynamic-cookie-key {key}
+"""
 # Only the leader is ready, and nothing but its portal is exposed. A master holds a body in memory before it knows who asks.
-# Here, connecting includes the TLS handshake.
+# With HTTP/2, no header announces a body of unknown size. Here, connecting includes the TLS handshake.
 PORTAL = """  http-request return status 413 if {{ req.hdr_val(content-length) gt 1048576 }} || {{ req.hdr(transfer-encoding) -m found }}
+  http-request wait-for-body time 30s at-least 1 unless {{ req.hdr(content-length) -m found }}
+  http-request return status 413 if {{ req.body_len gt 0 }} !{{ req.hdr(content-length) -m found }}
   http-request set-path /portal%[path]
   timeout connect 2s
   timeout server 1h
@@ -138,16 +172,43 @@ def make_slots(backend: Backend, servers: set[Server]) -> str:
 
 def make_backend(backend: Backend) -> str:
     text = BACKEND.format(**backend._asdict()) + (HTTP if backend.mode == "http" else "")
-    if backend.redirect:
+    if backend.timeout:
+        text += f"  timeout server {backend.timeout}s\n"
+    if backend.timeout > int(ENV["TIMEOUT"]):
+        text += PATIENT.format(share=math.ceil(int(ENV["CONNECTIONS"]) / 4))
+    if backend.is_sticky:
+        text += STICKY.format(key=hashlib.sha256(backend.name.encode()).hexdigest()[:12], secure=" secure" if backend.redirect else "")
+    if backend.location:
+        text += f"  http-request redirect code 308 location {backend.location}%[pathq]\n"
+    elif backend.redirect:
         origin = make_origin("%[req.hdr(host),field(1,:)]", True)
         text += f"  http-request redirect code {backend.redirect} location {origin}%[pathq] unless {{ ssl_fc }}\n"
     return text
 
 
+def make_http_rules() -> str:
+    proxies = ENV["TRUSTED_PROXIES"].replace(",", " ").strip()
+    text = REQUEST + FORWARDING.format(condition="src " + proxies if proxies else "always_false")
+    return text + (ACCESS_LOG if ENV["ACCESS_LOG"] == "true" else "")
+
+
+def make_wildcard(host: str) -> str:
+    return "*." + host.partition(".")[2]
+
+
+def make_crt_list(setup: Setup) -> str:
+    """A certificate is served for its own host alone, whatever other names it has."""
+    filters = {host: host for host in setup.certificates}
+    for host in setup.exact:
+        if host not in filters and make_wildcard(host) in filters:
+            filters[make_wildcard(host)] += " !" + host
+    return "".join(f"{at}.pem {words}\n" for at, words in enumerate(filters.values()))
+
+
 def make_files(setup: Setup) -> dict[str, bytes]:
-    """The files that HAProxy reads only at its start. A certificate is served for its own host alone, whatever other names it has."""
+    """The files that HAProxy reads only at its start."""
     pems = {f"{at}.pem": pem for at, pem in enumerate(setup.certificates.values())}
-    texts = {"crt-list": "".join(f"{at}.pem {host}\n" for at, host in enumerate(setup.certificates)),
+    texts = {"crt-list": make_crt_list(setup), "exact": "".join(host + "\n" for host in setup.exact),
              "challenged": "".join(host + "\n" for host in setup.challenged), "ca.pem": setup.authorities}
     return {**setup.site_files, **pems, **{name: text.encode() for name, text in texts.items()}}
 
@@ -162,9 +223,11 @@ def make_config(name: str, setup: Setup, servers: Servers, fds: dict[str | int, 
     https = ""
     if "https" in fds:
         https = f"bind fd@{fds['https']} ssl {'crt site' if setup.site_files else 'strict-sni'} crt-list {files}/crt-list"
+        https += " alpn h2,http/1.1" if ENV["HTTP2"] == "true" else ""
     text = HEAD.format(
         name=name, health=fds["health"], http=fds["http"], https=https, files=files, thumbprint=setup.thumbprint,
         threads=min(64, math.ceil(float(ENV["MARATHON_APP_RESOURCE_CPUS"]))), grace="grace 45s" if NETWORK else "",  # see Proxy.retire
+        http_rules=make_http_rules(), wildcards=WILDCARDS.format(files=files) if setup.exact else "",
         CONNECTIONS=ENV["CONNECTIONS"], TIMEOUT=ENV["TIMEOUT"], RETRIES=ENV["RETRIES"])
     for backend in setup.backends:
         text += make_backend(backend)
@@ -175,5 +238,6 @@ def make_config(name: str, setup: Setup, servers: Servers, fds: dict[str | int, 
             text += "".join(f"  server m{at} {address} verifyhost '{master}'\n" for at, (master, address) in enumerate(setup.masters))
         if backend.port:
             text += f"frontend port:{backend.port}:in\n  mode {backend.mode}\n  bind fd@{fds[backend.port]}\n"
-            text += f"  default_backend {backend.name}\n" + ("  option idle-close-on-response\n" if backend.mode == "http" else "")
+            text += f"  default_backend {backend.name}\n"
+            text += "  option idle-close-on-response\n" + make_http_rules() if backend.mode == "http" else ""
     return text

@@ -6,6 +6,7 @@ from __future__ import annotations
 import collections
 import concurrent.futures
 import contextlib
+import ipaddress
 import os
 import signal
 import socket
@@ -24,6 +25,14 @@ from service import Service
 from task import ENV, Json, fail, join, listen, log, write
 
 FORMER_MAX = 20  # processes that finish their connections; members' changes must not use up the memory
+
+
+def check_proxies() -> None:
+    for word in ENV["TRUSTED_PROXIES"].replace(",", " ").split():
+        try:
+            ipaddress.ip_network(word)
+        except ValueError as error:
+            fail(f"The option trusted_proxies must be like 192.0.2.7,10.0.0.0/8: {error}")
 
 
 def open_fixed_ports() -> dict[str, socket.socket]:
@@ -61,7 +70,7 @@ class Balancer:
             with contextlib.suppress(OSError):
                 self.working = self.proxy.find_working(self.working)
             hosts = {host.name: host.report(self.proxy.setup, self.working) for host in self.hosts.values()}
-        return {**self.account.report(), "hosts": hosts, "sharesBackends": True}
+        return {**self.account.report(), "hosts": hosts, "sharesBackends": True, "knowsRouteSettings": True}
 
     def take(self, answer: Json, problems: set[str]) -> None:
         self.answer = answer
@@ -90,7 +99,8 @@ class Balancer:
             site_files=self.site.files,
             certificates={name: one.certificate.pem for name, one in choices.items() if one.certificate and not one.is_of_site},
             challenged=[name for name, one in choices.items() if one.is_ordered and self.account.key],
-            thumbprint=self.account.thumbprint)
+            thumbprint=self.account.thumbprint,
+            exact=self.plan.exact)
 
     def list_fds(self) -> dict[str | int, int]:
         fds: dict[str | int, int] = {name: one.fileno() for name, one in self.fixed.items()}
@@ -176,6 +186,7 @@ class Balancer:
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    check_proxies()
     if NETWORK:
         os.makedirs("/var/run/netns", exist_ok=True)
     with contextlib.closing(Balancer()) as balancer:

@@ -18,6 +18,7 @@ RENEWAL_SHARE = 1 / 3  # of its life is left when a certificate is renewed
 WARNING_SHARE = 1 / 10  # likewise, when people are told to replace it
 CLOCK_SKEW_S = 300
 NO_SOURCE = "It has no certificate. An admin lets the ingress order them with: mesos package update haproxy --set email=ADDRESS"
+NO_WILDCARD = "The ingress orders no wildcard certificate. Store your own as a secret, and name it as the route's `certificate`"
 LEFT_OUT = {  # each goes on from "The balancer on NODE"
     "memory": "has no memory for this route. Remove others, or ask an admin for: mesos package update haproxy --set mem=MB",
     "load": "leaves this route out, since HAProxy refuses it. The balancer's stderr says why",
@@ -70,6 +71,8 @@ class Host:
             return Choice(self.secret.certificate or self.ordered, self.secret.problem)
         if (certificate := self.site.find(self.name)) is not None:
             return Choice(certificate, self.site.problem, is_of_site=True)
+        if self.name.startswith("*"):
+            return Choice(self.ordered, NO_WILDCARD)
         return Choice(self.ordered, is_ordered=True) if ENV["EMAIL"] else Choice(self.ordered, NO_SOURCE)
 
     def report_certificate(self, running: Setup) -> Json:

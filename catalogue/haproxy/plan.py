@@ -11,7 +11,7 @@ import re
 import socket
 from typing import NamedTuple
 
-from config import DASHBOARD, NETWORK, Backend, Server, Servers
+from config import DASHBOARD, NETWORK, Backend, Server, Servers, make_origin, make_wildcard
 from labels import read_backend
 from task import ENV, Json, listen
 
@@ -50,12 +50,19 @@ def list_prefixes(host: Json, route: Json) -> tuple[str, ...]:
 
 
 def name_backend(host: Json, route: Json) -> str:
-    """Routes with the same key `backend` share one. An earlier service sends no such key."""
+    """Routes with the same key `backend` and the same settings share one. A redirect has no such key, nor has an earlier service."""
     if host["isDashboard"]:
         return DASHBOARD
     key = route.get("backend", host["name"] + route["path"])
     words = re.sub(r"[^A-Za-z0-9.-]", "_", key[:40])
-    return f"route:{words}:{hashlib.sha256(key.encode()).hexdigest()[:32]}" + (":tls" if route["tls"] else "")
+    settings = "".join(f"\n{name} {route[name]}" for name in ("timeout", "sticky", "redirect") if name in route)
+    return f"route:{words}:{hashlib.sha256((key + settings).encode()).hexdigest()[:32]}" + (":tls" if route["tls"] else "")
+
+
+def read_route(name: str, prefixes: tuple[str, ...], route: Json) -> Backend:
+    location = make_origin(route["redirect"]["host"], route["redirect"]["tls"]) if "redirect" in route else ""
+    return Backend(name, prefixes, 308 if route["tls"] else 0, timeout=route.get("timeout", 0), is_sticky="sticky" in route,
+                   location=location)
 
 
 def read_routes(answer: Json) -> list[Wish]:
@@ -68,8 +75,18 @@ def read_routes(answer: Json) -> list[Wish]:
         name = name_backend(host, route)
         prefixes[name] += own
         samples[name] = host["name"], route
-    return [Wish(who, Backend(name, tuple(prefixes[name]), 308 if route["tls"] else 0), route["tasks"])
-            for name, (who, route) in samples.items()]
+    return [Wish(who, read_route(name, tuple(prefixes[name]), route), route["tasks"]) for name, (who, route) in samples.items()]
+
+
+def list_exact(answer: Json, backends: list[Backend]) -> tuple[str, ...]:
+    """See Setup.exact. An owner's wildcard also serves the names that she no longer uses."""
+    served = {route.partition("/")[0] for backend in backends for route in backend.routes}
+    wildcards = {host["name"]: host["owner"] for host in answer.get("hosts", []) if host["name"].startswith("*") and host["routes"]}
+    if not wildcards:
+        return ()
+    withheld = {host["name"] for host in answer["hosts"]
+                if host["routes"] or wildcards.get(make_wildcard(host["name"]), host["owner"]) != host["owner"]}
+    return tuple(sorted(served | withheld))
 
 
 def read_labels(answer: Json, problems: set[str]) -> list[Wish]:
@@ -92,6 +109,7 @@ class Plan:
 
     def __init__(self) -> None:
         self.backends: list[Backend] = []  # a route's comes after the labels', and so wins
+        self.exact: tuple[str, ...] = ()
         self.servers: Servers = {}
         self.sockets: dict[int, socket.socket] = {}  # by service port
         self.owners: dict[int | str, str] = {}  # port or route -> app's id
@@ -148,6 +166,7 @@ class Plan:
         wishes = labelled + routed
         self.backends = sorted(self.settle_claims(labelled, problems))
         self.backends += sorted(wish.backend for wish in routed)
+        self.exact = list_exact(answer, self.backends)
         # A new leader may not know a task's health at first. The task then stays as it was.
         self.tasks = {task["id"] for wish in wishes for task in wish.tasks
                       if task.get("ready", self.tasks is None or task["id"] in self.tasks)}

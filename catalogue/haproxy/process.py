@@ -116,10 +116,14 @@ class Proxy:
             raise OSError(f"HAProxy's table of servers cannot be read: {lines[:3]!r}") from None
 
     def find_working(self, before: set[str]) -> set[str]:
-        """The backends with a server that is up. A server starts as up, so a backend that did not work `before` needs a passed check."""
+        """The backends that redirect, or have a server that is up.
+
+        A server starts as up, so a backend that did not work `before` needs a passed check.
+        """
         rows = csv.DictReader(self.ask("show stat -1 4 -1 no-maint").removeprefix("# ").splitlines())
-        return {row["pxname"] for row in rows
-                if row["status"].startswith("UP") and (row["pxname"] in before or row["check_status"].endswith("OK"))}
+        up = {row["pxname"] for row in rows
+              if row["status"].startswith("UP") and (row["pxname"] in before or row["check_status"].endswith("OK"))}
+        return up | {backend.name for backend in self.setup.backends if backend.location}
 
     def change(self, changes: Changes) -> None:
         """The table says whether the commands have worked, since their answers differ between versions."""
@@ -150,6 +154,10 @@ class Proxy:
         for backend in self.setup.backends:
             filling.update(fill_slots(backend, slots[backend.name], servers.get(backend.name, set())))
         self.change(filling)
+        filled = {key.partition("/")[0] for key in filling}
+        for backend in self.setup.backends:
+            if backend.is_sticky and backend.name in filled:
+                self.ask("enable dynamic-cookie backend " + backend.name)  # HAProxy 2.6 adds a server without its cookie
         self.change({key: ([f"enable server {key}"], slot._replace(is_open=True)) for key, (_, slot) in filling.items()})
         self.change(closing)
         self.servers = servers

@@ -10,6 +10,7 @@ check() { # OPTION VALUE PATTERN EXAMPLE
 check email "$EMAIL" '[^@/ ]+@[^@/ ]+' ops@example.com
 check dashboard "$DASHBOARD" '([a-z0-9]+(-+[a-z0-9]+)*\.)*[a-z](-*[a-z0-9])*' cluster.example.com
 check acme_url "$ACME_URL" 'https://[^ ]+' https://ca.example.com/directory
+check trusted_proxies "$TRUSTED_PROXIES" '[0-9A-Fa-f.:/, ]+' 192.0.2.7,10.0.0.0/8
 check acme_ca "$ACME_CA" '/.*' /etc/ssl/ca.pem
 [ -z "$CERTIFICATE" ] || [ -r "$CERTIFICATE" ] || lacks "readable $CERTIFICATE (option certificate)"
 [ -z "$ACME_CA" ] || [ -r "$ACME_CA" ] || lacks "readable $ACME_CA (option acme_ca)"

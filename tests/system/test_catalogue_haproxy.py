@@ -104,23 +104,23 @@ def world(cluster, master):
     print(one.read("stderr"))  # pytest shows it beside a failure
 
 
-def test_only_a_new_installation_reserves_little(cluster, master):
+def test_only_a_new_installation_gets_new_defaults(cluster, master):
     marathon, mesos = Marathon(cluster, master).start(), cli.Cli(cluster, master)
 
     def update():
         mesos("package update haproxy --set=timeout=30")
         app = marathon.get("/v2/apps/haproxy/balancer")["app"]
-        return app["cpus"], app.get("resourceLimits")
+        return app["cpus"], app.get("resourceLimits"), [app["env"][name] for name in ("TRUSTED_PROXIES", "HTTP2", "ACCESS_LOG")]
 
     mesos("package install haproxy --set=instances=0")
-    assert update() == (0.1, {"cpus": "unlimited"})
+    assert update() == (0.1, {"cpus": "unlimited"}, ["", "true", "true"])
     labels = marathon.get("/v2/apps/haproxy/balancer")["app"]["labels"]
     earlier = {"cpus": 1, "labels": {**labels, "MESOS_PACKAGE_OPTIONS": '{"instances":0}'}}
     marathon.change("PUT", "/v2/apps/haproxy/balancer", earlier, 200)
-    assert update() == (1, None)
+    assert update() == (1, None, ["0.0.0.0/0,::/0", "false", "false"])
     mesos("package uninstall haproxy --yes")
-    mesos("package install haproxy --set=instances=0 --set=cpus=2")
-    assert update() == (2, None)
+    mesos("package install haproxy --set=instances=0 --set=cpus=2 --set=access_log=false")
+    assert update() == (2, None, ["", "true", "false"])
 
 
 def test_labels(cluster, world):

@@ -2,19 +2,16 @@
 """The package's own decisions, without a cluster."""
 
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
 
 import pytest
 
-from harness import ROOT
-from lib.ingress import make_certificate
+from lib.ingress import PACKAGE, make_certificate
 
-PACKAGE = pathlib.Path(ROOT, "catalogue/haproxy")
 OPTIONS = {"HOST": "n1", "INGRESS": "true", "EMAIL": "ops@example.com", "ACME_URL": "https://ca.test/dir", "ACME_CA": "", "DASHBOARD": "",
-           "CERTIFICATE": "", "GROUP": "external", "SERVICE_PORTS": "1 2"}
+           "CERTIFICATE": "", "GROUP": "external", "SERVICE_PORTS": "1 2", "TRUSTED_PROXIES": "", "HTTP2": "true", "ACCESS_LOG": "true"}
 # Prints whether an order is due, and whether the certificate counts as valid, on some days of its 30.
 AGING = """
 import sys, time
@@ -58,6 +55,7 @@ def test_an_address_brings_no_text_into_the_configuration():
     ("lego", {}, "The agent n1 has no lego. Install it there: apt install lego"),
     ("", {"EMAIL": "ops"}, "The option email must be like"),
     ("", {"DASHBOARD": "https://a.test"}, "The option dashboard must be like"),
+    ("", {"TRUSTED_PROXIES": "10.0.0.1\nlisten x"}, "The option trusted_proxies must be like"),
     ("", {"ACME_CA": "/nonexistent"}, "has no readable /nonexistent"),
 ])
 def test_a_balancer_says_why_it_cannot_start(tmp_path, lacking, options, words):

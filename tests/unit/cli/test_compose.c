@@ -317,6 +317,19 @@ static void test_the_ingress_replaces_ports_80_and_443(void **state)
     load(WEB "  ports: ['80:8000', '443:8443']\n  x-ingress: a.example.com\n");
     expect(app("web"), "container.portMappings", "[]");
     expect(app("web"), "ingress", "[{'host':'a.example.com','port':8000}]");
+    expect_finding("In a Caddyfile, write http://NAME");
+}
+
+static void test_the_settings_of_routes(void **state)
+{
+    (void)state;
+    load(WEB "  ports: ['2222:22']\n  expose: [3000]\n  x-ingress:\n"
+             "  - {host: a.test, port: 3000, sticky: true, timeout: 1m0.5s}\n"
+             "  - {host: www.a.test, redirect: a.test}\n");
+    expect(app("web"), "ingress",
+           "[{'host':'a.test','port':3000,'sticky':true,'timeoutSeconds':61},"
+           "{'host':'www.a.test','redirect':'a.test'}]");
+    expect_finding("It opens only on that replica's node");
 }
 
 // The names must never change, nor depend on where the directory is.
@@ -498,6 +511,7 @@ int main(void)
         TEST(test_lifecycle),
         TEST(test_network),
         TEST(test_the_ingress_replaces_ports_80_and_443),
+        TEST(test_the_settings_of_routes),
         TEST(test_volumes),
         TEST(test_no_volume_hides_a_missing_path),
         TEST(test_a_copy_lacks_the_volumes_below_it),

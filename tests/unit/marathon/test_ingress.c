@@ -53,7 +53,9 @@ static void test_bad_routes_are_refused(void **state)
 {
     static const char *const rows[][2] = {
         {"{'host':'https://a.test'}", "DNS name"},
-        {"{'host':'*.a.test'}", "DNS name"},
+        {"{'host':'*.test'}", "DNS name"},
+        {"{'host':'*.*.a.test'}", "DNS name"},
+        {"{'host':'b*.a.test'}", "DNS name"},
         {"{'host':'a.test\\nlisten x'}", "DNS name"},
         {"{'host':'-a.test'}", "DNS name"},
         {"{'host':'127.0.0.1'}", "DNS name"},
@@ -64,6 +66,12 @@ static void test_bad_routes_are_refused(void **state)
         {"{'host':'a.test','port':22}", "listen on $PORT0"},
         {"{'host':'a.test','portIndex':1}", "portIndex"},
         {"{'host':'a.test','certificate':'/etc/a.pem'}", "name of a secret"},
+        {"{'host':'a.test','timeoutSeconds':3601}", "3600"},
+        {"{'host':'a.test','redirect':'b.test\\nlisten x'}", "another route"},
+        {"{'host':'a.test','redirect':'b.test'},{'host':'b.test','redirect':'a.test'}", "another"},
+        {"{'host':'a.test','redirect':'b.test'},{'host':'b.test','path':'/b'}", "same path"},
+        {"{'host':'a.test','redirect':'*.b.test'},{'host':'*.b.test'}", "no wildcard"},
+        {"{'host':'a.test','redirect':'B.test','sticky':true},{'host':'b.test'}", "takes no"},
     };
     struct world w;
     open_cluster(&w, state);
@@ -145,6 +153,43 @@ static void test_a_domain_has_one_owner(void **state)
     claim(&w, "ann", "b.test", 201, "");
     put(&w, "zoe", "z", "'labels':{'MESOS_PACKAGE_DASHBOARD':'dash.b.test'}", 201, "");
     claim(&w, "ann", "a.dash.b.test", 409, "(dashboard)");
+    close_cluster(&w);
+}
+
+static void claim_wildcard(struct world *w, const char *login, const char *domain, int status,
+                           const char *words)
+{
+    put(w, login, FORMAT(w, "%s/all.%s", login, domain),
+        FORMAT(w, "'ingress':[{'host':'*.%s'}]", domain), status, words);
+}
+
+static void test_a_wildcard_stands_for_its_domain(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
+    w.core->options.has_owned_domains = true;
+    claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
+    claim(&w, "ann", "x.a.test", 201, "");
+    claim_wildcard(&w, "bob", "a.test", 409, "above 'x.a.test'");
+    claim_wildcard(&w, "bob", "b.test", 201, "");
+    claim(&w, "ann", "x.b.test", 409, "below '*.b.test'");
+    claim(&w, "ann", "b.test", 409, "above '*.b.test'");
+    claim(&w, "bob", "x.b.test", 201, "");
+    as(&w, "zoe", "PUT", "/v2/ingress/*.b.test/owner/ann", "", 204, "");
+    claim_wildcard(&w, "ann", "b.test", 201, "");
+    close_cluster(&w);
+}
+
+static void test_an_earlier_balancer_fails_a_route_that_it_would_disobey(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    put(&w, "ann", "web", "'ingress':[{'host':'shop.test','sticky':true}]", 200, "");
+    exchange(&w, balancer(&w, 0), "");
+    as(&w, "ann", "GET", "/v2/ingress", "", 200, "mesos package update haproxy");
+    exchange(&w, balancer(&w, 0), "'knowsRouteSettings':true");
+    as(&w, "ann", "GET", "/v2/ingress", "", 200, "has not loaded it");
     close_cluster(&w);
 }
 
@@ -363,6 +408,8 @@ int main(void)
         cmocka_unit_test(test_a_host_name_has_one_owner),
         cmocka_unit_test(test_a_name_goes_with_its_www),
         cmocka_unit_test(test_a_domain_has_one_owner),
+        cmocka_unit_test(test_a_wildcard_stands_for_its_domain),
+        cmocka_unit_test(test_an_earlier_balancer_fails_a_route_that_it_would_disobey),
         cmocka_unit_test(test_a_rollback_takes_no_name_in_another_owners_domain),
         cmocka_unit_test(test_a_projects_people_share_its_domain),
         cmocka_unit_test(test_an_admin_gives_a_used_name_to_another_owner),

@@ -24,8 +24,24 @@ bool ingress_is_host_name(const char *name)
     }
 }
 
+const char *ingress_wildcard_domain(const char *host)
+{
+    return text_starts_with(host, "*.") ? host + 2 : NULL;
+}
+
+bool ingress_is_route_host(const char *host)
+{
+    const char *domain = ingress_wildcard_domain(host);
+    if (domain == NULL)
+        return ingress_is_host_name(host);
+    return ingress_is_host_name(domain) && strchr(domain, '.') != NULL &&
+           strlen(host) <= HOST_SIZE_MAX;
+}
+
 int ingress_route_port_index(const Marathon__App *app, const Marathon__IngressRoute *route)
 {
+    if (route->redirect != NULL)
+        return -1;
     if (!route->has_port)
         return route->port_index;
     WIRE_FOREACH (app->container, port_mappings, one)
@@ -74,6 +90,19 @@ static void check_port(struct problems *p, const Marathon__App *app,
     }
 }
 
+// A redirect leads to one of the app's own routes, which does not redirect. So none is a loop.
+static void check_redirect(struct problems *p, const Marathon__App *app,
+                           const Marathon__IngressRoute *route, const struct place *at)
+{
+    const Marathon__IngressRoute *target = ingress_route_find(app, route->redirect, route->path);
+    if (target == NULL || target->redirect != NULL || !ingress_is_host_name(target->host))
+        problem_add_member(p, at, "redirect",
+                           "must be the 'host' of another route of this app with the same path, "
+                           "which is no wildcard or redirect");
+    if (route->has_port || route->has_port_index || route->has_timeout_seconds || route->sticky)
+        problem_add(p, at, "redirects, so it takes no port, timeout or 'sticky'");
+}
+
 void ingress_routes_check(struct problems *p, Marathon__App *app, const struct place *at)
 {
     if (app->n_ingress > ROUTES_MAX) {
@@ -81,13 +110,17 @@ void ingress_routes_check(struct problems *p, Marathon__App *app, const struct p
         return;
     }
     WIRE_FOREACH (app, ingress, route) {
-        const struct place *item = PLACE_ITEM(at, "ingress", route_index);
         route->host = text_lower(drop_last(p->arena, route->host, '.'));
         route->path = drop_last(p->arena, route->path, '/');
-        if (!ingress_is_host_name(route->host))
+        if (route->redirect != NULL)
+            route->redirect = text_lower(drop_last(p->arena, route->redirect, '.'));
+    }
+    WIRE_FOREACH (app, ingress, route) {
+        const struct place *item = PLACE_ITEM(at, "ingress", route_index);
+        if (!ingress_is_route_host(route->host))
             problem_add_member(p, item, "host",
-                               "must be a DNS name in ASCII, such as shop.example.com, without a "
-                               "scheme, port or wildcard");
+                               "must be a DNS name in ASCII, such as shop.example.com or "
+                               "*.example.com, without a scheme or port");
         if (route->path[0] != '/' || !consists_of(route->path, NAME_LETTERS "/~%:@=+"))
             problem_add_member(p, item, "path", "must be a path such as /api, of at most %d bytes",
                                TEXT_SIZE_MAX);
@@ -98,6 +131,9 @@ void ingress_routes_check(struct problems *p, Marathon__App *app, const struct p
                                "must be the name of a secret: mesos secret set NAME < FILE");
         if (route->certificate != NULL && !route->tls)
             problem_add_member(p, item, "certificate", "needs 'tls'");
-        check_port(p, app, route, item);
+        if (route->redirect != NULL)
+            check_redirect(p, app, route, item);
+        else
+            check_port(p, app, route, item);
     }
 }

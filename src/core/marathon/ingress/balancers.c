@@ -53,7 +53,8 @@ struct balancer *balancers_take_report(struct marathon *m, const char *task_id, 
                            .heard_at = m->now.mono,
                            .arena = arena,
                            .ordering = arena_strdup(arena, json_tree_text(report, "ordering")),
-                           .can_order = json_tree_is_true(report, "canOrder")};
+                           .can_order = json_tree_is_true(report, "canOrder"),
+                           .knows_route_settings = json_tree_is_true(report, "knowsRouteSettings")};
     JSON_TREE_FOREACH (json_tree_get(report, "hosts"), told)
         if (told->key != NULL && map_has(&m->ingress->hosts, told->key))
             map_put(&b->hosts, told->key, json_tree_copy(arena, told));
@@ -83,6 +84,28 @@ static void put_certificate(const struct host *host, const struct balancer *b,
     json_object_close(w);
 }
 
+static void put_destination(struct routing *r, const struct host_route *served,
+                            struct json_writer *w)
+{
+    const Marathon__IngressRoute *route = served->route;
+    if (route->has_timeout_seconds)
+        JSON_KEY_I64(w, "timeout", route->timeout_seconds);
+    if (route->sticky)
+        JSON_KEY_BOOL(w, "sticky", true);
+    if (route->redirect == NULL) {
+        endpoints_put_tasks(r, served, w);
+        return;
+    }
+    const Marathon__IngressRoute *target =
+        ingress_route_find(served->app->current.definition, route->redirect, route->path);
+    DOC_OPEN_OBJECT(w, "redirect");
+    JSON_KEY_STRING(w, "host", route->redirect);
+    JSON_KEY_BOOL(w, "tls", target != NULL && target->tls);
+    json_object_close(w);
+    DOC_OPEN_ARRAY(w, "tasks");
+    json_array_close(w);
+}
+
 static void put_host(struct routing *r, const struct host *host, const struct balancer *b,
                      struct json_writer *w)
 {
@@ -102,7 +125,7 @@ static void put_host(struct routing *r, const struct host *host, const struct ba
         JSON_KEY_I64(w, "version", one->app->current.configured_at);
         JSON_KEY_BOOL(w, "tls", one->route->tls);
         DOC_KEY_OPTIONAL(w, "secret", one->route->certificate);
-        endpoints_put_tasks(r, one, w);
+        put_destination(r, one, w);
         json_object_close(w);
     }
     json_array_close(w);

@@ -2,7 +2,7 @@
 //
 // The record of a host name also covers the names below it, down to the next record. A new name
 // needs the consent of the nearest record above it, and of all records below it: browsers send a
-// domain's cookies to all its names.
+// domain's cookies to all its names. A wildcard stands for its domain in both directions.
 
 #include "base/text.h"
 #include "marathon/ingress/parts.h"
@@ -10,14 +10,15 @@
 #include "model/project.h"
 
 // A top-level domain covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
-// 0.5.0.
+// 0.5.0, and *.NAME, which matches that.
 const char *domain_above(const struct marathon *m, const char *name)
 {
     const char *dot = strchr(name, '.');
     if (dot == NULL)
         return NULL;
-    bool is_covered = m->options.has_owned_domains ? strchr(dot + 1, '.') != NULL
-                                                   : text_starts_with(name, "www.");
+    bool is_covered = m->options.has_owned_domains
+                          ? strchr(dot + 1, '.') != NULL
+                          : text_starts_with(name, "www.") || name[0] == '*';
     return is_covered ? dot + 1 : NULL;
 }
 
@@ -45,6 +46,13 @@ static const struct host *find_record(const struct marathon *m, const char *name
 {
     const struct host *host = map_get(&m->ingress->hosts, name);
     return host != NULL && !host_has_lapsed(m, host) ? host : NULL;
+}
+
+// Returns the record that covers the names below the domain, or NULL.
+static const struct host *find_cover(struct rest_call *c, const char *domain)
+{
+    const struct host *host = find_record(c->marathon, domain);
+    return host != NULL ? host : find_record(c->marathon, arena_printf(c->arena, "*.%s", domain));
 }
 
 // Whoever acts for a domain's owner may use it for her other owners too. A person may leave a
@@ -76,12 +84,14 @@ static bool check_new_name(struct rest_call *c, const char *id, const struct cla
     const struct host *above = NULL;
     const char *name = claim->host;
     while (above == NULL && (name = domain_above(c->marathon, name)) != NULL)
-        above = find_record(c->marathon, name);
+        above = find_cover(c, name);
     if (above != NULL && !consents(c, above, claim))
         return refuse(c, id, claim, "below", above);
     if (index->count == 0)
         index_hosts(c, index);
-    for (const struct below *one = map_get(index, claim->host); one != NULL; one = one->next)
+    const char *domain = ingress_wildcard_domain(claim->host);
+    domain = domain != NULL ? domain : claim->host;
+    for (const struct below *one = map_get(index, domain); one != NULL; one = one->next)
         if (!consents(c, one->host, claim))
             return refuse(c, id, claim, "above", one->host);
     return true;

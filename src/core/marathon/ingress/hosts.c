@@ -24,7 +24,8 @@ static const char *find_label(const Marathon__App *app, const char *key)
 
 static void add_claim(struct claim **all, struct claim claim, struct arena *arena)
 {
-    if (!ingress_is_host_name(claim.host))
+    if (claim.route != NULL ? !ingress_is_route_host(claim.host)
+                            : !ingress_is_host_name(claim.host))
         return;
     claim.next = *all;
     *all = arena_zalloc(arena, sizeof(claim));

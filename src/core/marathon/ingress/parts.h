@@ -41,6 +41,7 @@ struct balancer {
     struct map hosts;     // name -> struct json_tree: its report about that host
     const char *ordering; // the name of a host; "": none
     bool can_order;
+    bool knows_route_settings; // wildcards, timeouts, sticky sessions and redirects
 };
 
 struct ingress {

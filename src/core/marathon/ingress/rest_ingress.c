@@ -73,7 +73,7 @@ static void give_name(struct rest_call *c, const char *name, const char *owner)
     const struct host *host = map_get(&c->marathon->ingress->hosts, name);
     if (c->request->rights != MARATHON_ADMIN) {
         asker_refuse(c, "give a host name to an owner");
-    } else if (!ingress_is_host_name(name)) {
+    } else if (!ingress_is_route_host(name)) {
         marathon_answer_error(c->answer, 422, "'%.253s' is no DNS name, such as shop.example.com",
                               name);
     } else if (owner[0] == '\0' || strpbrk(owner, "/()") != NULL ||

@@ -8,6 +8,9 @@
 
 #define START(verb)                                                                                \
     "No ingress runs. An admin starts it with: mesos package " verb " haproxy --set email=ADDRESS"
+#define TOO_OLD                                                                                    \
+    "This ingress is too old for wildcards, timeouts, sticky sessions and redirects. An admin "    \
+    "updates it with: mesos package update haproxy"
 #define FAILED_WAIT_NS (5 * NS_PER_S)    // before that state is a trouble
 #define PENDING_WAIT_NS (300 * NS_PER_S) // likewise
 
@@ -58,6 +61,12 @@ static struct status judge_certificate(const struct host *host, const struct jso
     return (struct status){PENDING, .message = "It waits for its certificate"};
 }
 
+static bool has_settings(const Marathon__IngressRoute *route)
+{
+    return route->has_timeout_seconds || route->sticky || route->redirect != NULL ||
+           ingress_wildcard_domain(route->host) != NULL;
+}
+
 // `served` is NULL for the dashboard.
 static struct status judge_balancer(const struct balancer *b, const struct host *host,
                                     const struct host_route *served, struct arena *arena)
@@ -66,6 +75,8 @@ static struct status judge_balancer(const struct balancer *b, const struct host 
     const char *path = served != NULL ? served->route->path : "/";
     const struct json_tree *route =
         told != NULL ? json_tree_get(json_tree_get(told, "routes"), path) : NULL;
+    if (served != NULL && !b->knows_route_settings && has_settings(served->route))
+        return (struct status){FAILED, .message = TOO_OLD};
     if (route == NULL || !json_tree_has(route, "url") ||
         (served != NULL &&
          json_tree_integer(route, "version") != served->app->current.configured_at))

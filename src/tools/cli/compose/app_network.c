@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/timer.h"
 #include "cli/compose/apps.h"
 
 // ---- private networks ----
@@ -67,13 +68,16 @@ static void add_port(const struct translation *t, const struct json_tree *port,
     long published = strtol(json_tree_text(port, "published"), &end, 10);
     bool has_routes = json_tree_has(t->app, "ingress");
     if (has_routes && (published == 80 || published == 443)) {
-        WARN(c, port, "port %ld is not published, since the ingress serves it", published);
+        WARN(c, port, "port %ld is not published, since the ingress serves it%s", published,
+             published == 443 ? ". The service gets plain HTTP, so its own redirect to HTTPS "
+                                "would loop. In a Caddyfile, write http://NAME"
+                              : "");
         return;
     }
     if (has_routes && published != 0)
         WARN(c, port,
              "a published port makes a replica stop before its update, so the site may go down. "
-             "'x-ingress' needs no 'ports'");
+             "It opens only on that replica's node. 'x-ingress' needs no 'ports'");
     if (*end == '-')
         WARN(c, port, "only the first port of the range is tried, on each replica's node");
     else if (*end != '\0')
@@ -116,19 +120,31 @@ static int64_t find_http_port(const struct json_tree *service)
     return only != 0 ? only : 80;
 }
 
+// Replaces the route's `timeout` by whole seconds, rounded up.
+static void convert_timeout(struct compose *c, struct json_tree *route)
+{
+    int64_t ns;
+    if (json_tree_has(route, "timeout") &&
+        compose_parse_duration(json_tree_text(route, "timeout"), &ns))
+        compose_set_integer(c, route, "timeoutSeconds", ns / NS_PER_S + (ns % NS_PER_S > 0));
+    json_tree_remove(route, "timeout");
+}
+
 static void add_routes(const struct translation *t)
 {
     int64_t port = find_http_port(t->service);
     JSON_TREE_FOREACH (json_tree_get(t->service, "x-ingress"), given) {
         struct json_tree *route = compose_copy(t->c, given);
+        bool lacks_port = !json_tree_has(route, "port") && !json_tree_has(route, "redirect");
+        convert_timeout(t->c, route);
         if (!json_tree_has(route, "host")) {
             WARN(t->c, route, "'x-ingress' has no effect without a host name");
-        } else if (!json_tree_has(route, "port") && port < 0) {
+        } else if (lacks_port && port < 0) {
             REFUSE(t->c, route,
                    "the service has several ports. Name its HTTP port, as in 'x-ingress: %s:8080'",
                    json_tree_text(route, "host"));
         } else {
-            if (!json_tree_has(route, "port"))
+            if (lacks_port)
                 compose_set_integer(t->c, route, "port", port);
             json_tree_add(compose_member(t->c, t->app, "ingress", JSON_TREE_ARRAY), route);
         }

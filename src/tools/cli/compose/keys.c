@@ -227,8 +227,15 @@ static const struct compose_key mount_keys[] = {
 };
 
 static const struct compose_key route_keys[] = {
-    {"certificate", STRING},        {"host", STRING},           {"path", STRING},
-    {"port", .form = FORM_INTEGER}, {"tls", .form = FORM_BOOL}, {0},
+    {"certificate", STRING},
+    {"host", STRING},
+    {"path", STRING},
+    {"port", .form = FORM_INTEGER},
+    {"redirect", STRING},
+    {"sticky", .form = FORM_BOOL},
+    {"timeout", .form = FORM_DURATION},
+    {"tls", .form = FORM_BOOL},
+    {0},
 };
 
 // ---- a service ----

@@ -369,11 +369,13 @@ static int check_secure(struct cli *cli, const struct package *package,
 static void add_new_defaults(struct cli *cli, const struct package *package,
                              struct json_tree *given)
 {
+    bool is_overridden = false; // The option keeps its released meaning, which others would change.
     JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option)
-        if (json_tree_has(option, "newDefault") && json_tree_has(given, option->key))
-            return; // The option keeps its released meaning, which the others would change.
+        is_overridden |= json_tree_has(option, "newDefault") && json_tree_has(given, option->key) &&
+                         !json_tree_is_true(option, "independent");
     JSON_TREE_FOREACH (json_tree_get(package->json, "options"), option)
-        if (json_tree_has(option, "newDefault"))
+        if (json_tree_has(option, "newDefault") && !json_tree_has(given, option->key) &&
+            (!is_overridden || json_tree_is_true(option, "independent")))
             json_tree_set(given, option->key,
                           json_tree_copy(cli->arena, json_tree_get(option, "newDefault")));
 }

@@ -111,9 +111,9 @@ int package_check_value(const struct json_tree *option, const struct json_tree *
 
 static int check_option(const struct json_tree *option, struct error *err)
 {
-    const char *const known[] = {"default", "help",          "type",     "choices",
-                                 "fixed",   "random",        "min",      "max",
-                                 "secure",  "secureDefault", "loginFor", "newDefault"};
+    const char *const known[] = {"default",  "help",       "type",       "choices", "fixed",
+                                 "random",   "min",        "max",        "secure",  "secureDefault",
+                                 "loginFor", "newDefault", "independent"};
     if (!is_name(option->key))
         return error_set(err, -EINVAL, "a name has small letters, digits, '-' and '_' only");
     if (option->type != JSON_TREE_OBJECT)
