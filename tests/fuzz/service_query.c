@@ -24,7 +24,7 @@ static void check_report(struct arena *arena, const char *text)
     CHECK(ask(core, "POST", "/v2/apps", app, strlen(app), NULL) == 201);
     const struct host *host = map_get(&core->ingress->hosts, "a.test");
     balancers_take_report(core, "task", "n1", json);
-    const struct host *due = orders_find_next(core);
+    const struct host *due = orders_take_next(core);
     CHECK(host != NULL && (due == NULL || due == host));
     json_begin(&w, &shown);
     status_show_host(core, host, &w);
