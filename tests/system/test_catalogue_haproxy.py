@@ -126,11 +126,11 @@ def test_only_a_new_installation_gets_new_defaults(cluster, master):
 def test_labels(cluster, world):
     """Each app gets what its labels ask for, whatever the labels of the others say."""
     pem = make_certificate(cluster.path("both.pem"), "shop.test")
-    world.install("--set=certificate=" + pem, "--set=https_port=29443")
     pod = {"id": "/pod", "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.test", "HAPROXY_0_PATH": "/api /v2/"},
            "containers": [{"name": "a", "exec": {"command": {"argv": make_app("pod")["args"]}}, "resources": {"cpus": 0.1, "mem": 32},
                            "environment": {"WORD": "pod", "HOST": world.ip, "PORT0": "29199"}, "endpoints": [{"name": "http", "hostPort": 29199}]}]}
-    world.marathon.change("POST", "/v2/pods", pod, 201)
+    world.marathon.change("POST", "/v2/pods", pod, 201)  # before the balancer can draw its port
+    world.install("--set=certificate=" + pem, "--set=https_port=29443")
     world.marathon.change("PUT", "/v2/apps", [make_app("shop", 10001, VHOST="Shop.test, www.shop.test"),
                                               make_app("raw", 10002, VHOST="", REDIRECT_TO_HTTPS="")])
     world.expect("shop", "shop.test")

@@ -11,7 +11,8 @@ import pytest
 from lib.ingress import PACKAGE, make_certificate
 
 OPTIONS = {"HOST": "n1", "INGRESS": "true", "EMAIL": "ops@example.com", "ACME_URL": "https://ca.test/dir", "ACME_CA": "", "DASHBOARD": "",
-           "CERTIFICATE": "", "GROUP": "external", "SERVICE_PORTS": "1 2", "TRUSTED_PROXIES": "", "HTTP2": "true", "ACCESS_LOG": "true"}
+           "CERTIFICATE": "", "GROUP": "external", "SERVICE_PORTS": "1 2",
+           "TRUSTED_PROXIES": "0.0.0.0/0,::/0", "HTTP2": "false", "ACCESS_LOG": "false"}  # as an earlier installation has them
 # Prints whether an order is due, and whether the certificate counts as valid, on some days of its 30.
 AGING = """
 import sys, time
