@@ -101,7 +101,7 @@ export default {
   '{0} deployments of your apps are running, which is the most for a member: wait for some to end, roll one back, or delete its apps': 'Há {0} implantações dos seus apps em andamento, que é o máximo para um membro: espere algumas terminarem, reverta uma, ou exclua os apps dela',
   '{0} deployments are running, which is the most that may: wait for some to end': 'Há {0} implantações em andamento, que é o máximo: espere algumas terminarem',
   'Deployment \'{0}\' does not wait: it goes on by itself': 'A implantação \'{0}\' não está esperando: ela continua sozinha',
-  'Run {0} may not start again: it has sbatch\'s --no-requeue, or is of srun or salloc. Submit it anew': 'O job {0} não pode recomeçar: ele tem o --no-requeue do sbatch, ou veio de srun ou salloc. Envie-o de novo',
+  'Job {0} may not start again: it has sbatch\'s --no-requeue, or is of srun or salloc. Submit it anew': 'O job {0} não pode recomeçar: ele tem o --no-requeue do sbatch, ou veio de srun ou salloc. Envie-o de novo',
   'Object is not valid': 'A definição não é válida',
   'Invalid JSON': 'JSON inválido',
   // what is wrong with a field
