@@ -165,7 +165,7 @@ static void log_start(struct trouble_entry *e)
         return;
     if (kind->logged >= TROUBLES_LOGGED_MAX) {
         if (!kind->is_flooded)
-            log_warning("Problem %s: there are more than %d, and the log does not name the others",
+            log_warning("Trouble %s: there are more than %d, and the log does not name the others",
                         row->name, TROUBLES_LOGGED_MAX);
         kind->is_flooded = true;
         return;
@@ -179,7 +179,7 @@ static void log_start(struct trouble_entry *e)
     trouble_put_command(&command, &e->facts);
     if (command.size > 0)
         buf_printf(&line, " (%s)", command.data);
-    log_warning("Problem %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
+    log_warning("Trouble %s (%s): %s", row->name, trouble_severity_name(row->severity), line.data);
 }
 
 static void show(struct trouble_entry *e)
@@ -222,7 +222,7 @@ static void entry_free(struct trouble_group *group, struct trouble_entry *e)
 static void entry_end(struct trouble_group *group, struct trouble_entry *e)
 {
     if (e->is_logged)
-        log_info("Problem %s has ended: %s", trouble_row(e->facts.kind)->name, e->facts.subject);
+        log_info("Trouble %s has ended: %s", trouble_row(e->facts.kind)->name, e->facts.subject);
     entry_free(group, e);
 }
 
