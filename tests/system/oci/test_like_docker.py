@@ -33,8 +33,8 @@ NO_START = "does not start"
 DIFFERENCES = {
     "user-above-65535": (NO_START + ".*65535.*", "only the ids 0 to 65535"),
     "owner-above-65535": ("65534:65534\nexit 0", "Files with larger ids belong to 65534"),
-    "memory-limit": (f"{(MEGABYTES + 32) << 20}\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
-    "cpu-limit": (r"60000\s100000\nexit 0", "The limits include 32 MB and 0.1 CPUs"),
+    "memory-limit": (f"{(MEGABYTES + 32) << 20}\nexit 0", "adds [the executor's share]"),
+    "cpu-limit": (r"60000\s100000\nexit 0", "adds [the executor's share]"),
     "io-uring": ("io_uring_setup: EPERM\nexit 0", "io_uring"),
     "mknod": ("1\n0\nexit 0", "`mknod` creates no devices"),
     "raw-socket": ("raw_socket: EPERM\nexit 0", "no raw sockets"),
