@@ -107,6 +107,7 @@ int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, str
 // These two take an app with its tasks. The first returns NULL unless a node pulls its image.
 const char *cli_app_tell_pull(struct cli *cli, const struct json_tree *app);
 bool cli_app_has_checks(const struct json_tree *app); // its own, or the HEALTHCHECK of its image
+bool cli_app_is_outline(const struct json_tree *app); // it is another member's
 // Reads an answer that has `app`, or the status of a pod. Without the embedded `rollout`, only the
 // times of versions tell what is current, and they mislead after a rollback.
 struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer);

@@ -238,6 +238,12 @@ static void read_pod(struct arena *arena, const struct json_tree *status,
 
 // ---- asking ----
 
+// Every whole definition has `killSelection`. That of an old Marathon has `uris`.
+bool cli_app_is_outline(const struct json_tree *app)
+{
+    return !json_tree_has(app, "killSelection") && !json_tree_has(app, "uris");
+}
+
 struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
 {
     struct app_view view = {.warnings = json_tree_get(answer, "warnings"),
@@ -256,10 +262,8 @@ struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
     view.id = json_tree_text(view.shown, "id");
     for (size_t i = 0; i < view.task_count; i++)
         view.outdated += !view.tasks[i].is_current;
-    // Every whole definition has `killSelection`. That of an old Marathon has `uris`.
-    const struct json_tree *fields =
-        view.is_pod ? json_tree_get(view.definition, "scheduling") : view.definition;
-    view.is_outline = !json_tree_has(fields, "killSelection") && !json_tree_has(fields, "uris");
+    view.is_outline = cli_app_is_outline(view.is_pod ? json_tree_get(view.definition, "scheduling")
+                                                     : view.definition);
     return view;
 }
 

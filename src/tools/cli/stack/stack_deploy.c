@@ -43,7 +43,7 @@ static int check_cluster(struct cli *cli, const struct cli_stack *stack,
                          const struct compose_stack *file, struct error *err)
 {
     JSON_TREE_FOREACH (stack->apps, app)
-        if (!cli_stack_has_app(app))
+        if (!cli_stack_has_app(app) || cli_app_is_outline(app))
             return error_set(
                 err, CLI_ERROR_FAILED,
                 "%s exists, and is no service of your stack. Choose another name with --stack",

@@ -142,10 +142,7 @@ static int find_former(struct cli *cli, const struct cli_stack *stack, struct js
     int r = read_deploys(cli, stack, &groups, err);
     if (r != 0)
         return r;
-    struct app_view view;
-    if (stack->apps->count > 0 &&
-        cli_app_view(cli, json_tree_text(stack->apps->first, "id"), &view, err) == 0 &&
-        view.is_outline)
+    if (stack->apps->count > 0 && cli_app_is_outline(stack->apps->first))
         return error_set(err, CLI_ERROR_DENIED, "The stack %s belongs to '%s'", stack->id,
                          stack->owner != NULL ? stack->owner : "the admins");
     JSON_TREE_FOREACH (groups, one) {
