@@ -230,7 +230,7 @@ def test_a_lost_state_of_jobs_outlasts_a_failover_and_ends_with_an_earlier_backu
     save(earlier)
     leader = restart()
     text = wait_lost(leader)
-    assert "jobs, schedules" in status.wait(FAILED, "state_lost")["state_lost"]["text"]
+    assert "cron jobs and pending batch jobs" in status.wait(FAILED, "state_lost")["state_lost"]["text"]
     assert [value for name, value in read_metrics(leader).items() if "state_lost" in name] == [1]
     save(later)
     leader.kill()

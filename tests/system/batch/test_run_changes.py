@@ -260,7 +260,7 @@ def test_a_run_that_a_full_disk_refuses_does_not_start_later(cluster, master, ag
         wait_ended(service, submit(service, "true"))
         subprocess.run(["dd", "if=/dev/zero", "of=" + place + "/filler"], capture_output=True, check=False)
         refused = service.ask("POST", "/v1/runs", {"run": {"cmd": "true", "cpus": 0.1}, "labels": {"long": "x" * 300000}})
-        assert refused.status == 503 and "The job is refused" in refused.text and "as run 2" in refused.text
+        assert refused.status == 503 and "The job is refused" in refused.text and "as job 2" in refused.text
         os.remove(place + "/filler")
         wait_for(lambda: service.ask("GET", "/v1/runs/2").status == 200, 30, "the writes")
         assert wait_ended(service, submit(service, "true"))[0]["state"] == "COMPLETED"

@@ -165,7 +165,7 @@ def test_the_table_must_be_complete_and_fit(project):
 
 
 def test_a_shard_must_fit_although_few_rows_of_a_kind_run_at_a_time(project):
-    rows = "".join(f"web/test_{number}.py:soak\tother\tshard\t1\t1000\tkubernetes\n" for number in range(12))
+    rows = "".join(f"web/test_{number}.py:soak\tother\tshard\t1\t1000\tkubernetes\n" for number in range(16))
     project.write("tests/costs.tsv", rows)
     assert "takes 2000 s" in audit(project, "find_excesses")
 
