@@ -4,14 +4,13 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "base/text.h"
 
 void shell_word_put(struct buf *out, const char *text)
 {
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
-    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+    if (text[0] != '\0' && text[strspn(text, ASCII_ALNUM "_-+.,:/@")] == '\0')
         buf_puts(out, text);
     else
         text_put_word(out, text);

@@ -3,7 +3,9 @@
 // Admits, renews and removes machines.
 
 #include "access/internal.h"
+
 #include "auth/roster_address.h"
+#include "base/ascii.h"
 
 enum {
     NAME_SIZE_MAX = 64,
@@ -502,7 +504,7 @@ int access_remove_forgotten_master(struct access *a, const char *key,
         return error_set(err, -EEXIST, "This key is a laptop's: see 'mesos user list'");
     if (access_get(a, ACCESS_REVOKED, key) != NULL)
         return 1;
-    if (strlen(key) != KEY_DIGITS || strspn(key, "0123456789abcdef") != KEY_DIGITS)
+    if (!ascii_is_hex(key, KEY_DIGITS))
         return error_set(err, -EINVAL, "A key has %d hexadecimal digits, as in roster.json",
                          KEY_DIGITS);
     return shut_master_out(a, key, next, now, err);

@@ -5,21 +5,18 @@
 #include <arpa/inet.h>
 
 #include "access/internal.h"
-
-#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#include "base/ascii.h"
 
 enum { HOST_SIZE_MAX = 253, GROUP_SIZE_MAX = 128 };
 
 static bool is_word(const char *text, const char *allowed, size_t size_max)
 {
-    size_t size = strlen(text);
-    return size > 0 && size <= size_max && strspn(text, allowed) == size && text[0] != '-' &&
-           text[0] != '.';
+    return ascii_is_word(text, allowed, size_max) && text[0] != '-' && text[0] != '.';
 }
 
 int access_check_name(const char *name, const char *what, size_t size_max, struct error *err)
 {
-    if (is_word(name, LETTERS_AND_DIGITS "._-@", size_max))
+    if (is_word(name, ASCII_ALNUM "._-@", size_max))
         return 0;
     return error_set(err, -EINVAL,
                      "'%.80s' cannot be the name of %s: take up to %zu letters, digits and '._-@', "
@@ -30,7 +27,7 @@ int access_check_name(const char *name, const char *what, size_t size_max, struc
 // Winbind names a user DOMAIN\name.
 int access_check_user_name(const char *name, const char *what, size_t size_max, struct error *err)
 {
-    if (is_word(name, LETTERS_AND_DIGITS "._-@\\", size_max) && name[0] != '\\')
+    if (is_word(name, ASCII_ALNUM "._-@\\", size_max) && name[0] != '\\')
         return 0;
     return access_check_name(name, what, size_max, err);
 }
@@ -38,7 +35,7 @@ int access_check_user_name(const char *name, const char *what, size_t size_max, 
 // The groups of Active Directory have spaces.
 int access_check_group_name(const char *name, struct error *err)
 {
-    if (is_word(name, LETTERS_AND_DIGITS "._-@\\ ", GROUP_SIZE_MAX))
+    if (is_word(name, ASCII_ALNUM "._-@\\ ", GROUP_SIZE_MAX))
         return 0;
     return error_set(err, -EINVAL,
                      "'%.80s' cannot be the name of a group: take up to %d letters, digits, spaces "
@@ -68,7 +65,7 @@ char *access_spell_host(struct arena *arena, const char *host)
     char text[INET6_ADDRSTRLEN];
     if (inet_pton(AF_INET6, host, &ip) == 1)
         return arena_strdup(arena, inet_ntop(AF_INET6, &ip, text, sizeof(text)));
-    if (!is_word(host, LETTERS_AND_DIGITS "._-", HOST_SIZE_MAX))
+    if (!is_word(host, ASCII_ALNUM "._-", HOST_SIZE_MAX))
         return NULL;
     return text_lower(arena_strdup(arena, host));
 }

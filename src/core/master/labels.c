@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "master/internal.h"
 #include "model/attributes.h"
 #include "model/bridge.h"
@@ -13,7 +14,7 @@
 #include "model/node_name.h"
 #include "model/overlay.h"
 
-#define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
+#define KEY_CHARACTERS ASCII_ALNUM "_./-"
 #define VALUE_CHARACTERS KEY_CHARACTERS ",:+=@"
 
 // The attributes that one agent shows. The node's name is stored after `shown`.
@@ -366,15 +367,9 @@ static struct sighting sight_node(const struct master *m, const char *node)
     return s;
 }
 
-static bool is_word(const char *text, const char *allowed, size_t size_max)
-{
-    size_t size = strlen(text);
-    return size > 0 && size <= size_max && strspn(text, allowed) == size;
-}
-
 static int check_change(const Mesos__V1__Label *label, struct error *err)
 {
-    if (!is_word(label->key, KEY_CHARACTERS, LABEL_KEY_SIZE_MAX))
+    if (!ascii_is_word(label->key, KEY_CHARACTERS, LABEL_KEY_SIZE_MAX))
         return error_set(err, -EINVAL,
                          "'%.80s' cannot be a label's key: take 1 to %d letters, digits and '_./-'",
                          label->key, LABEL_KEY_SIZE_MAX);
@@ -383,7 +378,8 @@ static int check_change(const Mesos__V1__Label *label, struct error *err)
         strcmp(label->key, BRIDGE_ATTRIBUTE) == 0 || strcmp(label->key, OVERLAY_ATTRIBUTE) == 0 ||
         strcmp(label->key, GPU_SHARES_ATTRIBUTE) == 0)
         return error_set(err, -EINVAL, "The key '%s' is reserved: take another key", label->key);
-    if (label->value != NULL && !is_word(label->value, VALUE_CHARACTERS, LABEL_VALUE_SIZE_MAX))
+    if (label->value != NULL &&
+        !ascii_is_word(label->value, VALUE_CHARACTERS, LABEL_VALUE_SIZE_MAX))
         return error_set(err, -EINVAL,
                          "'%.80s' cannot be the value of '%s': take 1 to %d letters, digits and "
                          "'_./-,:+=@'",
@@ -439,7 +435,8 @@ int master_label_node(struct master *m, const char *node, const Mesos__V1__Label
                       void *waiter, struct instant now, struct error *err)
 {
     master_enter(m, now);
-    if (!is_word(node, KEY_CHARACTERS ":@", LABEL_VALUE_SIZE_MAX) || strchr(node, '/') != NULL)
+    if (!ascii_is_word(node, KEY_CHARACTERS ":@", LABEL_VALUE_SIZE_MAX) ||
+        strchr(node, '/') != NULL)
         return REFUSE(400, err, "A node with the name '%.80s' cannot have labels", node);
     struct sighting s = sight_node(m, node);
     Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "proto/mesos.pb-c.h"
 
 #define IMAGE_DIGEST_LABEL "meseta_image_digest"      // NAME@DIGEST names exactly this image
@@ -36,8 +37,7 @@ struct image_report {
 
 static inline bool image_is_digest(const char *text)
 {
-    return text != NULL && strncmp(text, "sha256:", 7) == 0 &&
-           strspn(text + 7, "0123456789abcdef") == 64 && text[7 + 64] == '\0';
+    return text != NULL && strncmp(text, "sha256:", 7) == 0 && ascii_is_hex(text + 7, 64);
 }
 
 // Returns the label's value, or NULL.

@@ -8,11 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/utf8.h"
-
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 enum { TEXT_SIZE_MAX = 1024, NAME_SIZE_MAX = 200 };
 
@@ -58,8 +57,8 @@ bool job_mail_is_recipient(const char *text)
 {
     if (strlen(text) > MAIL_RECIPIENT_SIZE_MAX)
         return false;
-    for (; strspn(text, LETTERS) > 0; text++) {
-        text += strspn(text, LETTERS ".+-@");
+    for (; strspn(text, ASCII_ALNUM "_") > 0; text++) {
+        text += strspn(text, ASCII_ALNUM "_.+-@");
         if (*text != ',')
             return *text == '\0';
     }

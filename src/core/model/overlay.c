@@ -2,24 +2,22 @@
 
 #include "model/overlay.h"
 
+#include "base/ascii.h"
 #include "model/bridge.h"
 #include "wire/shape.h"
-
-#define DIGITS "0123456789"
-#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "._-"
 
 // ---- groups ----
 
 // Both return the size of the item at the start of the text, or 0 if there is none.
 static size_t measure_name(const char *text)
 {
-    size_t size = strspn(text, NAME_LETTERS);
+    size_t size = strspn(text, ASCII_ALNUM "._-");
     return size <= OVERLAY_NAME_SIZE_MAX ? size : 0;
 }
 
 static size_t measure_port(const char *text)
 {
-    size_t size = strspn(text, DIGITS);
+    size_t size = strspn(text, ASCII_DIGITS);
     bool fits = size < 5 || (size == 5 && strncmp(text, "65535", 5) <= 0);
     return fits && text[0] != '0' ? size : 0;
 }

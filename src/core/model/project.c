@@ -6,17 +6,15 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/text.h"
-
-#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
 enum { LABEL_SIZE_MAX = 32, STEM_SIZE_MAX = LABEL_SIZE_MAX - 9 };
 
 static bool is_label(const char *text)
 {
-    size_t size = strlen(text);
-    return size > 0 && size <= LABEL_SIZE_MAX && strspn(text, LETTERS_AND_DIGITS "-") == size &&
-           text[0] != '-' && text[size - 1] != '-';
+    return ascii_is_word(text, ASCII_LOWER ASCII_DIGITS "-", LABEL_SIZE_MAX) && text[0] != '-' &&
+           text[strlen(text) - 1] != '-';
 }
 
 int project_check_name(const char *name, struct error *err)
@@ -56,7 +54,7 @@ char *owner_namespace(struct arena *arena, const char *owner)
     int size = 0;
     for (size_t i = 0; name[i] != '\0'; i++) {
         hash = (hash ^ (unsigned char)name[i]) * 16777619U;
-        if (size < STEM_SIZE_MAX && strchr(LETTERS_AND_DIGITS, stem[i]) != NULL)
+        if (size < STEM_SIZE_MAX && strchr(ASCII_LOWER ASCII_DIGITS, stem[i]) != NULL)
             stem[size++] = stem[i];
     }
     return arena_printf(arena, "%.*s%s%08x", size, stem, size > 0 ? "-" : "", hash);

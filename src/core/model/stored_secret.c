@@ -4,22 +4,20 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "model/project.h"
-
-#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 enum { NAME_SIZE_MAX = 200 };
 
 static bool is_word(const char *text, const char *characters)
 {
-    size_t size = strspn(text, characters);
-    return size > 0 && size <= NAME_SIZE_MAX && text[size] == '\0' && strspn(text, ".-:") == 0;
+    return ascii_is_word(text, characters, NAME_SIZE_MAX) && strspn(text, ".-:") == 0;
 }
 
 bool stored_secret_is_name(const char *name)
 {
-    return is_word(name, HOST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    return is_word(name, ASCII_ALNUM "_.-");
 }
 
 bool stored_login_is_name(const char *name)
@@ -28,7 +26,7 @@ bool stored_login_is_name(const char *name)
         return false;
     const char *host = name + strlen(STORED_LOGIN_PREFIX);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    return is_word(host, HOST_CHARACTERS ":") &&
+    return is_word(host, ASCII_LOWER ASCII_DIGITS "_.-:") &&
            strcmp(name, stored_login_name(arena, arena_printf(arena, "%s/image", host))) == 0;
 }
 

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/ascii.h"
+
 #define UPLOAD_HELPER "mesos-job-files"
 #define UPLOAD_DIRECTORY "project" // a task's copy, in its sandbox
 #define UPLOAD_NO_MEMBER "-"       // the owner of what admins upload, or anybody in an open cluster
@@ -25,6 +27,5 @@ enum { UPLOAD_ENTRIES_MAX = 200000, UPLOAD_ID_SIZE = 32 };
 
 static inline bool upload_is_id(const char *text)
 {
-    return text != NULL && strspn(text, "0123456789abcdef") == UPLOAD_ID_SIZE &&
-           text[UPLOAD_ID_SIZE] == '\0';
+    return text != NULL && ascii_is_hex(text, UPLOAD_ID_SIZE);
 }

@@ -6,12 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/recovery/inherit_parts.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "wire/wire.h"
-
-#define HEX "0123456789abcdef"
 
 struct epoch {
     uint64_t launched; // its last serial number
@@ -130,7 +129,7 @@ bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp)
     struct stamp stamp = {.hash = strtoull(fields[2], NULL, 16),
                           .reservation = doc_filled(fields[3]),
                           .user = doc_filled(fields[4])};
-    if (strlen(fields[0]) != EPOCH_TEXT_SIZE - 1 || strspn(fields[0], HEX) != EPOCH_TEXT_SIZE - 1 ||
+    if (!ascii_is_hex(fields[0], EPOCH_TEXT_SIZE - 1) ||
         text_parse_u64(fields[1], &stamp.serial, NULL) < 0 || stamp.serial == 0)
         return false;
     memcpy(stamp.epoch, fields[0], EPOCH_TEXT_SIZE);

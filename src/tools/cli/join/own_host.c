@@ -7,13 +7,14 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/ascii.h"
 #include "base/fd.h"
 #include "env/own_address.h"
 
 bool own_host_is_valid(const char *text)
 {
     struct in6_addr ip;
-    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    size_t size = strspn(text, ASCII_ALNUM ".-_");
     if (inet_pton(AF_INET6, text, &ip) == 1)
         return !IN6_IS_ADDR_UNSPECIFIED(&ip);
     return size > 0 && size < PKI_HOST_SIZE && text[size] == '\0' && strcmp(text, "0.0.0.0") != 0;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_progress.h"
@@ -17,7 +18,6 @@
 #include "model/upload.h"
 #include "net/membership_client.h"
 
-#define USER_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@"
 #define START_PATIENCE_S 30.0 // for the container of a job that counts as running
 
 enum { PAUSE_US = 300000 };
@@ -48,7 +48,7 @@ static int check_user(struct cli *cli, const struct ssh_job *job, struct error *
                          "Job %s runs as root, and sshd is never started as root. Submit it as "
                          "another user, or use `mesos task exec`",
                          job->id);
-    if (user[0] == '\0' || user[0] == '-' || user[strspn(user, USER_LETTERS)] != '\0')
+    if (user[0] == '-' || !ascii_is_word(user, ASCII_ALNUM "._-@", SIZE_MAX))
         return error_set(err, CLI_ERROR_FAILED,
                          "For ssh, the name of a job's user may have only letters, digits and "
                          "._-@. Use `mesos task exec`");

@@ -6,6 +6,7 @@
 // Users' texts reach that shell only in single quotes or in variables. Further variables let an
 // agent start the task more cheaply, and without that shell (model/task_start.h).
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 #include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
@@ -425,8 +426,7 @@ static void give_slurm_mark(struct making *t)
 
 static bool is_shell_name(const char *name)
 {
-    static const char letters[] = "0123456789_ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-    return name[strspn(name, letters)] == '\0' && (name[0] < '0' || name[0] > '9');
+    return name[strspn(name, ASCII_ALNUM "_")] == '\0' && (name[0] < '0' || name[0] > '9');
 }
 
 // Writes a word in the single quotes of `env -S`.
