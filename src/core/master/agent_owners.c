@@ -7,6 +7,8 @@
 // The owner is one more field of the entries "agents/<id>" and "unreachable/<id>". So it lasts as
 // long as they do, and earlier releases skip it.
 
+#include "master/agent_owners.h"
+
 #include <string.h>
 
 #include "master/internal.h"
@@ -14,7 +16,7 @@
 
 #define REMOVED_TEXT "its machine was removed from the cluster"
 
-enum { FIELD = 1000, TAG = FIELD << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
+enum { TAG = AGENT_OWNER_FIELD << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
 
 const char *master_agent_owner(const struct master *m, const char *id)
 {
@@ -72,7 +74,7 @@ size_t master_owner_load(struct master *m, const char *id, const struct master_i
     struct wire_field field;
     for (const uint8_t *start = at; at < end && wire_take_field(&at, end, &field) == NULL;
          start = at) {
-        if (field.id == FIELD && field.data != NULL && at == end) {
+        if (field.id == AGENT_OWNER_FIELD && field.data != NULL && at == end) {
             master_owner_set(m, id,
                              arena_strndup(m->scratch, (const char *)field.data, field.size));
             return (size_t)(start - begin);

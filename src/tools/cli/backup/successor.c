@@ -14,11 +14,11 @@
 #include "base/timer.h"
 #include "cli/backup/cli_cluster_backup.h"
 #include "cli/join/founding.h"
+#include "master/agent_owners.h"
 #include "net/restored.h"
 #include "proto/registry.pb-c.h"
 #include "wire/raw.h"
 
-enum { OWNER_FIELD = 1000 }; // see core/master/agent_owners.c
 enum { AGENT_PORT = 5051 };
 
 // ---- the registry's agents ----
@@ -31,7 +31,7 @@ static const char *find_owner(struct arena *arena, const struct store_item *item
     if (!text_starts_with(item->key, "agents/") && !text_starts_with(item->key, "unreachable/"))
         return NULL;
     while (at < end && wire_take_field(&at, end, &field) == NULL)
-        if (field.id == OWNER_FIELD && field.data != NULL)
+        if (field.id == AGENT_OWNER_FIELD && field.data != NULL)
             return arena_strndup(arena, (const char *)field.data, field.size);
     return NULL;
 }
