@@ -73,8 +73,15 @@ void contain_shift_owners(const char *path, const char *image)
 
 enum { ALL_RIGHTS = ACL_READ | ACL_WRITE | ACL_EXECUTE, ACL_USERS_MAX = 2 };
 
+// Writes errno to the task's stderr. The task starts anyway, since it may not need the access.
+static void warn(const char *path)
+{
+    dprintf(STDERR_FILENO, "The container's user may be denied access to '%s': %s\n", path,
+            strerror(errno));
+}
+
 // Gives `rights` to these users, and none to others. The owner and the group keep those of `mode`.
-static void set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsigned rights)
+static int set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsigned rights)
 {
     struct {
         struct posix_acl_xattr_header head;
@@ -88,7 +95,7 @@ static void set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsig
     *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_MASK, rights | of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
-    (void)fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
+    return fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
 }
 
 // An ACL leaves the sandbox to its owner and closed to others. Without ACLs, only the owner's
@@ -108,8 +115,9 @@ void contain_share_sandbox(const char *sandbox)
         users[count++] = user;
     // The sticky bit keeps the container from replacing root's files, such as the logs.
     if (count > 0 && now.st_uid == contain_oci.owner &&
-        fchmod(fd, (now.st_mode & 0777) | S_ISVTX) == 0)
-        set_acl(fd, now.st_mode | S_IRWXU, users, count, ALL_RIGHTS);
+        (fchmod(fd, (now.st_mode & 0777) | S_ISVTX) < 0 ||
+         set_acl(fd, now.st_mode | S_IRWXU, users, count, ALL_RIGHTS) < 0))
+        warn(sandbox);
     close(fd);
 }
 
@@ -207,7 +215,7 @@ static int open_inner(int volume, const char *name, const char *path)
 
 // Gives the volume the owner and the mode of the image's directory, unless others share it. The
 // node's users may reach a closed volume's directory, so it stays closed to all but USER.
-static void copy_top(int source, int volume)
+static void copy_top(int source, int volume, const char *path)
 {
     const struct contain_user *user = &contain_oci.ids;
     struct stat top, now;
@@ -220,8 +228,9 @@ static void copy_top(int source, int volume)
     for (size_t i = 0; i < user->group_count; i++)
         is_in_group |= user->groups[i] == top.st_gid;
     unsigned rights = top.st_mode >> (is_in_group ? 3 : 0) & ALL_RIGHTS;
-    if (is_closed && rights != 0 && user->uid != 0 && user->uid != top.st_uid)
-        set_acl(volume, mode, &user->uid, 1, rights);
+    if (is_closed && rights != 0 && user->uid != 0 && user->uid != top.st_uid &&
+        set_acl(volume, mode, &user->uid, 1, rights) < 0)
+        warn(path);
 }
 
 static void fill(int source, int volume, const char *path)
@@ -244,7 +253,7 @@ static void fill(int source, int volume, const char *path)
     for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
         if (renameat(copied, entry->d_name, volume, entry->d_name) < 0)
             contain_fail("Failed to fill the volume", path);
-    copy_top(source, volume);
+    copy_top(source, volume, path);
     if (unlinkat(volume, COPIED, AT_REMOVEDIR) < 0)
         contain_fail("Failed to fill the volume", path);
 }
