@@ -59,7 +59,7 @@ static size_t split_task_id(const char *task_id, const char *name, uint32_t *ret
     return size - name_size - 1;
 }
 
-// All forms of ids and labels of one instance have the app's id, and then the same UUID.
+// Returns "APP UUID". All forms of an instance's id and labels have the app's id, then that UUID.
 static const char *make_key(struct adopting *a, const struct app *app, const char *id)
 {
     struct uuid uuid;
@@ -145,7 +145,7 @@ static void take_lists(struct adopting *a, struct json_tree *group)
         take_lists(a, inner);
 }
 
-// Leaves no deployment, since its rollback would delete all apps.
+// Creates the apps and pods. It leaves no deployment, whose rollback would delete them all.
 static void define(struct adopting *a)
 {
     struct marathon *m = a->m;
@@ -174,7 +174,7 @@ static const char *find_domain(const struct json_tree *agent, const char *part)
     return doc_filled(json_tree_text(json_tree_get(domain, part), "name"));
 }
 
-// As an offer of that agent would give it.
+// Returns the value of a constraint's field, as an offer of that agent would give it.
 static const char *find_value(struct adopting *a, const struct json_tree *agent, const char *field)
 {
     if (strcmp(field, "@hostname") == 0)
@@ -214,7 +214,7 @@ static const struct json_tree *find_named(const struct json_tree *list, const ch
     return json_tree_get(list, "");
 }
 
-// When the master first saw that state, in ms; or `fallback`.
+// Returns when the master first saw the task in that state, in ms; or `fallback`.
 static int64_t find_time(const struct json_tree *task, const char *state, int64_t fallback)
 {
     JSON_TREE_FOREACH (json_tree_get(task, "statuses"), status) {
@@ -225,7 +225,7 @@ static int64_t find_time(const struct json_tree *task, const char *state, int64_
     return fallback;
 }
 
-// Marathon lists only the ports that are on the host.
+// Writes an instance's ports. Marathon's list has only the host ports.
 static void put_app_ports(struct adopting *a, const struct app *app, const struct json_tree *listed,
                           struct json_writer *w)
 {
@@ -257,7 +257,7 @@ static void put_pod_ports(const struct app *pod, const struct json_tree *listed,
     }
 }
 
-// The first reconciliation corrects the states, but for those that have finished.
+// Writes a pod's tasks. The first reconciliation corrects their states, unless they have finished.
 static void put_pod_tasks(struct adopting *a, const struct app *pod, const struct json_tree *listed,
                           int64_t since, struct json_writer *w)
 {
@@ -382,7 +382,7 @@ struct found {
     const struct json_tree *task; // NULL: the master has none
 };
 
-// Marathon also says TASK_STAGING of an instance that has no task.
+// Whether a task runs or starts. Marathon also says TASK_STAGING for an instance without a task.
 static bool is_active(const char *state)
 {
     return strcmp(state, "TASK_RUNNING") == 0 || strcmp(state, "TASK_STARTING") == 0;
@@ -407,7 +407,7 @@ static struct found find_instance(struct adopting *a, const struct json_tree *li
     return found;
 }
 
-// An instance whose task has just ended keeps its own volumes. Others without a task are left out.
+// Adopts an instance that has a task, or whose task has just ended and has left its own volumes.
 static void adopt_instance(struct adopting *a, struct app *app, const struct json_tree *listed)
 {
     struct found found = find_instance(a, listed, app->current.spec.is_pod);
@@ -458,7 +458,7 @@ static const char *find_volume(const struct json_tree *ids, const char *path, st
     return NULL;
 }
 
-// Leaves out a reservation that fits no app. It is kept, like any that the state does not know.
+// Skips a reservation that fits no app. It stays on its agent, like any unknown reservation.
 static void adopt_reservation(struct adopting *a, const struct json_tree *agent, const char *role,
                               const char *label, const struct json_tree *ids)
 {
@@ -521,7 +521,7 @@ static void adopt_reservations(struct adopting *a, const struct json_tree *agent
     }
 }
 
-// An instance without its reservation would get new, empty volumes.
+// Reports each instance whose reservation is missing, since it would get new, empty volumes.
 static void check_holders(struct adopting *a)
 {
     MAP_FOREACH (instances_all(a->m), entry) {

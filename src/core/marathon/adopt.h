@@ -29,7 +29,7 @@ const struct json_tree *adopt_describe(struct app *app, const struct json_tree *
 
 // Whether the state has tasks, but not their framework's id. Then that record was deleted.
 bool marathon_lacks_framework(const struct marathon *m);
-// Puts that id back. Call after marathon_recover, and before the first step.
+// Puts the framework's id back. Call after marathon_recover, and before the first step.
 void marathon_restore_framework(struct marathon *m, const char *framework_id);
 // Call after marathon_take_over, unless Marathon's work is adopted.
 void marathon_note_loss(struct marathon *m);

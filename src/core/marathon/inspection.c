@@ -27,7 +27,7 @@ static findings_fn *const parts[] = {
 
 struct inspection {
     struct findings findings;
-    size_t part; // whose turn it is
+    size_t part; // the part that is being inspected
     struct work_figures figures;
 };
 

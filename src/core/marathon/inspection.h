@@ -13,11 +13,11 @@ struct inspection *inspection_new(struct marathon *m);             // free it be
 struct inspection *inspection_free(struct inspection *inspection); // NULL is fine; returns NULL
 struct troubles *inspection_troubles(const struct inspection *inspection);
 const struct work_figures *inspection_figures(
-    const struct inspection *inspection); // of the last whole one
+    const struct inspection *inspection); // of the last complete inspection
 
 // The shell raises its own troubles after this call. Without a state, there is no work to look at.
 void inspection_begin(struct inspection *inspection);
-// Does a slice: some thousand looks, or one large app. Returns true once the inspection has ended.
+// Inspects a slice: some thousand objects, or one large app. Returns true after the last slice.
 bool inspection_go_on(struct inspection *inspection, struct instant now);
 // Appends the list for that asker. A member gets the cluster's troubles, and those of her work.
 // `listed_max` is that of struct trouble_view.

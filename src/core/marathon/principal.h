@@ -7,7 +7,7 @@
 
 struct marathon;
 
-// That of the options, or else the stored one. NULL: none.
+// Returns the principal of the options, or else the stored principal, or NULL.
 const char *marathon_principal(const struct marathon *m);
-// Stores it in a secure cluster. Call this once the master has accepted it.
+// Stores the principal in a secure cluster. Call this once the master has accepted it.
 void marathon_keep_principal(struct marathon *m);

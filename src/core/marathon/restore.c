@@ -56,7 +56,7 @@ static void restore(struct marathon *m, int64_t backup_at)
     runs_restore(m, backup_at);
 }
 
-// After an upgrade, only the whole list shows all stamps that users have set.
+// Asks for the master's task list. After an upgrade, only the whole list shows all forged stamps.
 void restore_ask_first(struct marathon *m)
 {
     m->listing->awaits_first = m->effects.list_tasks != NULL && m->framework_id[0] != '\0';
@@ -96,8 +96,8 @@ static bool has_ended(const struct json_tree *task)
            doc_is(task, "state", "TASK_KILLED");
 }
 
-// Under an earlier release, a user may have set the label herself. So a stamp counts only with the
-// user that the master names, and with a reservation of the task's own app.
+// Reads a task of the list. Under an earlier release, a user may have forged its stamp. So a stamp
+// counts only with the user that the master names, and with a reservation of the task's own app.
 static struct entry read_entry(struct reading *l, const struct json_tree *json)
 {
     struct entry e = {.json = json,
@@ -125,9 +125,9 @@ static struct entry read_entry(struct reading *l, const struct json_tree *json)
     return e;
 }
 
-// A launch is stored before it is sent. So a state that lacks one is an older copy. Without a
-// stamp, only the counters in a task's id tell that, and nothing tells a second copy from the
-// first.
+// Whether the task proves that our state is an older copy: a launch is stored before it is sent.
+// Without a stamp, only the counters in the task's id tell, and they cannot detect a second
+// restore.
 static bool is_proof(struct marathon *m, const struct entry *e)
 {
     uint32_t incarnation;
@@ -167,7 +167,7 @@ static void end_instance(struct instance *i, const char *task_id, Mesos__V1__Tas
     status_take(i->marathon, &status);
 }
 
-// The master answers a reconciliation of an acknowledged end only with TASK_GONE.
+// Applies the list to a known task. A reconciliation reports an acknowledged end only as TASK_GONE.
 static void take_known(struct marathon *m, const struct json_tree *task)
 {
     const char *id = json_tree_text(task, "id");
@@ -291,8 +291,7 @@ static void take_list(struct reading *l, bool is_whole)
     for (struct entry *e = l->entries; e < end; e++) {
         if (e->is_suspect)
             stamp_dismiss(m, &e->stamp);
-        // The list may come before the reconciliation, and an element must not start or end
-        // meanwhile.
+        // The list may precede the reconciliation. No element may start or end meanwhile.
         if (e->is_live && runs_is_newer(m, e->task.id)) {
             inherit_add_listed(m, e->task.id, e->task.agent_id);
             runs_note_newer(m, e->task.id, NULL);

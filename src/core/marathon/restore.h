@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the master's list of tasks. It notices that the stored state is an older copy, has the
-// directories draw the consequences, and carries out the verdicts (recovery/README.md). A backup
-// says itself what it is. Any other copy shows by the stamp of a task that it has not launched.
+// Reads the master's list of tasks, and detects that the stored state is an older copy. It then
+// tells the other directories, and carries out the verdicts (recovery/README.md). A backup is
+// marked as such. Any other copy is detected by the stamp of a task that it has not launched.
 
 #pragma once
 

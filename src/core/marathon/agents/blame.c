@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps the score of agents, and decides which of them rest. An agent rests from one work that it
-// keeps failing, or from all work when it fails many different programs. One user's programs may
-// all be broken, so they keep only that user's work away.
+// Counts the failures on each agent, and decides on quarantines. An agent is quarantined for one
+// work that it keeps failing, or for all work when it fails many different programs. One user's
+// programs may all be broken, so their failures keep only that user's work away.
 
 #include "base/log.h"
 #include "base/utf8.h"
@@ -16,24 +16,24 @@
 #include "model/task_state.h"
 #include "model/value.h"
 
-#define LONG_LIFE_NS (60 * NS_PER_S)     // a task that ran so long does not count against its agent
+#define LONG_LIFE_NS (60 * NS_PER_S)     // a failure after so long is not the agent's fault
 #define PROOF_NS (5 * NS_PER_S)          // a witness outlives twice the failed tasks' life by this
-#define FIRST_PAUSE_NS (60 * NS_PER_S)   // of a rest
+#define FIRST_PAUSE_NS (60 * NS_PER_S)   // before a quarantined agent is tried again
 #define WITNESS_NS (600 * NS_PER_S)      // a finished task is a witness for so long
 #define MEMORY_NS (1800 * NS_PER_S)      // failures are forgotten after so long without another
-#define UNSEEN_NS (24 * 3600 * NS_PER_S) // and so is an agent without an offer or a task
+#define UNSEEN_NS (24 * 3600 * NS_PER_S) // an agent without offers or tasks is forgotten
 #define REVIEW_NS NS_PER_S               // between two reviews, soon after a failure
 #define SLOW_REVIEW_NS (15 * NS_PER_S)   // later
 #define REVIEW_COST_NS (NS_PER_MS / 20)  // is added for each instance
 
 enum {
-    STREAK_MIN = 3,        // failures of one work in a row, for a rest
+    STREAK_MIN = 3,        // failures of one work in a row, for a quarantine
     MIXED_STREAK_MIN = 10, // the same, if that work has also succeeded on the agent
-    PROGRAMS_MIN = 5,      // different programs in a row, for a rest from all work
-    USERS_MIN = 3,         // whose tasks have failed, before that rest holds for everybody
+    PROGRAMS_MIN = 5,      // different programs in a row, for a quarantine from all work
+    USERS_MIN = 3,         // users with failures, before that quarantine holds for everybody
     STARTS_MIN = 3,        // failed starts, before work without another agent is given up
     STARTS_MAX = 20,       // the same while other agents are untried
-    WAITS_MAX = 150,       // the same while those are full; with the pauses, that is a day
+    WAITS_MAX = 150,       // the same while other agents are full; with the pauses, a day
     WORKS_MAX = 10000,
     MESSAGE_SIZE_MAX = 500,
 };
@@ -179,7 +179,7 @@ void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
     raise_to(&agent->gpus, resources_scalar_of(plain, "gpus", false));
 }
 
-// A full agent makes no offer, so a new leader knows it only by its tasks.
+// Learns an agent from its task. A full agent makes no offer, so a new leader has no other source.
 static struct known_agent *see_task(struct blame *all, const struct instance *i)
 {
     struct known_agent *agent = blame_see_agent(all, i->agent_id, instance_node_name(i));
@@ -374,7 +374,7 @@ static bool disproves(const struct instance *i, const struct streak *s)
     return s->count > 0 && launch_time(i) >= s->last_at && outlives(i, s->longest_ns);
 }
 
-// A task that keeps running has no event that says so.
+// Counts a task that has run long enough as a success. No event reports that, so reviews poll.
 static void review_task(struct blame *all, const struct instance *i)
 {
     struct known_agent *agent = see_task(all, i);
@@ -608,7 +608,7 @@ bool blame_is_hopeless(const struct instance *i, unsigned count)
     struct work *work = blame_find_work(i->app, i->configured_at);
     if (work == NULL)
         return count >= STARTS_MIN;
-    // Or each element of a large array would take its time to find that out.
+    // Give up at once, or each task of a large job array would repeat the same failed starts.
     if (work->was_given_up && work->is_cornered)
         return true;
     if (count < STARTS_MIN)
@@ -691,7 +691,7 @@ void blame_forget_agent(struct marathon *m, const char *agent_id)
     free_agent(m->blame, agent);
 }
 
-// Only its rests are forgotten. The scores stay, because a run is usually requeued after its end.
+// Ends the work's quarantines. The scores stay, because a job is often requeued after its end.
 void blame_forget_work(struct marathon *m, const char *app_id)
 {
     struct work *work = map_get(&m->blame->works, app_id);
@@ -701,7 +701,7 @@ void blame_forget_work(struct marathon *m, const char *app_id)
     end_rests(m->blame, work, "that work has ended");
 }
 
-// The scores of work that could start nowhere don't tell a mended agent from a bad one.
+// Drops the scores of work that could start nowhere: they cannot tell good agents from bad agents.
 void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start)
 {
     struct work *work = map_get(&m->blame->works, app_id);

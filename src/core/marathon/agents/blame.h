@@ -3,12 +3,12 @@
 // Tells a bad agent from a bad program, and keeps work away from the agent.
 // docs/admin/quarantine.md has the rules as users see them.
 //
-// A failure alone proves nothing about its agent. So an agent rests only while there is a witness:
-// another agent on which the work goes well. A program that fails everywhere has no witness, and
-// neither has a cluster of one agent. Work that an agent cannot start needs no witness: it loses
-// nothing by waiting for a full agent. Other jobs are only slowed without one (blame_pace.c).
+// A failure alone proves nothing about its agent. So an agent is quarantined only while there is a
+// *witness*: another agent on which the work succeeds. A program that fails everywhere has none,
+// nor has a cluster of one agent. Work that an agent cannot start needs no witness: it loses
+// nothing by waiting. Without a witness, other jobs are only slowed (blame_pace.c).
 //
-// The rests are stored. A new leader learns all else again from the next failures.
+// Quarantines are stored. A new leader learns all else again from the next failures.
 
 #pragma once
 
@@ -44,7 +44,7 @@ void blame_forget_work(struct marathon *m, const char *app_id);    // it has end
 void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start);
 
 // ---- blame_show.c ----
-// Adds to the map: agent id -> one of its rests in words, which live in `arena`.
+// Adds to the map: agent id -> a description of one of its quarantines, in `arena`.
 void blame_describe_rests(const struct rest_call *c, struct arena *arena, struct map *texts);
 void rest_rests(struct rest_call *c); // /v2/rests
 

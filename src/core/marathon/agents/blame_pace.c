@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Limits the damage of bad agents while all others are full, so that there is no witness. When one
-// user's jobs keep failing on a few agents, and nowhere else, each of those gets her jobs only one
-// at a time (placement/). No other user is affected. Her failures on further agents end that, and
-// so does anybody's success on such an agent.
+// Quarantine needs a success on another node as evidence, and full nodes give none. So when one
+// user's jobs keep failing on a few agents, and nowhere else, each of those agents gets her jobs
+// only one at a time (placement/). No other user is affected. The slowdown ends when her jobs fail
+// on further agents, or when anybody's task succeeds on such an agent.
 
 #include "base/log.h"
 #include "marathon/agents/blame_parts.h"

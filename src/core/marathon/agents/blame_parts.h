@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: what is known of agents and of the work that they failed. All times are
-// monotonic, except those that end in _ms.
+// Private to this directory: what is known of agents and of the work that they failed. All times
+// are monotonic, except those that end in _ms.
 
 #pragma once
 
 #include "marathon/agents/blame.h"
 #include "model/resources.h"
 
-// Tasks that failed in a row on one agent, and the rest that may follow from them.
+// Tasks that failed in a row on one agent, and the quarantine that may follow from them.
 struct streak {
     uint32_t count;
     int64_t first_at, last_at;
@@ -16,14 +16,14 @@ struct streak {
     char *task_id, *message; // of the last one
     char *user;              // likewise; NULL: not known
     int64_t pause_ns;        // between two tasks that may try the agent again
-    int64_t try_at;          // the next of them; 0: the streak is too short for a rest
-    int64_t rests_since_ms;  // when it was named; 0: it is not
+    int64_t try_at;          // of the next such task; 0: too few failures for a quarantine
+    int64_t rests_since_ms;  // when the quarantine began; 0: there is none
 };
 
 struct known_agent {
     char *id, *host;
     int64_t seen_at;
-    int64_t cpus, mem, gpus; // the most that it has had for us, in thousandths
+    int64_t cpus, mem, gpus; // the most that it has offered or run, in thousandths
     struct streak streak;    // of all work
     struct map programs;     // name -> any value: those in the streak that failed only here
     struct map users;        // likewise, the first users whose tasks are in the streak
@@ -52,7 +52,7 @@ struct work {
     bool awaits_others; // it has refused an agent that cannot start it, and others are full
     bool was_given_up;  // a task could open its paths nowhere, and none has gone well
     bool has_news;      // a task has failed since offers were last asked for on its behalf
-    bool has_ended;     // and was not placed since; no agent is said to rest from it
+    bool has_ended;     // and was not placed since; no agent is quarantined for it
     int64_t proven_at;  // in a review: the latest launch of a witness that has lived long enough
 };
 
@@ -64,7 +64,7 @@ struct pace {
     int64_t last_at; // of a failure, or of a launch there
 };
 
-// All agents on which her jobs have failed lately.
+// The agents on which one user's jobs have failed lately.
 struct paces {
     struct pace of[4];
     size_t count;
@@ -75,7 +75,7 @@ struct blame {
     struct map agents;    // id -> struct known_agent
     struct map works;     // app id -> struct work; the one that failed last is the last
     struct map paces;     // user -> struct paces
-    size_t resting_count; // agents that rest from all work
+    size_t resting_count; // agents that are quarantined for all work
     int64_t failed_at;    // the last failure
     int64_t proven_at;    // the latest launch that went well on an agent without a streak
     uint64_t looks;
@@ -83,16 +83,16 @@ struct blame {
 };
 
 // ---- blame.c ----
-void blame_keep(struct blame *all);   // has the rests stored
-void blame_resume(struct blame *all); // call when the instances and the rests are loaded
+void blame_keep(struct blame *all);   // marks the quarantines to be stored
+void blame_resume(struct blame *all); // call when instances and quarantines are loaded
 struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host);
-// Return whether the agent's rest from all work holds for every user, or for that app's.
+// Return whether the agent's quarantine for all work applies to every user, or to the app's user.
 bool blame_holds_for_all(const struct known_agent *agent);
 bool blame_holds_for(const struct known_agent *agent, const struct app *app);
 void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
                       const struct resources *plain);
 void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
-// Counts a failure that is no task's, such as that of a volume's creation.
+// Counts a failure without a task, such as that of a volume's creation.
 void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message);
 struct work *blame_find_work(const struct app *app, int64_t configured_at); // or NULL
 struct work *blame_add_work(struct blame *all, const char *id, int64_t configured_at,
@@ -101,10 +101,10 @@ struct score *work_open_score(struct work *work, const char *agent_id);
 // Returns the id of a trusted agent on which the work has lately finished, or NULL.
 const char *work_find_finisher(const struct work *work, int64_t now);
 size_t work_count_refusers(const struct work *work); // agents that have not started it
-bool score_is_bad(const struct score *score);        // bad enough for a rest; NULL is not
+bool score_is_bad(const struct score *score);        // enough for a quarantine; false for NULL
 // Returns whether the work runs, or has lately finished, on an agent that does not fail it.
 bool work_has_witness(const struct work *work, const struct app *app);
-// Forgets the agent's failures. Returns whether it was resting.
+// Forgets the agent's failures. Returns whether it was quarantined.
 bool blame_pardon(struct marathon *m, const char *agent_id);
 
 const char *blame_user_of(const struct app *app); // the account that its tasks have

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v2/rests: lists the agents that rest, and ends a rest.
+// /v2/rests: lists the quarantined agents, and ends a quarantine.
 
 #include "marathon/agents/blame_parts.h"
 #include "marathon/definition/doc.h"
@@ -8,7 +8,7 @@
 
 #define PATH "/v2/rests"
 
-// `work_id` is NULL for a rest from all work.
+// Writes one quarantine. `work_id` is NULL for a quarantine for all work.
 static void show_rest(const struct blame *all, const char *agent_id, const char *work_id,
                       const struct streak *s, struct json_writer *w)
 {
@@ -32,7 +32,7 @@ static void show_rest(const struct blame *all, const char *agent_id, const char 
     json_object_close(w);
 }
 
-// A message may quote its task, so it is only for those who read that user's work.
+// Lists a quarantine. Its message may quote a task, so only readers of that user's work see it.
 static void list_rest(struct rest_call *c, const char *agent_id, const char *work_id,
                       const struct streak *s, struct json_writer *w)
 {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored form of the rests: {"agents": [...], "works": [...]}. It is written when a rest
-// begins, ends or is tried. Failures that have not led to a rest are not stored.
+// The stored form of the quarantines: {"agents": [...], "works": [...]}. It is written when a
+// quarantine begins or ends, or its agent is tried. Other failures are not stored.
 
 #include "marathon/agents/blame_parts.h"
 #include "marathon/definition/doc.h"
 #include "marathon/instances/instances.h"
 
-enum { STORED_MAX = 500 }; // rests of either kind; a new leader finds the others again
+enum { STORED_MAX = 500 }; // quarantines of each kind; a new leader finds the others again
 
 // ---- times ----
 

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A rest of an agent is a trouble, unless chance explains it.
+// Reports a quarantine as a trouble, unless chance explains it.
 
 #include "base/text.h"
 #include "marathon/agents/blame_parts.h"
 #include "marathon/state/findings.h"
 
-// A run of which each fifth element fails begins with three failures on one agent in 125.
+// Shorter streaks may be chance: if a fifth of all tasks fail, 1 agent in 125 begins with three.
 enum { TELLING_STREAK = 5 };
 
-// `work_id` is NULL for a rest from all work.
+// `work_id` is NULL for a quarantine for all work.
 static void raise_rest(struct findings *f, const char *agent_id, const char *work_id,
                        const struct streak *streak)
 {

@@ -191,8 +191,8 @@ static void drop_offer(struct closing *c, int64_t patience_ns)
     c->window_until = c->marathon->now.mono + patience_ns;
 }
 
-// The offers get no answer, as from Marathon. Only for an open one does the master say that its
-// window was changed.
+// Notes maintenance windows. Like Marathon, it never answers an inverse offer, because the master
+// reports a changed window only while the offer is open.
 void closings_take_inverse_offers(struct marathon *m,
                                   const Mesos__V1__Scheduler__Event__InverseOffers *offers)
 {
@@ -230,7 +230,7 @@ void closings_take_subscribed(struct marathon *m)
     }
 }
 
-// A drain that still goes on is asked for again, and the master repeats a window.
+// Forgets restored drains and windows. Clients repeat a live drain, and the master a window.
 void closings_restore(struct marathon *m)
 {
     MAP_FOREACH (&m->closings->by_agent, entry) {

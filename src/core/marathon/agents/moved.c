@@ -19,7 +19,7 @@ static void replace_all(char **texts, size_t count, const char *former, const ch
     }
 }
 
-// Load balancers read the tasks again after either event.
+// Publishes the events of a new address. Load balancers read the tasks again after either event.
 static void tell_move(struct marathon *m, const struct instance *i)
 {
     if (instance_task_state(i) != MESOS__V1__TASK_STATE__TASK_RUNNING)
@@ -45,7 +45,7 @@ static void follow_node(struct marathon *m, struct instance *i, const struct nod
         return;
     log_info("Instance %s is now on %s (%s), and was on %s (%s)", i->id, node->host, node->address,
              i->host, ip);
-    // A task on the node's network has the node's address. `hostname UNIQUE` counts these values.
+    // Update the task's own copies: its addresses, and the values that `hostname UNIQUE` counts.
     replace_all(i->addresses, i->address_count, ip, node->address);
     replace_all(i->values, i->value_count, i->host, node->host);
     mem_free(i->host);

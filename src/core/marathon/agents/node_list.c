@@ -36,7 +36,7 @@ struct node_list *node_list_free(struct node_list *list)
 
 // ---- attributes ----
 
-// Marathon writes lists without spaces.
+// Copies an attribute's value. Lists lose their spaces, as in Marathon.
 static const char *copy_value(struct arena *arena, const char *text)
 {
     char *value = arena_strdup(arena, text), *to = value;
@@ -147,7 +147,7 @@ static void add_to_pools(struct node *node, const struct json_tree *resources, b
     }
 }
 
-// A brief list has the full forms only where the sums would not tell all.
+// Reads a node's resources. A brief list has the full forms only where sums would not suffice.
 static void read_resources(struct arena *arena, const struct json_tree *json, struct node *node)
 {
     const struct json_tree *reserved = json_tree_get(json, "reserved_resources_full");
@@ -173,7 +173,7 @@ static void read_resources(struct arena *arena, const struct json_tree *json, st
     add_to_pools(node, json_tree_get(json, "used_resources_full"), true);
 }
 
-// The master withholds unreserved GPUs first, and that pool is the first.
+// Counts failed GPUs as foreign. Like the master, it begins with the unreserved pool, the first.
 static void withhold_gpus(struct node *node, int64_t count)
 {
     int64_t left = count > 0 && count <= INT32_MAX ? 1000 * count : 0;
@@ -257,7 +257,7 @@ static void read_state(struct arena *arena, const struct json_tree *json, struct
     }
 }
 
-// Revocable and custom resources count too, and so do tasks that ACLs hide.
+// Whether the agent has tasks, even if they use only revocable resources, or ACLs hide them.
 static bool is_busy(const struct json_tree *json)
 {
     if (json_tree_is_true(json, "has_tasks"))
@@ -341,7 +341,7 @@ static void read_users(struct node_list *list, const struct json_tree *all)
                 (struct node_user){arena_strdup(list->arena, one->key), amounts_read(one)};
 }
 
-// A flag's value is a text, and the list's a boolean.
+// Reads filter_gpu_resources, which is a text in /flags and a boolean in the list of agents.
 static void read_gpu_rule(struct node_list *list, const struct json_tree *json)
 {
     const char *value = json_tree_get(json, "filter_gpu_resources")->text;

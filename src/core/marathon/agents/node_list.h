@@ -29,7 +29,7 @@ struct node_pool {
     struct amounts total, foreign;
 };
 
-// A persistent volume, or reserved resources beside one that bear a name's or an instance's label.
+// A persistent volume, or the resources that are reserved with a volume's or an instance's label.
 struct node_volume {
     const char *id;          // NULL: it is no volume
     const char *name, *user; // by its labels; NULL: it has none

@@ -103,7 +103,7 @@ uint64_t nodes_version(const struct marathon *m)
 
 // ---- the service's own tasks ----
 
-// The part that comes from the pools.
+// Returns what our runs and apps hold of the node's pools.
 static struct amounts held_plainly(const struct node_entry *entry)
 {
     return amounts_sum(entry->of[TENANT_RUN], entry->of[TENANT_APP]);
@@ -264,7 +264,7 @@ const char *node_shown_name(const struct marathon *m, const struct node *node)
     return marathon_acts_as_0_4(m) ? node->host : node->name;
 }
 
-// A word that several nodes have stands for itself.
+// Maps a name or host to the node's shown name. A word that several nodes share maps to itself.
 static void add_word(struct map *by_word, const char *word, const char *shown)
 {
     const char *other = map_get(by_word, word);
@@ -287,7 +287,7 @@ const char *nodes_shown_name(const struct marathon *m, const char *word)
 
 // ---- an instance's node ----
 
-// A task that an earlier release launched has no stored name.
+// Falls back on the list of nodes, since a task of an earlier release has no stored name.
 const char *instance_node_name(const struct instance *i)
 {
     if (i->node_name != NULL)
@@ -429,8 +429,8 @@ static void enter(struct marathon *m, struct map *by_id, struct node *node)
     node->entry->new_volume_count = 0;
 }
 
-// An offer is newer than the list, and only an active agent has one. Returns NULL if there are too
-// many nodes.
+// Finds or adds an offer's node, and marks it active, since the offer is newer than the list.
+// Returns NULL if there are too many nodes.
 static struct node *find_offered(struct nodes *all, const Mesos__V1__Offer *offer)
 {
     struct node *node = map_get(&all->by_id, offer->agent_id->value);
@@ -462,7 +462,7 @@ static void learn_from(struct marathon *m, const Mesos__V1__Offer *offer,
         return;
     for (size_t kind = 0; kind < ROOM_KINDS; kind++)
         least.of[kind] = resources_scalar_of(plain, room_names[kind], false);
-    // The end of a task may be told after its room is offered, so only the larger one is certain.
+    // A task's room may be offered before its end is reported. So take the maximum, not the sum.
     if (!m->nodes->is_known)
         least = amounts_sum(least, amounts_rest(held_plainly(node->entry), least));
     struct amounts more = amounts_rest(least, sum_pools(node));
@@ -496,7 +496,7 @@ void nodes_note_loss(struct marathon *m, const char *agent_id)
 
 // ---- the master's list ----
 
-// An older master counts our own tasks, too. Those take reserved resources first.
+// Subtracts our own tasks, which an older master counts too. They take reserved resources first.
 static void leave_out_own(struct node *node)
 {
     struct amounts own = held_plainly(node->entry);
@@ -508,8 +508,8 @@ static void leave_out_own(struct node *node)
     }
 }
 
-// The master forgets the size of an agent that is away, and does not know since when one is
-// deactivated. Returns the node with what the last list knew.
+// Completes a node from the last list. The master forgets the size of an agent that is away, and
+// does not know when an agent was deactivated.
 static struct node *complete(const struct marathon *m, struct node_list *list, struct node *node)
 {
     const struct node *before = nodes_find(m, node->id);
@@ -518,7 +518,7 @@ static struct node *complete(const struct marathon *m, struct node_list *list, s
     if (node->since == 0 && node->state != NODE_ACTIVE)
         node->since = before->state == node->state ? before->since : marathon_now_ms(m);
     if (node->state != NODE_UNREACHABLE || !amounts_are_zero(node->total)) {
-        // While the master tells the same as before, it still hides what was offered beyond that.
+        // If the master reports the same size as before, keep the part that only offers have shown.
         struct amounts listed = amounts_sum(sum_pools(node), before->unlisted),
                        had = sum_pools(before);
         if (memcmp(&listed, &had, sizeof(had)) == 0)
@@ -563,7 +563,7 @@ static void adopt(struct marathon *m, struct node_list *list)
     node_table_sweep(m);
 }
 
-// ACLs that hide a role leave the agents that are reserved for it without any resources.
+// Whether no agent has any resources, as when ACLs hide the role for which they are reserved.
 static bool hides_sizes(const struct node_list *list)
 {
     size_t active = 0;
@@ -591,7 +591,7 @@ void marathon_take_nodes(struct marathon *m, struct node_list *list, struct inst
         adopt(m, list);
         moved_follow_nodes(m);
     }
-    MAP_FOREACH (&all->by_id, entry) // after a refusal, offers have to do
+    MAP_FOREACH (&all->by_id, entry) // without the master's list, offers must do
         ((struct node *)entry->value)->is_unchecked = false;
     if (all->apps_wait)
         queue_want_offers(m);

@@ -8,8 +8,8 @@
 // the service's own tasks hold is always up to date. An agent that the list lacks is added by its
 // first offer.
 //
-// If the master does not tell, the list is not *known*. It then has the agents that were offered,
-// and their amounts are lower bounds.
+// If the master refuses the list, the list is not *known*. It then has the agents that were
+// offered, and their amounts are lower bounds.
 //
 // A pointer to a node is valid until the core's next input. Amounts are thousandths.
 
@@ -66,11 +66,11 @@ bool node_is_only_for_runs(const struct marathon *m, const struct node *node);
 
 // ---- a node ----
 enum node_state node_state_of(const struct marathon *m, const struct node *node);
-// What it could give to tasks of that role if it were empty.
+// Returns what the node could give to tasks of that role if it were empty.
 struct amounts node_most(const struct node *node, const char *role);
-// How much of that is held by others than runs: by other frameworks, apps and scheduled jobs.
+// Returns how much of node_most() other frameworks, apps and cron jobs hold.
 struct amounts node_others(const struct node *node, const char *role);
-struct amounts node_room(const struct node *node, const char *role); // what those leave to jobs
+struct amounts node_room(const struct node *node, const char *role); // what is left for batch jobs
 struct amounts node_by_runs(const struct node *node);
 struct amounts node_allocated(const struct node *node); // by anybody
 struct node_names node_names_of(const struct node *node);

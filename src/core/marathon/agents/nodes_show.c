@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /v1/queue/nodes. All ranks see all of it, as at the master, but for the cause of a rest.
+// GET /v1/queue/nodes. All ranks see everything, as at the master, except a quarantine's cause.
 
 #include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"

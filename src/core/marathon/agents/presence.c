@@ -8,10 +8,10 @@
 struct presence {
     struct map agents;   // the ids of those that are present
     struct map closed;   // the ids of those that are deactivated or drained
-    bool has_agents;     // the master has told them
+    bool has_agents;     // the master has listed them
     int64_t fresh_until; // monotonic
     bool is_asked;
-    bool is_outdated;  // the answer that is on its way
+    bool is_outdated;  // the answer that is on its way is outdated
     struct map askers; // ids of apps
 };
 

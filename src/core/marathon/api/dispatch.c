@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Marathon's REST API without HTTP: a request goes in, an answer comes out. This file takes a
-// request to the handler of its route. The handlers are in the rooms' rest_*.c files.
+// request to the handler of its route. The handlers are in each directory's rest_*.c files.
 
 #include "marathon/api/dispatch.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the description of the API asks the dispatch.
+// What the OpenAPI description needs from dispatch.c.
 
 #pragma once
 

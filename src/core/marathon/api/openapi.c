@@ -349,7 +349,7 @@ static void put_info(const struct openapi_parts *parts, struct json_writer *w)
     json_object_close(w);
 }
 
-// The HTTP server and the login refuse in plain text, before the service sees the request.
+// Describes the errors. Some may be plain text, since the HTTP server and the login refuse first.
 static void put_errors(struct description *d)
 {
     DOC_OPEN_OBJECT(&d->w, "responses");

@@ -66,8 +66,8 @@ static bool has_narrower_paths(const char *path)
     return route->has_narrower_paths && path[strlen(route->path)] == '/';
 }
 
-// `dcos marathon group remove --force /` and Marathon's own tests clear a service in these ways.
-// Unset variables look the same, so they are not enough to destroy data.
+// Whether the request deletes all apps, as `dcos marathon group remove --force /` and Marathon's
+// tests do. A script's unset variable looks the same, so such a request must not destroy data.
 static bool is_clearing(const struct rest_call *c)
 {
     if (strcmp(c->request->path, "/v2/groups/") == 0)
@@ -85,7 +85,7 @@ static bool holds_data(const struct marathon *m)
     return false;
 }
 
-// Nothing is below an app, a pod or a job. So a slash behind its id hides no narrower request.
+// Whether the path ends with a slash after an app, pod or job. No narrower request looks like that.
 static bool ends_behind_object(const struct rest_call *c)
 {
     const char *path = c->request->path;
@@ -137,7 +137,7 @@ static bool takes_any_text(const struct rest_call *c, const char *name)
            rest_describe_parameter(c->arena, name)->type->type != PROTOBUF_C_TYPE_BOOL;
 }
 
-// Marathon takes any other word than "true" as false. That stays so where false does less.
+// Whether any value but "true" may count as false, as in Marathon. It may where false does less.
 static bool is_harmless_as_false(const struct rest_call *c, const char *name)
 {
     if (strcmp(name, "force") == 0) // without it, a deployment is rolled back instead of stopped
@@ -255,7 +255,7 @@ static bool takes_no_body(const struct rest_call *c)
     return words_have("restart continue", verb);
 }
 
-// Marathon's web page repeats `force` in the body.
+// Whether the body has only ignorable members, such as the `force` of Marathon's web page.
 static bool has_only_tags(const struct rest_call *c, const struct json_tree *body)
 {
     if (body->count > PARAMETERS_MAX)

@@ -208,7 +208,7 @@ static void put_enum(const char *words, struct json_writer *w)
     json_array_close(w);
 }
 
-// Patterns of JSON Schema have no flag for letter case.
+// Writes a pattern that ignores letter case, for which JSON Schema has no flag.
 static void put_in_any_case(const char *words, struct json_writer *w)
 {
     AUTO_BUF struct buf pattern = BUF_INIT;
@@ -277,7 +277,7 @@ static void put_amount(double value, struct json_writer *w)
         json_double(w, value);
 }
 
-// The numbers of answers have no limits, and may be negative.
+// Whether to write the field's limits. Numbers in answers have none, and may be negative.
 static bool has_limits(const struct schemas *all, const struct schema_field *field)
 {
     if (is_for_editors(all) || field->is_parameter)
@@ -325,7 +325,7 @@ static void put_number_or_word(const struct schemas *all, const struct schema_fi
 static void put_message(const struct schemas *all, const struct shape *shape,
                         struct json_writer *w);
 
-// The answer about a group has each pod's definition in `spec`, and can be sent back.
+// Accepts a pod or its status. A group's answer has each pod in `spec`, and can be sent back.
 static void put_pod_or_status(const struct schemas *all, struct json_writer *w)
 {
     DOC_KEY_RAW(w, "if", "{\"type\":\"object\",\"required\":[\"spec\"]}");
@@ -340,7 +340,7 @@ static void put_pod_or_status(const struct schemas *all, struct json_writer *w)
     schemas_put_reference(all, &shape_pod, w);
 }
 
-// A field, an operator and perhaps a value. Ajv warns of a tuple whose length is not fixed.
+// Writes a constraint as a choice of two or three items. Ajv warns of a tuple of varying length.
 static void put_constraint(const struct schemas *all, struct json_writer *w)
 {
     AUTO_BUF struct buf operators = BUF_INIT;
@@ -444,8 +444,8 @@ static const char *find_default(struct arena *arena, const ProtobufCFieldDescrip
     return arena_strdup(arena, text.data);
 }
 
-// Generated clients send each "default". That would undo settings in a partial update, and ask for
-// what runs refuse. So OpenAPI has defaults only in words.
+// Writes a field's description. OpenAPI gets defaults only in words, since generated clients send
+// each "default". That would undo settings in a partial update, and ask for what runs refuse.
 static void put_note(const struct schemas *all, const struct schema_field *field,
                      struct json_writer *w)
 {
@@ -466,7 +466,7 @@ static void put_note(const struct schemas *all, const struct schema_field *field
         JSON_KEY_STRING(w, "description", text.data + 1);
 }
 
-// A reference would hide the members beside it.
+// Wraps a reference in "allOf", since a bare reference would hide the description beside it.
 static void put_beside_note(const struct schemas *all, const struct schema_field *field,
                             struct json_writer *w)
 {
@@ -480,8 +480,8 @@ static void put_beside_note(const struct schemas *all, const struct schema_field
     json_array_close(w);
 }
 
-// The YAML language server offers no values that stand under a condition. This choice names them,
-// and forbids nothing.
+// Lists a field's values for completion, without forbidding any other value. The YAML language
+// server does not offer values that stand under a condition.
 static void put_offers(const struct schemas *all, const struct schema_field *field,
                        struct json_writer *w)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jobs: programs that run to completion, on a schedule or on request. Each run has an app of its
-// own with one instance, so runs are placed, watched and killed like any instance. job_run.c
+// Cron jobs: programs that run to completion, on a schedule or on request. Each run has an app of
+// its own with one instance, so runs are placed, watched and killed like any instance. job_run.c
 // decides what the end of a task means for the run.
 //
 //   STARTING ──its task is launched──> ACTIVE ──> SUCCESS, FAILED
@@ -100,7 +100,7 @@ struct job *job_find(const struct marathon *m, const char *id); // NULL for a re
 // Creates the job, or replaces its definition. `definition` is normalized.
 struct job *job_define(struct marathon *m, const Marathon__Job *definition);
 void job_ask_for_headroom(const struct job *job); // for the runs of its schedule
-// The job has got the other one's schedule, and goes on where that one was.
+// Continues the schedule where `former` left it. Call it when the job has taken over that schedule.
 void job_continue_schedule(struct job *job, const struct job *former);
 void job_remove(struct job *job); // and stops its runs
 void job_free(struct job *job);
@@ -118,8 +118,7 @@ void job_note_miss(struct job *job, int64_t due, enum job_miss cause);
 void job_forget_misses(struct job *job);
 
 // ---- job_run.c ----
-// Starts a run, with `arguments` (or NULL) appended to its command. Returns NULL if there are
-// problems.
+// Starts a run, with `arguments` (or NULL) after its command. Returns NULL if there are problems.
 struct job_run *job_run_start(struct job *job, const char *arguments, int64_t start_by,
                               struct problems *problems);
 void job_run_stop_for_user(struct job_run *run);

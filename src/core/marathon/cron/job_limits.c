@@ -35,7 +35,7 @@ bool job_check_limits(struct rest_call *c, const Marathon__Job *definition)
     return is_good;
 }
 
-// A job's only run is not refused for the number, so one job that piles up stops no other.
+// A job's only run is exempt from the count, so that a job whose runs pile up blocks no other job.
 const char *job_judge_run(const struct job *job, const Marathon__App *definition,
                           struct arena *arena)
 {

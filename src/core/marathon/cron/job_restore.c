@@ -147,7 +147,7 @@ struct app *jobs_draft_newer(struct marathon *m, const char *task_id, const char
     return draft;
 }
 
-// The restore has counted the run as failed, for want of its task.
+// Undoes the failure that a restore has counted because the run's task was missing.
 static void take_back_failure(struct job_run *run)
 {
     struct job *job = run->job;

@@ -52,7 +52,7 @@ void job_run_keep(const struct job_run *run)
     marathon_keep(run->job->marathon, &stored_job_run, key);
 }
 
-// The app is freed in the next step, because the caller may still use it.
+// Detaches the run's app. It is freed in the next step, because the caller may still use it.
 static void let_app_go(struct job_run *run)
 {
     struct marathon *m = run->job->marathon;
@@ -294,8 +294,7 @@ static bool is_free(struct job_run *run, const struct instance *i, const struct 
     return false;
 }
 
-// For a run from before a restore. It may have been tried again since, and its followers may have
-// run. So nothing starts.
+// Ends a run from before a restore, and starts nothing: its retries and followers may have run.
 static void take_doubted_end(struct job_run *run, struct instance *i,
                              const Mesos__V1__TaskStatus *status, const struct outcome *outcome)
 {
@@ -334,8 +333,7 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     status_note_end(i, status);
     if (!run->is_stopping && outcome.kind != OUTCOME_LATE && outcome.kind != OUTCOME_NEVER_RAN)
         job_forget_misses(run->job);
-    // An agent repeats an end until some state has stored it, so only the master's word is in
-    // doubt.
+    // Only the master's status is in doubt: an agent repeats an end until it is stored.
     if (run->is_doubted && status_has_reason(status, REASON(RECONCILIATION))) {
         take_doubted_end(run, i, status, &outcome);
         return;
@@ -490,7 +488,7 @@ static void settle(struct app *app)
 static void take_state(struct instance *i)
 {
     const struct job_run *run = job_run_of(i->app);
-    // After a restart, a run that is older than the miss says so again.
+    // Forget the misses only for a later run. After a restart, older runs report RUNNING again.
     if (run != NULL && i->state == INSTANCE_RUNNING && i->started_at >= run->job->missed_at)
         job_forget_misses(run->job);
 }
@@ -545,5 +543,5 @@ const struct owner jobs_owner = {
     .take_state = take_state,
     .take_end = take_end,
     .name_program = name_program,
-    .lose_task = instance_set_inactive, // settle_run takes it from there
+    .lose_task = instance_set_inactive, // settle_run handles the loss
 };

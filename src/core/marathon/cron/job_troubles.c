@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The troubles of jobs that start by themselves: on a schedule, or after other jobs. Nobody watches
-// those. Any job also has a trouble if its run fits no agent. A job has at most one such trouble.
+// The troubles of cron jobs that start unattended: on a schedule, or after other jobs. Any job also
+// has a trouble if its run fits no agent. A job has at most one of these troubles.
 
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
@@ -49,7 +49,7 @@ static void add_failure(struct failures *all, int64_t time)
         all->newest = time;
 }
 
-// A run that somebody has stopped says nothing about the job.
+// Counts the failed runs since the last success. A run that somebody has stopped does not count.
 static void count_failed_runs(struct findings *f, const struct job *job, struct failures *all)
 {
     if (job->failures_in_row == 0)
@@ -66,7 +66,7 @@ static void count_failed_runs(struct findings *f, const struct job *job, struct 
     }
 }
 
-// A run that is tried again without a limit never ends as failed.
+// Counts the failed attempts of active runs: with unlimited retries, a run never ends as failed.
 static void count_failed_attempts(const struct job *job, struct failures *all)
 {
     int64_t now = marathon_now_ms(job->marathon);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jobs, with the APIs of Metronome and Chronos. This is all that the core's top sees of them.
+// Cron jobs, with the APIs of Metronome and Chronos. This is the directory's only public header.
 
 #pragma once
 

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 
-// A key with its NUL follows, and then a response.
+// The header of a kept response. The key with its NUL follows, and then the response.
 struct head {
     uint64_t format;
     int64_t age_ns;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Remembered DNS responses as bytes, which a service hands to the program that follows it in the
-// same process. That may be of another release.
+// Serializes cached DNS responses. A service hands them to the program that it executes next, which
+// may be of another release.
 
 #pragma once
 
@@ -18,7 +18,6 @@ struct dns_kept {
 // frees it.
 char *dns_kept_key(const struct dns_query *query);
 void dns_kept_put(struct buf *out, const struct dns_kept *kept);
-// Reads the one at `*at`, and moves behind it. Returns false at the end, and at bytes that are
-// none. The result points into `bytes`. dns_readdress takes its response for any query with its
-// key.
+// Reads the response at `*at`, and moves past it. Returns false at the end, or at invalid bytes.
+// The result points into `bytes`. dns_readdress takes its response for any query with its key.
 bool dns_kept_next(const struct buf *bytes, size_t *at, struct dns_kept *ret_kept);

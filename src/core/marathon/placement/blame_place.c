@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses among offers when some agents are in doubt. Apps only prefer the others, and never wait:
-// they have any number of attempts, and a service that is down is worse than one more failure. Jobs
-// and runs have few attempts, so they wait for a better agent, where there is one.
+// Chooses among offers when the work has failed on some agents. Apps only prefer the other agents,
+// and never wait: they have unlimited attempts, and a service that is down is worse than one more
+// failure. Jobs have few attempts, so they wait for a better agent if there is one.
 
 #include "marathon/placement/blame_place.h"
 #include "marathon/agents/blame_parts.h"
@@ -10,13 +10,13 @@
 #include "marathon/instances/queue.h"
 #include "model/value.h"
 
-#define PAUSE_MAX_NS (600 * NS_PER_S) // between two tries of a resting agent
+#define PAUSE_MAX_NS (600 * NS_PER_S) // between two tries of a quarantined agent
 #define ASK_AGAIN_NS (5 * NS_PER_S)   // for the offers that were refused
 #define PACE_NS (30 * NS_PER_S)       // between two of a user's jobs on a paced agent
 
 enum { REFUSERS_MIN = 3 }; // agents that did not start a work, before they can outvote the others
 
-// The least doubt wins.
+// How much an agent is suspected. The lowest value wins.
 enum suspicion {
     DOUBT_NONE,
     DOUBT_FAILED, // it has just failed this retry, or has not started this work
@@ -34,7 +34,7 @@ static struct score *score_of(const struct placing *p, const char *agent_id)
     return work != NULL ? map_get(&work->scores, agent_id) : NULL;
 }
 
-// Returns the agent's streak if it rests from all work of that user, and NULL otherwise.
+// Returns the agent's streak if it is quarantined for all work of that user, or else NULL.
 static struct streak *find_full_rest(const struct placing *p, const char *agent_id)
 {
     const struct blame *all = p->marathon->blame;
@@ -151,7 +151,7 @@ static bool is_outvoted(const struct placing *p, const struct work *work)
 
 // ---- waiting ----
 
-// An agent that cannot start the work always has room, while the good ones may be full for hours.
+// Whether to avoid an agent that cannot start the work. It always has room, unlike the good agents.
 static bool avoids_refuser(struct placing *p, const struct score *score, size_t needed)
 {
     if (!score_is_bad(score) || !score->has_failed_start)
@@ -181,8 +181,7 @@ static bool is_patient(const struct placing *p)
     return p->failed_on != NULL && age_ms >= 0 && age_ms < BLAME_PATIENCE_MS;
 }
 
-// Work that keeps failing there has the longer pauses of a rest, so the user's other jobs get
-// turns.
+// Whether the user's job must wait here. Work that keeps failing waits longer, so others get turns.
 static bool is_paced(const struct placing *p, const char *agent_id)
 {
     int64_t now = p->marathon->now.mono;
@@ -202,7 +201,7 @@ static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
         return false;
     if (avoids_refuser(p, score, needed))
         return true;
-    // Only a first attempt tries a resting agent, so that no element loses all its attempts there.
+    // Only a first attempt tries a quarantined agent, so that no task loses all attempts there.
     if (needed == 1 && score_is_bad(score) &&
         (p->failed_on != NULL || now < score->streak.try_at) &&
         work_has_witness(work_of(p), p->app))
@@ -266,7 +265,7 @@ struct offer *blame_choose(struct placing *p)
     return best == NULL || blame_refuses(p, best, 1) ? NULL : best;
 }
 
-// The launch is this pause's one try.
+// Counts the launch as the one try of a quarantined agent, and doubles the pause before the next.
 static void use_try(struct blame *all, struct streak *s)
 {
     int64_t now = all->marathon->now.mono;

@@ -203,7 +203,7 @@ static struct offer *find_offer(const struct placing *p, const char *agent_id)
     return has_one ? LIST_ENTRY(entry->offers.previous, struct offer, on_node) : NULL;
 }
 
-// A node's labels may have changed since the instance started there, with the value `stored`.
+// Returns the node's present value, since its labels may have changed after `stored` was noted.
 static const char *find_present_value(const struct placing *p, const char *agent_id,
                                       const char *field, const char *stored)
 {

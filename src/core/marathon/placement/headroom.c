@@ -129,7 +129,7 @@ static double find_fraction(struct amounts some, struct amounts whole)
     return most;
 }
 
-// After a reboot, a node's offer comes before the ends of its tasks are reported.
+// Returns the node's free room. After a reboot, its offer arrives before its tasks' ends do.
 static struct amounts find_free(const struct node_entry *entry, const char *role)
 {
     struct amounts free = amounts_rest(node_offered(entry, NULL), entry->untold);
@@ -146,7 +146,7 @@ struct choice {
     double growth; // of the task: what the headroom grows by
 };
 
-// Free room goes first. Headroom then stays where it is, and leaves nodes without apps whole.
+// Prefers free room, then nodes that have headroom already, and then nodes that have apps.
 static bool is_better(const struct choice *a, const struct choice *b)
 {
     if (a->lack != b->lack)
@@ -313,7 +313,7 @@ void headroom_set_cron_job(struct marathon *m, const char *id, const Marathon__A
     map_put(&m->headroom->cron_jobs, id, job);
 }
 
-// A cron job holds nothing between its runs, so only small ones count, and only beside apps.
+// Drafts room for small cron jobs, and only beside apps, as a cron job holds nothing between runs.
 static void draft_cron_jobs(struct draft *d)
 {
     int64_t most = d->looks + STEP_LOOKS;
@@ -449,7 +449,7 @@ void headroom_follow(struct marathon *m, bool jobs_follow)
         timer_set(&m->timers, &all->timer, all->shrink_at);
 }
 
-// A new leader hears of a few nodes by their offers before it knows the others.
+// Jobs wait for the first list of nodes: a new leader's first offers show only a few of them.
 bool headroom_lets_jobs_start(struct marathon *m)
 {
     bool has_apps = m->fleet->app_changes > 0;

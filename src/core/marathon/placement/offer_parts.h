@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: what offers.c, fit.c, placing.c and refusal.c share.
+// Private to this directory: what offers.c, fit.c, placing.c and refusal.c share.
 
 #pragma once
 

@@ -237,8 +237,7 @@ void offers_rescind(struct marathon *m, const char *offer_id)
     }
 }
 
-// A round that has ended early declines nothing, and wants the rest of the used offers back at
-// once.
+// Answers the offers. A round that ended early declines none, and wants its leftovers back at once.
 static void answer(struct marathon *m, bool is_early)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

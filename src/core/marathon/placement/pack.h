@@ -9,8 +9,7 @@
 
 struct node;
 
-// Returns the GPUs that one more task could get: the offer's, plus the largest rest of a shared
-// GPU.
+// Returns the GPUs that a further task could get: the offer's, plus the largest free share.
 int64_t pack_count_gpus(const struct marathon *m, struct offer *o);
 // A quick test by amounts alone.
 bool pack_may_fit(const struct placing *p, struct offer *o);

@@ -63,7 +63,7 @@ void packer_begin_task(struct packer *p, const struct amounts *size)
     p->is_hurried = p->steps > STEPS_MAX;
 }
 
-// A new size replaces the rarest size if the table is full.
+// Counts a task's size. If the table is full, a new size replaces the rarest size.
 void packer_note_launch(struct packer *p)
 {
     struct usual_size *rarest = p->sizes;
@@ -126,7 +126,7 @@ static int64_t find_waste_after(struct packer *p, const struct bin *bin, int gpu
     return find_waste(p, &after);
 }
 
-// Of equal places the fullest GPU wins.
+// Finds the placement that wastes least. Of equal places, the fullest GPU wins.
 static int64_t find_least_waste(struct packer *p, const struct bin *bin, int *ret_gpu)
 {
     int64_t share = p->size.of[ROOM_GPUS];

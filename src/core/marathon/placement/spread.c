@@ -50,7 +50,7 @@ static size_t count_room_elsewhere(struct placing *p, size_t level)
     return room;
 }
 
-// A waiting instance with a reservation has its node already.
+// Counts the waiting instances that still need a node. An instance with a reservation has its node.
 static size_t count_unplaced(const struct placing *p)
 {
     size_t count = 0;

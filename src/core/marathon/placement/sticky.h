@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Apps with `sticky` start each successor on the agent of its predecessor. The successor has a
-// *wish* for that agent. The wish belongs to the instance, so it goes when the instance does.
+// *wish* for that agent. The wish belongs to the instance, and ends with the instance.
 //
 // For a limited time the instance *waits*: it takes no other agent. After that it takes any, and
 // still prefers its own. Nothing is reserved meanwhile.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an owner provides so that its instances make room for other roles' guarantees (yield.c).
+// The callbacks by which an owner's instances make room for other roles' guarantees (yield.c).
 
 #pragma once
 
 #include "marathon/instances/instance.h"
 
-struct look; // at the cluster's resources, at one moment
+struct look; // a snapshot of the cluster's resources
 
 // An app is elastic if it can give up instances.
 struct yielder {

@@ -304,7 +304,7 @@ bool inherit_reconcile(struct marathon *m)
     return inherit_is_early(m) || misses_one;
 }
 
-// The stored instance that has launched this task since the state was saved, or NULL.
+// Returns the stored instance that has launched this task since the state was saved, or NULL.
 static struct instance *find_own(const struct marathon *m, const char *task_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -454,8 +454,8 @@ void inherit_note_answered(struct marathon *m)
     }
 }
 
-// Only admins have pods, and each container may have another user. A run's task has the run's time
-// of submission in its id.
+// Whether the task's user differs from the app's. Pods are exempt, since only admins have them. So
+// are runs, whose tasks have the submission time in their ids.
 bool inherit_is_foreign(const struct app *app, const char *user)
 {
     const struct marathon_options *options = &app->marathon->options;
@@ -490,8 +490,8 @@ static bool has_place(struct app *app, const char *task_id, struct reservation *
            alive < app->current.spec.instances || inherit_find_place(app, task_id, r) != NULL;
 }
 
-// Versions only grow, so a later version than the restore's is a change by a person. A task without
-// a stamp may be newer than that change, unless the state is known to lack tasks right now.
+// Whether a person has changed the app since the task was lost: its version is then after the
+// restore's. A task without a stamp may be newer still, unless the state is known to lack tasks.
 static bool is_ordered(const struct app *app, const struct inherited_task *task)
 {
     const struct marathon *m = app->marathon;

@@ -45,7 +45,7 @@ void inherit_note_answered(struct marathon *m); // no question for a whole list 
 // `app` is the one whose instance the task would become, or NULL.
 enum task_verdict inherit_judge(const struct marathon *m, struct app *app,
                                 const struct newer_task *task);
-// In a secure cluster, an id may have passed to another user since the state was saved.
+// Whether the task is another user's. An id may have changed hands since the state was saved.
 bool inherit_is_foreign(const struct app *app, const char *user);
 // Returns the instance whose place an adopted task of the app takes, or NULL.
 struct instance *inherit_find_place(struct app *app, const char *task_id, struct reservation *r);
@@ -83,8 +83,8 @@ void inherit_put_ids(struct app *app, struct unlisted_ids *ids);
 size_t inherit_put_orphans(const struct marathon *m, struct buf *out);
 // Counts the tasks on that agent that are not being killed: an app's id -> their number.
 void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
-// Who else than `user` has live tasks under an app's id, or had them if the app is down.
-// A `user` of NULL is the framework's.
+// The other users who have live tasks under an app's id, or had them if the app is down. A `user`
+// of NULL is the framework's user.
 struct former_user {
     enum { FORMER_NONE, FORMER_OTHER, FORMER_NOT_TOLD_YET, FORMER_NEVER_TOLD } kind;
     const char *name; // for FORMER_OTHER
@@ -99,5 +99,5 @@ void inherit_find_others_ids(const struct marathon *m, const char *user, struct 
 struct findings;
 bool inherit_find_troubles(struct findings *f);   // apps with tasks that nothing looks after
 bool inherit_find_down_apps(struct findings *f);  // those whose last task ended without an order
-void inherit_note_defined(const struct app *app); // ends the latter trouble for good
+void inherit_note_defined(const struct app *app); // ends its trouble of being down
 bool inherit_is_app_key(const char *key); // and not that of a job's run, or of submitted runs

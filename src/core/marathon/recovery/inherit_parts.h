@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: what is known of inherited tasks, and what inherit.c tells orphans.c.
+// Private to this directory: the records of inherited tasks, and what inherit.c tells orphans.c.
 
 #pragma once
 

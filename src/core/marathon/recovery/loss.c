@@ -40,7 +40,7 @@ void loss_note_unreachable(struct marathon *m, const char *task_id, const char *
         orphans_note_down(m, app_id, user != NULL ? user : m->options.user);
 }
 
-// A member's file has no `user`, so from an admin's hands it would run as the service's user.
+// After a loss, refuses a definition without `user`. A member's would run as the service's user.
 bool loss_check_unowned(struct rest_call *c, const char *id)
 {
     const char *usual = c->marathon->options.user;

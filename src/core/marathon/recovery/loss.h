@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A service that has lost its state cannot know what is missing. So the loss is a trouble until an
-// admin accepts it, or an earlier backup replaces the state. It decides no task's fate.
+// admin accepts it, or a backup replaces the state. This file never adopts or kills a task.
 
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An orphan is an inherited task that no app looks after. This file names orphans in warnings and
-// troubles, and tells whose they are. It decides no task's fate.
+// An orphan is an inherited task that belongs to no app. This file names orphans in warnings and
+// troubles, and tells whose they are. It never adopts or kills a task.
 
 #include <string.h>
 

@@ -109,7 +109,7 @@ void stamp_task(const struct instance *i, const struct version *version, Mesos__
     task->labels = labels;
 }
 
-// The step follows from the random epoch, since the same backup may have been restored before.
+// The step comes from the random epoch, so that two restores of one backup skip differently.
 uint32_t stamp_skip_ids(struct marathon *m, uint32_t incarnation)
 {
     enum { STEP_MIN = 10000, STEP_RANGE = 990000, SKIPPED_MAX = 2000000000 };

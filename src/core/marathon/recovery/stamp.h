@@ -56,8 +56,7 @@ void epochs_disown(struct marathon *m);
 // Adds the stamp, in place of any label of that name from the definition.
 void stamp_task(const struct instance *i, const struct version *version, Mesos__V1__TaskInfo *task,
                 struct arena *arena);
-// Returns the number for the id of a task's successor, if a lost state may have given the next
-// ones.
+// Returns the number for a successor's task id, beyond those that a lost state may have given.
 uint32_t stamp_skip_ids(struct marathon *m, uint32_t incarnation);
 // Returns false for a text that is no stamp. The strings are in the arena.
 bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp);

@@ -6,7 +6,7 @@ enum task_verdict verdict_of(const struct task_facts *facts)
 {
     if (facts->is_known)
         return VERDICT_KNOWN;
-    // A state lets go of its own task only on purpose.
+    // We launched this task and no longer list it, so we gave it up deliberately.
     if (facts->is_given_up || facts->origin == ORIGIN_OWN)
         return VERDICT_GIVEN_UP;
     if (!facts->has_work || facts->is_foreign || facts->risks_data)

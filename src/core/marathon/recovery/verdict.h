@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What becomes of a live task that no instance has. This is the only place that decides it.
+// Decides what becomes of a live task that belongs to no instance. No other place decides that.
 
 #pragma once
 

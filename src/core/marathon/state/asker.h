@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the one who asks may do with a piece of work. `user` below is the work's owner
+// Decides what a request's sender may do with a piece of work. `user` below is the work's owner
 // (model/project.h), or NULL if the work names none.
 
 #pragma once
@@ -13,15 +13,14 @@ const char *asker_member(const struct rest_call *c); // her Unix account; NULL: 
 bool asker_owns(const struct rest_call *c, const char *user);
 bool request_is_by_owner(const struct marathon *m, const struct marathon_request *request,
                          const char *user); // the same
-// The owner by which a request is judged: `named`, or a member's own account if she does not own
-// that.
+// Returns the request's owner: `named`, or a member's own account if she does not act for that.
 const char *asker_choose_owner(const struct rest_call *c, const char *named);
 // Whether new work gets the runtime oci: by the setting, or since the asker has no Unix account.
 bool asker_prefers_oci(const struct rest_call *c);
 // These two return false after they have answered. If `user` is a project, it must exist, and the
 // asker must act for it.
 bool asker_check_project(struct rest_call *c, const char *user);
-// A member takes no new `name` for `user` in the namespace `space` of another owner.
+// Refuses a member's new `name` for `user` if the namespace `space` belongs to another owner.
 bool asker_check_namespace(struct rest_call *c, const char *user, const char *space,
                            const char *name);
 // The same for a name like "NAMESPACE.db". `user` is the user that the request names, or NULL.

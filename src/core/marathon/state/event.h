@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An event of /v2/events is one line of JSON. Each room writes its own events.
+// An event of /v2/events is one line of JSON. Each directory writes its own events.
 
 #pragma once
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the rooms find in an inspection (inspection.h). Each room goes through its work in slices,
-// raises what is wrong now, and adds to the figures. A trouble's texts hold nothing that a user's
-// program or definition has said, since they go to the master and into logs.
+// The results of an inspection (inspection.h). Each directory goes through its work in slices,
+// raises what is wrong now, and adds to the figures. A trouble's texts quote nothing from a user's
+// program or definition, since they go to the master and into logs.
 
 #pragma once
 
@@ -22,21 +22,21 @@ struct findings {
     struct marathon *marathon;
     struct troubles *troubles;
     struct work_figures figures;
-    struct work_figures before; // the room's turn
+    struct work_figures before; // as they were before this directory's turn
     int64_t looks;              // left in this slice
-    // For the room whose turn it is. They are zero when that begins.
+    // The cursor of the directory that is being inspected. It begins as zeros.
     size_t position, moves; // in a map
     uint64_t number;        // of a run
     int64_t spent;          // looks at nodes
-    struct map texts;       // of the room's choice; the values are from mem_alloc
+    struct map texts;       // for the directory's own use; the values are from mem_alloc
 };
 
-// A room's part. It returns true when it is through, and false if the slice is used up.
+// Inspects one directory's work. Returns true when it is done, and false if the slice is used up.
 typedef bool findings_fn(struct findings *f);
 
 // Returns the next entry of a map that may change between slices, or NULL at its end. After the map
 // has moved its entries, it begins anew.
 struct map_entry *findings_next(struct findings *f, const struct map *map);
 void findings_raise(struct findings *f, const struct trouble *trouble);
-// For `user` of a trouble. Work that names none is not the cluster's, but the service's user's.
+// Returns the `user` for a trouble. Work that names no user belongs to the service's user.
 const char *findings_user(const struct findings *f, const char *user);

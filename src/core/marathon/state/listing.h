@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When the service asks the master for its list of tasks. Only that list has the tasks' stamps. The
-// service asks before its first launch, and when it hears of a task that it does not know.
-// restore.c takes the answer.
+// Decides when the service asks the master for its list of tasks, which alone has the tasks'
+// stamps. The service asks before its first launch, and when it hears of an unknown task. restore.c
+// takes the answer.
 
 #pragma once
 

@@ -11,10 +11,10 @@
 
 // These count at any depth, if the fields around them are listed too.
 static const char fields[] =
-    // Whose it is, and its size.
+    // The work's owner and size.
     "id name user owner runAsUser role cpus mem disk gpus instances nodes count resources run "
     "scaling kind scheduler executorResources timeLimit maxCompletionTime array maxRunning "
-    // Runs.
+    // Batch jobs.
     "number state elements index attempt submitted started ended hosts agentId taskId exitCode "
     "signal cancelledBy heldByAdmin heldByRestore notStarted next after on each afterAny singleton "
     "account priority begin requeue "
@@ -35,12 +35,12 @@ static const char fields[] =
     // Deployments and the queue.
     "affectedApps affectedPods steps actions action app pod currentActions currentStep totalSteps "
     "readinessCheckResults ready since "
-    // Jobs.
+    // Cron jobs.
     "dependencies parents schedules cron timezone enabled nextRunAt schedule scheduleTimeZone "
     "disabled activeRuns jobId createdAt completedAt finishedAt history historySummary "
     "successCount failureCount errorCount lastSuccessAt lastFailureAt lastError "
     "successfulFinishedRuns failedFinishedRuns "
-    // Rests.
+    // Quarantines.
     "work users failures "
     // Events.
     "eventType plan original target groupId runSpecId runSpecVersion condition taskStatus "

@@ -9,6 +9,5 @@
 
 // Replaces the JSON value from `start` to the end of `text` by its outline.
 void outline_cut(struct buf *text, size_t start);
-// Whether outlines keep such a member. Other lists and objects become empty, and the rest is left
-// out.
+// Whether outlines keep this member. Other lists and objects are emptied, other values dropped.
 bool outline_keeps(const char *key);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// To add a limit: a name in owner_limits.h, a row here, and the count in its room.
+// To add a limit: a name in owner_limits.h, a row here, and the count in its directory.
 // tests/system/test_bounds.py writes the rows into docs/reference/limits.md.
 
 #include "marathon/state/owner_limits.h"

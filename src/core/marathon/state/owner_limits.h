@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How much one owner may store in the service, whether or not it runs (--owner_limits). The table
-// is in owner_limits.c. Each room counts its own kinds, and asks here before it stores more.
+// Limits what one owner may store in the service, running or not (--owner_limits). The table is in
+// owner_limits.c. Each directory counts its own kinds, and asks here before it stores more.
 //
 // A limit refuses only growth. So an owner who is above a limit keeps what she has.
 
@@ -37,8 +37,7 @@ struct owner_limits {
     bool is_standard;          // the setting has that word
 };
 
-// Parses "standard,routes=2000,definitions=8MB,apps=unlimited". `text` may be NULL. Returns
-// -EINVAL.
+// Parses "standard,routes=2000,definitions=8MB,apps=unlimited", or NULL. Fails with -EINVAL.
 int owner_limits_parse(const char *text, struct owner_limits *ret_limits, struct error *err);
 
 // Returns why `owner` may not go from the amount `before` to `after`, or NULL if she may.

@@ -48,7 +48,7 @@ void rest_refuse_path(struct rest_call *c); // 404
 void rest_refuse_method(struct rest_call *c, const char *allowed);
 
 // ---- warnings ----
-// An answer gets them in its header Warning, and a successful one as its member "warnings", too.
+// Adds a warning. It goes into the header Warning, and on success also into the member "warnings".
 void rest_warn(struct rest_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 // The same with a code of base/codes.h, for a warning that a client acts on.
 void rest_warn_of(struct rest_call *c, unsigned code, const char *format, ...)

@@ -26,7 +26,7 @@ void marathon_note_version(struct marathon *m, int64_t version)
     m->last_version = version > m->last_version ? version : m->last_version;
 }
 
-// Most objects have the service's own role, which needs no recount.
+// Notes that the roles need a recount, unless the role is the service's own, as most are.
 void marathon_note_role(struct marathon *m, const char *role)
 {
     m->may_have_other_roles =

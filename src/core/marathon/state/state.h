@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The root of the core's state. It holds what every room needs, and a pointer to each room's parts.
-// Only the named file or room knows what is behind such a pointer.
+// The root of the core's state. It holds what all directories need, and pointers to their parts.
+// Only the named file or directory knows what is behind such a pointer.
 
 #pragma once
 

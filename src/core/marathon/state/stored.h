@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is stored has one key for each object. A kind of key is a row, which stands beside the code
-// that writes and reads it. store.c lists all rows.
+// The store has one key for each object. Each kind of key has a row, beside the code that writes
+// and reads it. store.c lists all rows.
 //
 // A reader ignores members that it does not know. Missing members have a default.
 

@@ -535,7 +535,7 @@ static int read_reservation(struct marathon *m, const struct stored_record *reco
                             struct error *err)
 {
     (void)err;
-    // One without an app would be destroyed. Only a record that names none may mean that.
+    // A reservation without an app is destroyed. So a record whose app is missing is an orphan.
     const char *app_id = json_tree_text(record->json, "app");
     if (app_id[0] != '\0' && app_find_any(m, app_id) == NULL)
         return STORED_ORPHAN;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // After a restore or a loss, the state does not know which of an app's reservations hold its
-// current data, so all are doubted. A live task on a reservation ends that doubt, and so does a
-// person. An instance starts on a doubted reservation only if the app needs all of them.
+// current data, so all are *doubted*. A live task on a reservation ends that doubt, and so does a
+// person's choice. An instance starts on a doubted reservation only if the app needs all of them.
 //
-// An order to destroy that stands in an older copy is void, since it may have been taken back.
+// An older state's order to destroy a reservation is ignored, since it may have been withdrawn.
 
 #include <errno.h>
 
@@ -41,8 +41,8 @@ void reservations_restore(struct marathon *m)
     freed_forget_all(m);
 }
 
-// An offer shows that the master has the agent. So a list that is asked for afterwards has the
-// agent's tasks, whose stamps tell whether the state is an older copy.
+// Whether an order must wait for the next task list. After an offer, that list has the agent's
+// tasks, whose stamps tell whether the state is an older copy.
 bool reservation_hold_order(struct marathon *m, const struct reservation *r, const char *agent_id)
 {
     struct reservations *all = m->reservations;
@@ -207,7 +207,7 @@ int reservation_choose(struct reservation *r, struct error *err)
         return error_set(err, -EBUSY,
                          "All %zu instances of '%s' have their volumes. Scale it up by one first",
                          wanted, app->id);
-    // An app with one instance leaves whatever it has. Any other gives up only a doubt.
+    // An app with one instance swaps any reservation. Others swap only a doubted reservation.
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
         if (i->reservation == r || i->reservation == NULL || (wanted > 1 && i != unsure))
             continue;

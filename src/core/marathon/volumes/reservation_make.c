@@ -260,8 +260,8 @@ static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *st
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE_OPERATION_STATUS);
 }
 
-// The master offers a volume before its agent has made it. So a task may have been launched on a
-// reservation whose operation then fails. That task cannot start, and there is no data to keep.
+// Whether the reservation never existed, and so has no data. A task may still have been launched on
+// it, since the master offers a volume before its agent has made it.
 static bool was_never_made(const struct reservation *r, const Mesos__V1__OperationStatus *status)
 {
     if (r->holder != NULL && r->holder->started_at != 0)

@@ -39,8 +39,7 @@ bool reservation_has(const Mesos__V1__Resource *resource)
            reservation_find_label(resource, PUBLISHED_LABEL_APP) != NULL;
 }
 
-// A copy of the state from before the first reservation has no `reserver`, so the framework's own
-// id counts too.
+// Also accepts the framework's id: a state from before the first reservation has no `reserver`.
 const char *reservation_own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
 {
     const char *framework = reservation_find_label(resource, FRAMEWORK_LABEL);
@@ -57,7 +56,7 @@ static bool is_volume(const Mesos__V1__Resource *resource)
     return resource->disk != NULL && resource->disk->persistence != NULL;
 }
 
-// Marathon has a pod's volume at another path than our launches expect.
+// Sets the volume's path to the path that our launches expect. Marathon gives a pod's another.
 static void correct_path(const struct reservation *r, Mesos__V1__Resource *resource,
                          struct arena *arena)
 {
@@ -128,8 +127,8 @@ const char *reservation_role_of(const Mesos__V1__Resource *reserved)
     return role != NULL ? role : "*";
 }
 
-// An agent may have made a reservation and not its volumes, for a state that is lost by now. The
-// disk for them is then still plain. A reservation with a volume is a stray, and so is known.
+// Whether a lost state has made this reservation, but not its volumes, so that its disk is plain. A
+// reservation with a volume is a stray, and so is known.
 static bool is_unfinished(const struct marathon *m, const Mesos__V1__Offer *offer,
                           const char *label)
 {

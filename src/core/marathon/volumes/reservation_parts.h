@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: the record of a reservation, and what placing does with it.
+// Private to this directory: the record of a reservation, and what placing does with it.
 
 #pragma once
 

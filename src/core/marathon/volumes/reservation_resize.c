@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a reservation holds beside its volumes follows the app's definition. Nothing about it is
-// stored: an offer that has the volumes also shows the rest, since their last task has ended.
+// Resizes a reservation's other resources to follow the app's definition. Nothing is stored for
+// this: an offer with the volumes also shows those resources, since their last task has ended.
 
 #include "marathon/volumes/reservation_parts.h"
 #include "model/value.h"

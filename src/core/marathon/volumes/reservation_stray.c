@@ -78,7 +78,7 @@ struct reservation *reservation_note(struct marathon *m, const Mesos__V1__Resour
     return r;
 }
 
-// A stray is only what the master has shown, so it loses the volumes that are gone.
+// Drops a stray's volumes that are gone, since a stray is only what the master shows.
 static void drop_missing_volumes(struct reservation *r)
 {
     size_t count = 0;
@@ -153,7 +153,7 @@ void reservations_look_again(struct marathon *m)
 
 // ---- claims ----
 
-// Marathon has a pod's volume at its bare name.
+// Finds a volume by its path, or by its bare name, as Marathon has a pod's volumes.
 static struct kept_volume *find_at(const struct reservation *r, const char *path)
 {
     const char *slash = strrchr(path, '/');

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whose a reservation is, in a secure cluster. Its labels tell that, since the state may be lost or
-// older. Labels cannot change, and files keep their owner. So a reservation never passes to another
-// person: an app that has one keeps its `user`, apart from the names for the admins' account.
+// Tracks the owner of a reservation in a secure cluster. Its labels name the owner, since the state
+// may be lost or older. Labels cannot change, and files keep their owner. So a reservation never
+// passes to another person: its app keeps its `user`, apart from the names for the admins' account.
 
 #include <string.h>
 

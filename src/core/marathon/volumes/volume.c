@@ -51,7 +51,7 @@ void volume_note(struct marathon *m, struct volume *v, const char *format, ...)
     volume_keep(m, v);
 }
 
-// Not even root may: a member could take a name first, and read what root's app writes there.
+// Only the owner may, and not even root: a member could take a name first, and read root's data.
 bool volume_allows_user(const struct marathon *m, const struct volume *v, const char *user)
 {
     user = doc_filled(user) != NULL ? user : m->options.user;
@@ -104,7 +104,7 @@ struct volume_copy *copy_add(struct marathon *m, const struct volume_copy *given
     return copy;
 }
 
-// An app's own volume keeps the form of Marathon's ids, "APP#PATH#UUID".
+// Draws a copy's id. An app's own volume keeps the form of Marathon's ids, "APP#PATH#UUID".
 static char *draw_id(struct marathon *m, const struct volume *v, bool is_named)
 {
     struct uuid uuid = uuid_random(&m->prng);

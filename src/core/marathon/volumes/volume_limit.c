@@ -15,7 +15,7 @@ void volumes_take_limits(struct marathon *m, volume_limit_fn *find_limit)
     m->volumes->find_limit = find_limit;
 }
 
-// In MB. `agent_id` may be NULL, for all agents.
+// Sums the user's copies, in MB. `agent_id` may be NULL, for all agents.
 static int64_t sum_copies(const struct marathon *m, const char *user, const char *agent_id)
 {
     int64_t sum = 0;

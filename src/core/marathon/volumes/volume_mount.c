@@ -15,7 +15,7 @@ static const struct volume *find(const struct marathon *m, const char *name)
     return map_get(&m->volumes->by_name, name);
 }
 
-// A member has half of a node's disk, so ten such volumes fit on any node.
+// The default is a twentieth of a disk. A member has half of it, so ten volumes fit on any node.
 int64_t volumes_choose_size(const struct marathon *m, int64_t given)
 {
     enum { SHARES = 20 };

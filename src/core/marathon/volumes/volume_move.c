@@ -129,7 +129,7 @@ static void unsettle(struct marathon *m, struct volume_copy *copy)
     copy_keep(m, copy);
 }
 
-// In an older state, tasks may have written to the target. And a source can be lost at any time.
+// Whether the target may hold the only data: after a restore, or if the source is lost meanwhile.
 static bool may_be_only_data(const struct marathon *m, const struct volume *v)
 {
     if (v->target->state != COPY_MADE)
@@ -396,7 +396,7 @@ static bool has_confirmed_target(const struct volume *v)
            !v->target->is_unconfirmed;
 }
 
-// The master lists a copy before its agent has made it. An instance's volumes move together.
+// Whether the agent has confirmed the targets of all the instance's volumes, which move together.
 static bool are_targets_ready(const struct marathon *m, const struct volume *v)
 {
     const struct reservation *r = reservation_of(m, v);
@@ -461,7 +461,7 @@ static void settle_copy(struct marathon *m, struct volume_copy *copy)
     }
 }
 
-// The tasks that wait for the volume have declined its node's offers.
+// Asks for offers once the volume can be mounted, since its waiting tasks have declined them.
 static void wake_users(struct marathon *m, struct volume *v)
 {
     bool is_mountable = volume_is_mountable(m, v);

@@ -157,7 +157,7 @@ static void destroy(struct order *o, struct volume_copy *copy, const Mesos__V1__
     unreserve(o, disk_of(offered, offered->scalar->value, o->arena));
 }
 
-// What a volume loses stays reserved, until a later offer shows it as a leftover.
+// Grows or shrinks a volume. Freed disk stays reserved until a later offer shows it as a leftover.
 static void resize(struct order *o, struct volume *v, const Mesos__V1__Resource *offered)
 {
     int64_t more = v->size - v->current->size;
@@ -222,7 +222,7 @@ static bool is_leftover(const struct marathon *m, const Mesos__V1__Resource *res
            strcmp(reservation_role_of(resource), m->options.role) == 0;
 }
 
-// In an older state, a later volume may have that name. Offers and the list get time to show it.
+// Whether an older state's order to create must wait. A later volume may have that name.
 static bool holds_creation(struct marathon *m, struct volume_copy *copy)
 {
     if (!copy->has_old_order || copy_find_volume(m, copy)->current != copy)

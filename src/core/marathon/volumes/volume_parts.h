@@ -135,8 +135,7 @@ struct volume_row;
 struct volume *volume_borrow(struct marathon *m, const struct volume_row *row);
 
 // ---- volume_show.c ----
-// What the API shows: a named volume, a further copy, or an app's own volume. Each part may be
-// NULL.
+// A row of the API: a named volume, a further copy, or an app's own volume. Each part may be NULL.
 struct volume_row {
     struct volume *volume;
     struct volume_copy *copy;

@@ -55,7 +55,7 @@ static bool is_promised(const struct marathon *m, struct volume_copy *copy, cons
            volume_row_listed(m, &(struct volume_row){.copy = copy}) == NULL && !copy->is_missing;
 }
 
-// In MB, without what is promised to volumes that are not made yet.
+// Returns the node's free disk in MB, less what is promised to volumes that are not made yet.
 static int64_t find_room(const struct marathon *m, const struct node *node)
 {
     struct amounts room = amounts_rest(node_most(node, "*"), node_others(node, "*"));
@@ -419,7 +419,7 @@ static void rest_use_copy(struct rest_call *c)
         answer_volume(c, c->id, 200);
 }
 
-// A volume's only copy may be the unfilled target of a move, which nobody can choose.
+// Whether a person has copies to choose from. The only copy may be the unfilled target of a move.
 static bool has_choice(const struct marathon *m, const struct volume *v)
 {
     size_t count = 0;

@@ -12,7 +12,7 @@
 
 #define PROBE_PREFIX "volume:" // no app's id has a colon
 
-// A copy of a name that nobody has becomes that volume.
+// Makes a volume of a copy whose name no known volume has.
 static void found_volume(struct marathon *m, struct volume_copy *copy)
 {
     struct volume *v = volume_new(m, copy->name, copy->user, copy->size);
@@ -24,8 +24,7 @@ static void found_volume(struct marathon *m, struct volume_copy *copy)
         v->is_undecided |= entry->value != copy && copy_find_volume(m, entry->value) == v;
 }
 
-// The framework's id changes when a state is lost for good. A member's framework cannot reserve for
-// the service's role.
+// Judges by the role, which no member can reserve for. The framework's id changes after a loss.
 static bool is_ours(const struct marathon *m, const struct node_volume *seen)
 {
     return strcmp(seen->role, m->options.role) == 0;
@@ -66,7 +65,7 @@ static struct volume_copy *add_unknown(struct marathon *m, const struct node *no
     return copy;
 }
 
-// An agent gets a new id when its state is reset. A clone of its disk has another name.
+// Follows a copy to its node's new agent id, as after a reset. A cloned node has another name.
 static bool follow_agent(struct marathon *m, struct volume_copy *copy, const struct node *node)
 {
     bool is_same_agent = strcmp(copy->agent_id, node->id) == 0;
@@ -85,7 +84,7 @@ static bool follow_agent(struct marathon *m, struct volume_copy *copy, const str
     return true;
 }
 
-// An older state lacks a resize. After a resize of its own, this leader trusts only offers.
+// Takes over a growth that an older state lacks. After its own resize, a leader trusts only offers.
 static void take_growth(struct marathon *m, struct volume_copy *copy, int64_t size)
 {
     struct volume *v = copy_find_volume(m, copy);
@@ -134,7 +133,7 @@ static void take_absence(struct marathon *m, struct volume_copy *copy)
     copy->is_missing = true;
 }
 
-// Only the status of a task tells that an operator has marked an agent as gone.
+// Reconciles a made-up task, since only a task's status tells that an agent was marked as gone.
 static void ask_about_agent(struct marathon *m, const struct volume_copy *copy)
 {
     AUTO_FREE char *task_id = mem_printf(PROBE_PREFIX "%s", copy->id);

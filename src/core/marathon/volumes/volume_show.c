@@ -56,7 +56,7 @@ static int compare_rows(const void *left, const void *right)
     return strcmp(name_of(left), name_of(right));
 }
 
-// The caller frees the rows.
+// Lists all volumes and copies. The caller frees the rows.
 static struct volume_row *list_rows(const struct marathon *m, size_t *ret_count)
 {
     const struct map *const lists[] = {reservations_all(m), reservations_strays(m)};

@@ -55,7 +55,7 @@ static bool is_at(const char *path, const char *root)
     return text_starts_with(path, root) && strchr("/", path[strlen(root)]) != NULL;
 }
 
-// rest_runs.c and the functions below limit what it does at /v1/runs.
+// Whether a job may use this path. rest_runs.c and the functions below limit it within /v1/runs.
 static bool opens(const struct marathon_request *request)
 {
     bool is_reading = strcmp(request->method, "GET") == 0;
@@ -142,7 +142,7 @@ bool job_confine(struct rest_call *c, struct span *span, bool is_requeue)
     return false;
 }
 
-// On a master, the job would get the admin's pass, and so would whoever has submitted it.
+// Keeps the new job off the masters, where it, and so its submitter, would get the admin's pass.
 static void keep_off_masters(struct rest_call *c, Marathon__JobPlacement *placement)
 {
     const Meseta__Roster__Roster *roster = roster_message(c->marathon->options.roster);
@@ -160,7 +160,7 @@ static void keep_off_masters(struct rest_call *c, Marathon__JobPlacement *placem
                  "another node. A member's job may use all nodes");
 }
 
-// The task could start on the asking node, which would then get these things.
+// Refuses secrets, volumes, networks, images and uploads, which the asking node could then get.
 static bool require_plain(struct rest_call *c, const Marathon__Submission *given)
 {
     const Marathon__Run *work = given->run;

@@ -69,7 +69,7 @@ static bool may_change(const struct rest_call *c, const struct run *run)
     return login != NULL && (strcmp(login, run->user) == 0 || text_is_equal(login, run->owner));
 }
 
-// A definition has variables, and so may have secrets.
+// Whether the asker may read the definition, whose variables may hold secrets.
 static bool may_read_definition(const struct rest_call *c, const struct run *run)
 {
     return may_change(c, run) && (c->request->job.number == 0 || job_is_in(c, run));
@@ -331,7 +331,7 @@ struct action {
     bool is_by_admin;
 };
 
-// A login from a file has no account, so it owns what it has submitted.
+// Whether the run is the asker's. A login from a file has no account, and owns what it submitted.
 static bool is_askers_own(const struct rest_call *c, const struct run *run)
 {
     const char *login = c->request->login;
@@ -349,7 +349,7 @@ static enum hold choose_hold(const struct rest_call *c, const struct run *run,
                                                                              : HOLD_USER;
 }
 
-// scancel sends the local user, who may have another name than the login. So that is no refusal.
+// Only an admin names another canceller. Others get just a warning: scancel sends the local user.
 static const char *choose_canceller(struct rest_call *c, const struct action *a)
 {
     const char *by = a->given->by, *login = c->request->login;
@@ -509,7 +509,7 @@ static int compare_positions(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-// The request is repeated, so it looks at the run's tasks and not at all its elements.
+// Answers with the tasks' use. The request is polled, so it walks the tasks and not all elements.
 static void measure(struct rest_call *c, const struct span *span, const struct action *a,
                     const struct indices *indices)
 {

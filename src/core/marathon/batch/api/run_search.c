@@ -300,8 +300,7 @@ static bool matches(const struct search *s, uint32_t position)
     return found == (1U << s->word_count) - 1;
 }
 
-// The elements are sorted by counting. Returns how many match, and fills in where each state's
-// begin.
+// Does a counting sort. Returns the number of matches, and fills in each state's first row.
 static uint32_t count_matches(const struct search *s, uint32_t ranks[ELEMENT_STATES])
 {
     uint32_t counts[ELEMENT_STATES] = {0}, sum = 0;

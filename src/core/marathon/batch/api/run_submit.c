@@ -34,7 +34,7 @@ static const char *find_forbidden(const struct rest_call *c, const Marathon__Sub
                : NULL;
 }
 
-// Shares and limits count no ports. So a member pays for them in CPUs, which are counted.
+// A member gets so many ports for each CPU, since fair share and limits count no ports.
 enum { MEMBERS_PORTS_PER_CPU = 4 };
 
 static bool may_have_ports(struct rest_call *c, const Marathon__Submission *given)
@@ -62,7 +62,7 @@ bool run_may_ask_again(struct rest_call *c, const struct run *run,
                        const Marathon__Submission *given)
 {
     Marathon__Submission judged = *given;
-    // Her own submission is from before the service got a role, and no update changes a role.
+    // Her run may date from before the service got a role. Judge it as if it had that role.
     if (asker_is_member(c) && text_is_equal(run->owner, c->request->login) &&
         text_is_equal(given->role, "*"))
         judged.role = TEXT(c->marathon->options.role);
@@ -108,7 +108,7 @@ bool run_may_have_priority(struct rest_call *c, int64_t priority, int32_t priori
     return asker_refuse(c, "give this job a priority above %d", priority_max);
 }
 
-// Commands pass all their variables on. In a secure cluster a run needs no password.
+// Removes the login from the variables that a command passed on. A secure cluster needs none.
 static void drop_password(struct rest_call *c, Marathon__Run *work)
 {
     size_t kept = 0;

@@ -59,7 +59,7 @@ static struct group *find_group(struct groups *groups, struct cause_key cause)
     return group;
 }
 
-// The examples stay evenly spread, because the first failures of an array are often all alike.
+// Keeps evenly spread examples, because the first failures of a job array are often all alike.
 static void add_example(struct group *group, uint32_t position)
 {
     if ((group->count & (group->stride - 1)) != 0)
@@ -255,7 +255,7 @@ void show_summary(const struct span *span, bool with_messages, struct json_write
 
 // ---- the picture ----
 
-// 1, 2, 5, 10, 20 and so on, so that a cell begins at a round index.
+// Returns the indices per cell: 1, 2, 5, 10, 20 and so on, so that cells begin at round indices.
 static uint32_t find_step(uint32_t count)
 {
     static const uint32_t factors[] = {1, 2, 5};

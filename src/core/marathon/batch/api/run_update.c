@@ -14,7 +14,7 @@ enum { CONDITIONS_FOLLOWED_MAX = 200000 }; // in the search for a circle
 
 // ---- the new definition ----
 
-// An empty text removes the label.
+// Merges an update's labels. An empty value removes a label.
 static void merge_labels(struct arena *arena, Marathon__Submission *to,
                          const Marathon__RunUpdate *update)
 {
@@ -175,7 +175,7 @@ static Marathon__Submission *make_definition(struct rest_call *c, const struct r
 
 // ---- who may ----
 
-// 0 stands for no limit.
+// Whether the new time limit is longer. 0 stands for no limit.
 static bool is_longer(int64_t limit_s, int64_t former_s)
 {
     return former_s != 0 && (limit_s == 0 || limit_s > former_s);

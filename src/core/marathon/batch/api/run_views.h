@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: what its files call in each other. A summary, a picture or a search is a
-// pass over a run's elements that reads no whole text, and its answer has a bounded size.
+// Private to this directory: what its files call in each other. A summary, a picture or a search is
+// a pass over a run's elements that reads no whole text, and its answer has a bounded size.
 
 #pragma once
 
@@ -31,7 +31,7 @@ struct cause_key {
     bool has_not_started;
 };
 
-// Messages count only for one who may read them.
+// Returns how an element has ended. The message counts only if the asker may read it.
 static inline struct cause_key cause_of(const struct element *e, bool with_message)
 {
     struct cause_key cause = {.state = e->state};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The API of submitted runs (docs/reference/runs-api.md). This is all that others see of it.
+// The API of batch jobs (docs/reference/runs-api.md). This is the directory's only public header.
 
 #pragma once
 

@@ -119,7 +119,7 @@ static size_t measure_word(const char *text)
     return strcspn(text + 1, WORD_STARTS) + 1;
 }
 
-// Words with a digit are indices, ids, sizes and times. They do not tell causes apart.
+// Whether the word has a digit. Such words are indices, ids, sizes or times, and not causes.
 static bool is_particular(const char *word, size_t size)
 {
     return strcspn(word, "0123456789#") < size;
@@ -231,7 +231,7 @@ struct element *run_change_page(struct run *run, uint32_t page)
     return run->pages[page]->of;
 }
 
-// Elements that were launched always differ.
+// Whether two elements can share a record. Elements that were launched never can.
 static bool are_equal(const struct element *a, const struct element *b)
 {
     if (a->launches > 0 || b->launches > 0)

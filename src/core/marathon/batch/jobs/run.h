@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of submitted runs, and the functions on them for jobs/, queue/ and api/.
+// The records of *runs* (batch jobs) and *elements* (array tasks), for jobs/, queue/ and api/.
 //
 // A run is one definition, a bitmap of the elements that may start, and pages of small records
 // for those that have. Only a running element has instances, one per node, in an app of the run. So
@@ -58,7 +58,7 @@ enum {
     ELEMENT_HAS_BEGUN = 4,      // it has run or ended at some time
     ELEMENT_HAS_EXIT = 8,       // `exit_code` and `signal` are known
     ELEMENT_IS_IMPOSSIBLE = 16, // it was cancelled for its conditions
-    ELEMENT_WAS_KILLED = 32,    // it was cancelled past the service, as by an operator
+    ELEMENT_WAS_KILLED = 32,    // it was killed outside the service, as by an operator
     ELEMENT_IS_DOUBTED = 64, // it may have run since a backup, so it is held whenever it is pending
     ELEMENT_WAS_HELD = 128,  // if it is doubted: a user holds it too
 };
@@ -90,7 +90,7 @@ struct element {
     uint8_t fate : 4;       // while COMPLETING: the state that follows
     bool has_lost_node : 1; // while COMPLETING: one of its nodes was lost silently
     bool may_linger : 1;    // a task of its last launch had that outcome, so the next launch waits
-    // It is held whenever it is pending. That outlasts a cancel, so it is none of the flags.
+    // An admin holds it whenever it is pending. This is not in `flags`, since it outlasts a cancel.
     bool has_admins_hold : 1;
     uint8_t flags, exit_code, signal;
     bool has_newer_end : 1;    // its message tells of a task that has ended after the backup
@@ -162,8 +162,8 @@ struct run {
     struct page **pages;
     struct page *shared_page; // the last one that run_fold_page has made; or NULL
     uint32_t counts[ELEMENT_STATES], begun_count;
-    bool meets_rest;     // when it was last tried, only a resting agent had room for it
-    bool cannot_start;   // an element was given up for that, and no task has started since
+    bool meets_rest;     // at the last try, only a quarantined agent had room for it
+    bool cannot_start;   // an element could start nowhere, and no task has started since
     bool has_doubts;     // an element may have ELEMENT_IS_DOUBTED; not stored
     uint32_t note_count; // messages that it has added
     uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
@@ -244,13 +244,13 @@ static inline bool element_has_ended(const struct element *e)
     return e->state >= ELEMENT_COMPLETED;
 }
 
-// This is what "failed" means to people, in each list, filter and action.
+// Whether the state counts as "failed" in each list, filter and action.
 static inline bool element_state_is_failure(enum element_state state)
 {
     return state > ELEMENT_COMPLETED && state != ELEMENT_CANCELLED;
 }
 
-// Keeps a figure of use within what an int64_t holds.
+// Clamps a usage figure to what an int64_t holds.
 static inline float element_limit_figure(double figure)
 {
     return figure > 0 && figure < 1e18 ? (float)figure : 0;
@@ -282,8 +282,7 @@ static inline uint32_t run_page_count(const struct run *run)
 
 // ---- run.c ----
 extern const char *const element_state_names[ELEMENT_STATES];
-// Registers a run whose definition is read. Its elements are pending, but none is ready before
-// run_begin.
+// Registers a run whose definition is read. Its elements are pending, and wait for run_begin.
 void run_add(struct run *run);
 void run_begin(struct run *run);
 void run_free(struct run *run);
@@ -324,7 +323,7 @@ void run_put_general_text(const char *text, struct buf *out);
 // ---- run_definition.c ----
 // Checks and completes a submission. Returns false if there are problems.
 bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *given);
-// Two of its parts.
+// Two parts of run_check.
 void run_check_names(struct problems *p, const Marathon__Submission *given);
 void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given);
 bool run_forbids_requeue(const Marathon__Submission *given);
@@ -404,8 +403,8 @@ bool element_is_held_by_restore(const struct element *e);
 const char *element_tell_doubt(const struct element *e, unsigned *ret_code);
 // Returns the number after which the element's next task gets its id.
 uint32_t run_pass_lost_launches(const struct run *run, uint32_t position);
-// If the master has refused the launch since it has a task of that id, takes the launch back and
-// returns true. The instance is then freed.
+// Undoes a launch that the master has refused because it has a task of that id. Returns true then,
+// and the instance is freed.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status);
 bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
 bool run_has_task(const struct run *run, const char *task_id, uint32_t *ret_position); // by its id

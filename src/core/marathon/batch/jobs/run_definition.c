@@ -46,7 +46,7 @@ static void require_gpu_type(struct arena *arena, Marathon__App *app, char *type
     app->constraints = all;
 }
 
-// Tasks are reached at their nodes' addresses.
+// Whether the run needs the host's network, since its tasks are reached at their nodes' addresses.
 static bool needs_host_network(const Marathon__Submission *given)
 {
     return given->run->n_networks == 0 && (given->ports > 0 || given->nodes > 1);
@@ -97,8 +97,8 @@ static bool describes_task(const char *name, bool has_ports)
            name[4 + strspn(name + 4, "S_0123456789")] == '\0';
 }
 
-// Whether the variable tells of the GPUs of the task that submits. They would be other tasks'
-// GPUs in the new run. A task with GPUs has MESOS_GPUS, and one without has an empty list.
+// Whether the variable names the GPUs of the submitting task. In the new run, those would be other
+// tasks' GPUs. A task with GPUs has MESOS_GPUS, and a task without GPUs has an empty list.
 static bool names_inherited_gpus(const char *name, const char *value, const Marathon__Run *work,
                                  bool submitter_has_gpus)
 {
@@ -195,7 +195,7 @@ static void check_files(struct problems *p, const Marathon__Submission *given)
     }
 }
 
-// An element's number stands for its run and its index.
+// Checks a dependency. An element's number is turned into its run's number and its index.
 static void check_condition(struct marathon *m, struct problems *p, Marathon__Condition *c,
                             const struct indices *own, const struct place *at)
 {
@@ -320,7 +320,7 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
     return given;
 }
 
-// With this variable, a task gets its grace period after its time limit.
+// Returns the grace period that a task gets after its time limit, if it has MESOS_GRACE_AT_LIMIT.
 static int64_t find_overtime_s(const Marathon__Run *work)
 {
     enum { GRACE_DEFAULT_S = 3 };
@@ -337,7 +337,7 @@ bool run_asks_for_exclusive(const Marathon__Submission *given)
            NULL;
 }
 
-// A constraint that counts the run's own tasks gives the run a kind of its own.
+// Sets the run's kind. A run whose constraint counts its own tasks shares its kind with no other.
 static void set_kind(struct run *run, const Marathon__Submission *given)
 {
     enum { BORROWER_GRACE_MAX_S = 30 }; // the default

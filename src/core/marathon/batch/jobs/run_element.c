@@ -28,7 +28,7 @@ enum { REQUEUES_MAX = 5 }; // after NODE_FAIL, beyond the element's retries
 
 // ---- instances ----
 
-// The time tells the tasks apart from those of a lost state, whose numbers began at 1 as well.
+// The id has the submission time, to differ from those of a lost state, which also counted from 1.
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
                             struct arena *arena)
 {
@@ -46,14 +46,14 @@ struct instance *run_instance(const struct run *run, uint32_t position)
     return i;
 }
 
-// An agent's clock may differ. The task has started between its launch and the news of that.
+// Returns the agent's start time, clamped between launch and report, since its clock may differ.
 static int64_t find_start(const struct instance *i)
 {
     int64_t start = i->told_start < i->started_at ? i->told_start : i->started_at;
     return start > i->staged_at ? start : i->staged_at;
 }
 
-// The news of an end is late after an outage. The task's length is right on any agent's clock.
+// Returns when the task ended. A report may be late, but any agent's clock gives the right length.
 static int64_t find_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     int64_t now = marathon_now_ms(i->marathon), start = find_start(i);
@@ -78,7 +78,7 @@ static int64_t find_loss(const struct instance *i, int64_t end)
     return i->unreachable_at;
 }
 
-// On one node the instance's own record has all this, so the page need not be written.
+// Records where the element runs. On one node the instance stores that, so the page is not written.
 void run_note_launch(struct instance *first)
 {
     struct run *run = run_of(first->app);
@@ -170,7 +170,7 @@ static void set_message(struct run *run, struct element *e, const char *text)
     keep_message(run, e, cut, MESSAGES_MAX);
 }
 
-// Beyond the limit, the general form keeps the element with those that have failed alike.
+// Sets the element's message. Beyond MESSAGES_MAX it gets a general form, shared by like failures.
 static void set_cause(struct run *run, struct element *e, const struct outcome *outcome)
 {
     AUTO_FREE char *cut = cut_message(outcome->message);
@@ -270,7 +270,7 @@ static bool is_hopeless(struct instance *i)
     struct element *e = run_change(run, i->position);
     e->failed_starts += e->failed_starts < INT8_MAX;
     if (run->cannot_start)
-        return true; // or each element of a large array would take its time to find that out
+        return true; // or each task of a large job array would repeat the same failures
     if (!blame_is_hopeless(i, e->failed_starts))
         return false;
     run->cannot_start = run->counts[ELEMENT_COMPLETED] == 0 && app_count(i->app).running == 0;
@@ -287,7 +287,7 @@ static enum element_state find_fate(struct instance *i, const struct outcome *ou
     if (outcome->is_lost && (run_element(run_of(i->app), i->position)->flags & ELEMENT_IS_DOUBTED))
         return ELEMENT_PENDING; // it may have finished after the backup, so it is held
     if (outcome->is_lost && run_of(i->app)->nodes > 1 && is_gathering(i))
-        return ELEMENT_PENDING; // nor has it while a rank is missing
+        return ELEMENT_PENDING; // no command runs before all ranks are there
     if (outcome->kind == OUTCOME_OUT_OF_TIME)
         return ELEMENT_TIMEOUT;
     if (outcome->kind == OUTCOME_OUT_OF_MEMORY)
@@ -308,7 +308,7 @@ static void take_exit(struct element *e, const struct outcome *outcome)
     e->flags |= ELEMENT_HAS_EXIT;
 }
 
-// The agent's message of a kill for memory differs for each task.
+// Sets the element's message. Kills for memory get one text, since the agent's differs by task.
 static void take_message(struct run *run, struct element *e, const struct outcome *outcome)
 {
     AUTO_FREE char *text = e->fate == ELEMENT_OUT_OF_MEMORY && outcome->has_memory_report
@@ -400,8 +400,8 @@ static void take_use(struct element *e, struct task_use used, uint32_t nodes)
     }
 }
 
-// An element that ends with rank 0 has that task's end. Until it is heard, `ended_at` is the time
-// of the failure that has decided the fate. Any other element lasts until its last task has ended.
+// Sets `ended_at`. An element that ends with rank 0 takes that task's end, or until then the time
+// of the deciding failure. Any other element ends with its last task.
 static void take_end_time(struct element *e, const struct instance *i, int64_t end, bool decides)
 {
     if (!run_of(i->app)->ends_with_first) {
@@ -412,7 +412,7 @@ static void take_end_time(struct element *e, const struct instance *i, int64_t e
         e->ended_at = end;
 }
 
-// The master's word lacks the exit code and the cause. The agent's update is still to come.
+// Whether the master sent this status, without exit code and cause, ahead of the agent's update.
 static bool precedes_update(const Mesos__V1__TaskStatus *status)
 {
     // For a success only the use is missing. That is worth the wait if the agent has just returned.
@@ -523,7 +523,7 @@ static void start_together(struct run *run, struct instance *first)
     }
 }
 
-// If the task comes back, it is killed as unknown.
+// Gives up an unreachable task. If the task comes back, it is killed as unknown.
 static void give_up(struct run *run, struct instance *away)
 {
     uint32_t position = away->position;
@@ -534,7 +534,7 @@ static void give_up(struct run *run, struct instance *away)
     run_touch_element(run, position);
 }
 
-// A task that has not returned in time has no end to report, so its absence is the cause.
+// Takes a task's absence as the cause, since it has not returned in time to report an end.
 static void take_absence(struct run *run, const struct element *now, const struct instance *away)
 {
     struct cause cause = fate_cause_of_absence(away);

@@ -146,8 +146,8 @@ static const char *explain_silence(const struct instance *i)
     return "its executor does not answer. One of an earlier release cannot change a limit";
 }
 
-// A busy array would always have a task that has not answered yet. A run that only waits is not
-// paused, as it would lose its plan.
+// Pauses the launches of a busy job array, which would always have a task yet to answer. A run that
+// only waits is not paused, as it would lose its plan.
 static void pause_if_busy(const struct rest_call *c, struct run *run)
 {
     int64_t lately_ms = (c->request->waited_ns + FRESH_NS) / NS_PER_MS;

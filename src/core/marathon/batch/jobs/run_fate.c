@@ -17,7 +17,7 @@
 
 enum { SAME_TIME_MS = 1000 }; // the order of two agents' ends is known only beyond this
 
-// Few elements have such a time, and the records of a large array should stay small.
+// The time is kept in a map, since few elements have one, and large job arrays must stay small.
 int64_t fate_time(const struct run *run, uint32_t position)
 {
     char key[16];
@@ -92,7 +92,7 @@ struct cause fate_cause_of_end(const struct instance *i, const Mesos__V1__TaskSt
         return (struct cause){.fate = ELEMENT_NODE_FAIL, .at = end, .is_silent_loss = true};
     if (outcome->kind == OUTCOME_KILLED) // its node has confirmed the kill, so it was well
         return (struct cause){.fate = ELEMENT_RUNNING, .at = end};
-    // A worker often fails because rank 0 has ended, so a doubt about the order favours that.
+    // A worker often fails because rank 0 has ended. So in doubt, its failure counts as later.
     if (run->ends_with_first && i->rank > 0)
         return (struct cause){.fate = ELEMENT_FAILED, .at = find_latest_end(i, end)};
     return (struct cause){.fate = ELEMENT_FAILED, .at = end};
@@ -134,7 +134,7 @@ bool fate_awaits(const struct element *e, const struct instance *away)
 {
     if (!fate_is_open(e))
         return false;
-    // A success waits for no silent node, unless that was overdue. Then its timer is about to run.
+    // A success waits for a silent node only if that node was already overdue by then.
     if (e->fate == ELEMENT_COMPLETED)
         return find_end_of_patience(away) < fate_time(run_of(away->app), away->position);
     return true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs as the owner of their instances, and what the core's top asks about them.
+// The callbacks of runs as the owner of their instances, and queries for the core's top level.
 
 #include "marathon/agents/nodes.h"
 #include "marathon/batch/jobs/run.h"
@@ -72,7 +72,7 @@ static char *name_program(const struct app *app)
     return mem_printf("%s %s", run_of(app)->user, run_of(app)->name);
 }
 
-// The agent gives a task its processors and GPUs (docs/admin/isolation.md).
+// Pins whole CPUs, and hides the GPUs from a job without any (docs/admin/isolation.md).
 static void set_variables(const struct instance *i, struct variables *v)
 {
     const struct run *run = run_of(i->app);
@@ -82,7 +82,7 @@ static void set_variables(const struct instance *i, struct variables *v)
         variables_set(v, "CUDA_VISIBLE_DEVICES", "");
 }
 
-// Plans count on the limit, but an executor drops it when it kills the task.
+// Returns when a killed task must be gone. Plans rely on its limit, which a kill lifts.
 static int64_t find_deadline(const struct instance *i)
 {
     const struct run *run = run_of(i->app);
@@ -138,8 +138,7 @@ static bool needs_all_offers(const struct marathon *m)
     return m->runs->picky_count > 0 || m->runs->has_claim || holds_count_firm(m) > 0;
 }
 
-// It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
-// runs_place.
+// `settle` and `place` are unset, since runs have their own lists: see runs_settle and runs_place.
 const struct owner runs_owner = {
     .instance_kind = &stored_run_task,
     .find_deadline = find_deadline,
@@ -153,7 +152,7 @@ const struct owner runs_owner = {
     .keep_digest = run_keep_digest,
     .repeat_launch = repeat_launch,
     .name_program = name_program,
-    .lose_task = instance_set_inactive, // run_examine takes it from there
+    .lose_task = instance_set_inactive, // run_examine handles the loss
     .needs_all_offers = needs_all_offers,
     .yielder = &yielder,
     .find_end = find_end,

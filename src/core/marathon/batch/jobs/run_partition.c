@@ -4,7 +4,7 @@
 
 #include "marathon/agents/nodes.h"
 
-// The sbatch of earlier releases gives only this label, and a constraint on the nodes' label.
+// The sbatch of earlier releases names a partition only by this label, and by a constraint.
 #define SLURM_LABEL "slurm.partition"
 
 enum { NAMES_SIZE_MAX = 255 };

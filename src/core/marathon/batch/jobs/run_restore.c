@@ -13,12 +13,12 @@
 #include "marathon/state/listing.h"
 #include "model/causes.h"
 
-// Nobody knows how many numbers were given after the backup. The next one lies beyond the largest
-// array, and moves on with the time, so that two restores of one backup give different numbers.
+// After a restore, nobody knows how many job numbers were given since the backup. The next number
+// skips the largest job array, and grows with time, so two restores of one backup differ.
 enum { MS_PER_NUMBER = 10 };
 
-// After a loss, nothing is known of the numbers, and a backup may bring them back. The next one has
-// nine digits. Each second moves it by the golden part of that range, so two losses lie far apart.
+// After a loss, a backup may still bring the former numbers back. The next number has nine digits.
+// Each second moves it by the golden ratio of that range, so two losses give distant numbers.
 enum { LOST_NUMBER_MIN = 100000000, LOST_NUMBER_RANGE = 900000000, LOST_NUMBER_STEP = 556230589 };
 enum { LOST_NUMBER_GAP = 10000000 }; // at least, behind a lost task, for the runs that waited
 
@@ -315,7 +315,7 @@ static bool is_refused_as_twin(const Mesos__V1__TaskStatus *status)
     return cause == CODE_DUPLICATE_TASK_ID || cause == CODE_UNREACHABLE_TASK_ID;
 }
 
-// The master's task is newer than the state. If the launch counted, that task would be given up.
+// Undoes the launch: the master's task is newer than our state, and would otherwise be given up.
 bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (!is_refused_as_twin(status))
@@ -337,7 +337,7 @@ bool run_undo_twin(struct instance *i, const Mesos__V1__TaskStatus *status)
     return true;
 }
 
-// The list does not tell whether all ranks of an element are there, so those stay held.
+// Skips runs on several nodes, which stay held: the list does not say whether all ranks are there.
 struct app *runs_find_newer(struct marathon *m, const char *task_id)
 {
     struct named_task task;
@@ -363,7 +363,7 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     run_note_state(i);
 }
 
-// The place leads to the task's output. It names the agent of rank 0.
+// Records a task that ended after the backup. Its place, rank 0's agent, leads to its output.
 static void note_newer_end(const struct named_task *task, const struct newer_end *end)
 {
     AUTO_FREE char *place = mem_printf("%s %s", end->agent_id, end->host);

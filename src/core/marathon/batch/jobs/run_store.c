@@ -51,7 +51,7 @@ enum { STORED_WAS_DOUBTED = 2048, STORED_NEWER_END = 4096 };
 enum { STORED_PREEMPTED = 32768 }; // ELEMENT_FAILED stands for ELEMENT_PREEMPTED
 enum { STORED_CODE_SHIFT = 16 };   // eight bits for the message's code; earlier releases store 0
 
-// A difference is shorter than a time. 0 stays 0, which means none.
+// Encodes a time as its distance from `base`, which is shorter. 0 means none, and stays 0.
 static int64_t pack_time(int64_t ms, int64_t base)
 {
     return ms == 0 ? 0 : ms - base + (ms >= base);
@@ -76,7 +76,7 @@ void run_keep(const struct run *run)
     marathon_keep(run->marathon, &stored_run, id);
 }
 
-// An action on a large array changes the elements of a page in a row.
+// Marks a page to be written. It skips repeats, since actions change a page's elements in a row.
 void run_keep_page(const struct run *run, uint32_t page)
 {
     struct marathon *m = run->marathon;
@@ -158,7 +158,7 @@ static void put_row(struct json_writer *w, const int64_t row[COLUMNS])
     json_array_close(w);
 }
 
-// An earlier release refuses a page with a state that it does not know.
+// Swaps a state in a row, since an earlier release refuses a page with a state that it lacks.
 static void replace_state(int64_t row[COLUMNS], enum element_state from, enum element_state to)
 {
     row[COLUMN_STATE] = row[COLUMN_STATE] == from ? to : row[COLUMN_STATE];
@@ -438,7 +438,7 @@ const struct stored_kind stored_page = {
     .read = read_page,
 };
 
-// Not "instance", because an earlier release would refuse an instance without an app.
+// The prefix is not "instance", because an earlier release would refuse an instance without an app.
 const struct stored_kind stored_run_task = {
     .prefix = "batch-task",
     .id = STORED_BY_NAME,

@@ -112,8 +112,8 @@ static void set_variables(struct making *t)
         set(t, TASK_START_VARIABLE, TASK_START_EARLY);
 }
 
-// A job that submits jobs may have its owner's login, also among the variables that Slurm's
-// commands pack. As a secret, it is left out wherever masters and agents show a task.
+// Turns variables that may hold the owner's login into secrets, which no daemon shows. A job that
+// submits jobs may have that login, also in the variables that Slurm's commands pack.
 static void hide_logins(struct making *t)
 {
     enum { HIDDEN_MAX = 32 }; // an agent limits the secrets of a task
@@ -257,7 +257,7 @@ static bool appends(const struct making *t)
     return t->run->given->append_output || t->element->attempt > 0 || t->run->nodes > 1;
 }
 
-// With `command`, a redirection that fails does not end the shell.
+// Redirects an output. With `command`, a redirection that fails does not end the shell.
 static void add_output(struct making *t, int fd, const char *path)
 {
     buf_printf(&t->shell, "command exec %d%s", fd, appends(t) ? ">>" : ">");
@@ -314,7 +314,7 @@ static void add_outputs(struct making *t)
     set_preparation(t, TASK_OUTPUT_STDERR, locate(t, t->err));
 }
 
-// This follows the output files, whose relative paths are in the sandbox.
+// Enters the uploaded directory. Call it after add_outputs, whose paths start at the sandbox.
 static void enter_copy(struct making *t)
 {
     const Marathon__Submission *given = t->run->given;
@@ -378,7 +378,7 @@ static const char *find_slurm_directory(const struct making *t)
     return find_label(t->run, "slurm.chdir");
 }
 
-// The reader of a pipe would take the check for the end of the output.
+// Checks that an output is writable. It skips a pipe, whose reader would see an end of file.
 static void check_output(struct making *t, const char *path)
 {
     if (path == NULL)
@@ -390,7 +390,7 @@ static void check_output(struct making *t, const char *path)
     put_failure(t, "cannot write", path);
 }
 
-// The ranks start together. So each tries its paths before that, while no program has begun.
+// Adds a check of the paths. The ranks start together, so each checks before any program begins.
 static void add_check(struct making *t)
 {
     struct making check = *t;
@@ -410,7 +410,7 @@ static void add_check(struct making *t)
         buf_puts(&t->shell, "unset " TASK_CHECK_VARIABLE "\n");
 }
 
-// The first node of such a job opens its files itself. The others only wait for its steps.
+// Gives a Slurm job its mark. Its first node opens the files itself; the others only run steps.
 static void give_slurm_mark(struct making *t)
 {
     AUTO_FREE char *mark = outcome_mark(t->instance, MARK_OF_COMMAND);
@@ -503,8 +503,7 @@ static void describe_preparation(struct making *t)
     set_preparation(t, TASK_PREPARE_STDERR, t->err);
 }
 
-// An image may have a work directory of its own, but a program that came as a file is in the
-// sandbox.
+// Makes the path of an attached program absolute, since an image may start in another directory.
 static void find_copied_program(struct making *t)
 {
     const Marathon__Submission *given = t->run->given;

@@ -84,7 +84,7 @@ static void forget_names(struct uploads *all)
     map_clear(&all->agent_ids);
 }
 
-// Each waiting element of a job array may ask, so the nodes are searched once for each list.
+// Finds a node in an index that is built once per list, since each waiting element may ask.
 static const struct node *find_by_name(const struct marathon *m, const char *name)
 {
     struct uploads *all = m->runs->uploads;
@@ -102,7 +102,7 @@ static const struct node *find_by_name(const struct marathon *m, const char *nam
     return id != NULL ? nodes_find(m, id) : NULL;
 }
 
-// A node keeps its files when it returns as a new agent.
+// Finds the holder's node, also by its name: a node keeps its files when it returns as a new agent.
 static const struct node *find_node(const struct marathon *m, const struct holder *h)
 {
     const struct node *node = nodes_find(m, h->agent_id);
@@ -250,7 +250,7 @@ void upload_show_copies(const struct run *run, uint32_t position, struct json_wr
     json_array_close(w);
 }
 
-// A sum of hashes, so the order of the nodes does not count.
+// Returns a digest of the nodes' states. It is a sum of hashes, so their order does not count.
 static uint64_t digest_nodes(const struct marathon *m)
 {
     size_t down_count;
@@ -285,7 +285,7 @@ void uploads_follow_nodes(struct marathon *m)
 
 // ---- telling the upload's node ----
 
-// People requeue what has failed, and what was cancelled because another run has failed.
+// Says whether the upload is needed. Runs that failed, or whose parent did, may well be requeued.
 static const char *find_need(const struct run *run)
 {
     if (run->in_active.is_in)

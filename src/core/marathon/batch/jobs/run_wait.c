@@ -154,7 +154,7 @@ void run_tell_followers(struct run *run, uint32_t position)
 
 // ---- readiness ----
 
-// An element that waits for a failure which has not come is not let down.
+// Sets the element's bit in `let_down`. A dependency on a failure that has not come does not count.
 static void note_let_down(struct run *run, uint32_t position, enum verdict verdict)
 {
     uint64_t *word = &run->let_down[position / 64], bit = UINT64_C(1) << position % 64;
@@ -289,7 +289,7 @@ const char *run_reason(const struct run *run, uint32_t position)
     return run->in_queue.is_in ? NULL : "Resources";
 }
 
-// Until then, more elements may become ready at any time.
+// Whether all parents of per-element dependencies have ended. Until then, more may become ready.
 static bool have_each_parents_ended(const struct run *run)
 {
     for (size_t i = 0; i < run->each_count; i++) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Submitted runs and arrays (docs/reference/runs-api.md). This is what the core's top needs of
-// them.
+// Batch jobs and job arrays (docs/reference/runs-api.md), as the core's top level sees them.
 
 #pragma once
 

@@ -152,7 +152,7 @@ static void count_place(struct search *s, const struct node *node)
     }
 }
 
-// A hold that is chosen again keeps its place among those of its node.
+// Holds room on a node. A hold that is renewed keeps its position among that node's holds.
 static void hold_room(struct search *s, const struct claimant *c, struct node_entry *entry,
                       int64_t ready_at)
 {
@@ -193,7 +193,7 @@ static bool take_bid(struct search *s, const struct claimant *c, const struct bi
 
 // ---- free room, and the room of scavengers ----
 
-// Free room goes first. Then replicas are spread, as they are on offers.
+// Orders bids: free room goes first, and then replicas are spread, as they are on offers.
 static bool is_cheaper(const struct search *s, const struct candidate *a, const struct price *x,
                        const struct candidate *b, const struct price *y)
 {
@@ -229,7 +229,7 @@ static bool find_room(struct search *s, struct candidate *first, size_t count)
     return true;
 }
 
-// For an instance that has outgrown the reservation with its persistent volumes.
+// Finds more room for an instance that has outgrown the reservation with its persistent volumes.
 static void find_growth(struct search *s, const char *agent_id, struct amounts lack)
 {
     struct ledger *l = &s->pass->ledger;
@@ -507,8 +507,8 @@ static void drop_needless(struct pass *pass)
     map_free(&kept);
 }
 
-// An app that takes only some nodes chooses first, since others can go elsewhere. An app in its
-// back-off comes later, because other apps of its class would take its free room anyway.
+// Returns the app's turn. An app bound to some nodes goes first, since others can go elsewhere. An
+// app in its back-off goes later, as apps of its class would take its free room anyway.
 static int find_turn(struct app *app)
 {
     const struct spec *spec = &app->current.spec;
@@ -518,7 +518,7 @@ static int find_turn(struct app *app)
                                                : 2 + 2 * app_is_delayed(app) + !is_bound;
 }
 
-// The apps for which no looks are left keep the holds that they have.
+// Serves the waiting apps in turn. Once the looks are used up, the rest keep their present holds.
 void pass_serve_apps(struct pass *pass, enum hold_class weakest)
 {
     struct marathon *m = pass->marathon;

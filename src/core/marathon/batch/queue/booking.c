@@ -133,7 +133,7 @@ const struct booking *booking_of_scope(struct scope *scope)
     return scope->booking;
 }
 
-// A round asks for each of her lines, and a reservation may name many accounts.
+// Caches booking_admits: a round asks for each of a user's lines, and the accounts may be many.
 static bool admits_share(const struct order *order, const struct booking *booking,
                          struct share *share)
 {

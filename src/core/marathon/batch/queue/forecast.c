@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Why a queued run waits, its place, and when it will probably start. This is only for queries: no
-// round reads it.
+// Forecasts why a queued run waits, its position, and when it will probably start. This is only for
+// queries: no round reads it.
 //
-// The first elements are played through, in their order, on the nodes as they will be. A run takes
-// its limit, or else what its completed elements have taken. Behind those elements, a place follows
-// from the users' shares alone, and there is no start.
+// The first elements are simulated, in their order, on the nodes as they will be. A run takes its
+// time limit, or else as long as its completed elements took. Later elements get only a position,
+// from the users' shares, and no start time.
 
 #include <math.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@
 #define COSTLY_NS (2 * NS_PER_S) // a costly one lasts so long in any case
 
 enum {
-    ELEMENTS_MAX = 1000,  // that are played through
+    ELEMENTS_MAX = 1000,  // that are simulated
     LOOKS_MAX = 100000,   // at sites and users, for that; and as many again for reasons
     LOOKS_PER_APP = 1000, // reading a definition costs about as much
     CHEAP_LOOKS_MAX = 20000,
@@ -36,7 +36,7 @@ struct entry {
     bool is_next;  // no earlier element wants one of its nodes
 };
 
-// A user, as the play goes on.
+// A user's state during the simulation.
 struct prospect {
     struct share *share;
     struct run *run; // whose element is next; NULL: there is none
@@ -258,7 +258,7 @@ static void change_running(struct play *p, const struct run *run, int64_t more)
     find_turn(p, user);
 }
 
-// The stays that have ended by then make room for the new one.
+// Adds a stay to the site, and drops the stays that have ended by `start`.
 static void occupy(struct play *p, struct site *site, const struct run *run, int64_t start)
 {
     size_t kept = 0;
@@ -464,7 +464,7 @@ static bool has_place(const struct run *run)
     return run->line->kind->fit != FIT_NEVER && !share_never_allows(run->share, &run->line->want);
 }
 
-// In the order of arrival, all runs count. Otherwise only those of the same user do.
+// Returns the next or previous run: of anybody in the order of arrival, or else of the same user.
 static struct run *find_neighbour(const struct run *run, bool is_later)
 {
     if (!run->marathon->options.keeps_arrival_order)
@@ -491,7 +491,7 @@ static uint64_t count_ahead(struct forecast *f, const struct run *run)
     }
 }
 
-// Until a user's element starts, each other user starts as many as her share is larger.
+// Estimates a position: each other user starts elements in the ratio of her share to this user's.
 static uint64_t estimate_place(struct forecast *f, const struct run *run, uint32_t position)
 {
     const struct prospect *user = run->share->prospect;
@@ -514,7 +514,7 @@ static uint64_t estimate_place(struct forecast *f, const struct run *run, uint32
     return f->count + (uint64_t)fmax(round(all), (double)own);
 }
 
-// Her earlier run may wait for a limit, and then this one does, too.
+// Whether the run waits for a limit, or behind an earlier run of its user that does.
 static bool waits_for_limit(const struct run *run)
 {
     const struct want *first = &line_at(run->share->lines.first)->want, *own = &run->line->want;
@@ -661,7 +661,7 @@ static const char *explain_limit(const struct run *run, struct arena *arena)
                         (unsigned long long)line_head(first)->number);
 }
 
-// Lost nodes may be the cause of FIT_NOT_NOW too.
+// Whether apps or other frameworks block the run. That is certain only if no node is lost.
 static bool is_held_by_apps(const struct run *run)
 {
     if (line_find_fit(run->line) != FIT_NOT_NOW)

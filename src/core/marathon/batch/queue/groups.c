@@ -4,8 +4,8 @@
 // names a group or a user that the last lookup has not covered. Some directories list no members,
 // and none lists those whose primary group it is. So a lookup also asks for each user's groups.
 //
-// The members are stored, and a name that a lookup misses keeps what it had. So a new leader, or a
-// name service that is away, drops no limit.
+// The members are stored, and a group that a lookup misses keeps its members. So neither a new
+// leader nor an outage of the name service drops a limit.
 //
 //   queue-group/@NAME  {"users": {USER: whether the group's entry lists her}}
 
@@ -79,7 +79,7 @@ static void expand(struct order *order, char *const *names, size_t count, struct
     }
 }
 
-// A user in several groups gets the most generous of each setting.
+// Widens `terms`: a user in several groups gets the most generous value of each setting.
 static void widen(struct terms *terms, const struct terms *other)
 {
     for (size_t i = 0; i < LIMITS; i++)
@@ -172,7 +172,7 @@ static struct map *read_members(const struct json_tree *list)
     return users;
 }
 
-// Only her own lookup tells that a user has left a group whose entry does not list her.
+// Updates a group. An unlisted member leaves it only if the lookup of her own groups says so.
 static bool take_group(struct groups *all, const struct json_tree *found)
 {
     struct map *users = read_members(found);
@@ -185,7 +185,7 @@ static bool take_group(struct groups *all, const struct json_tree *found)
     return set_members(all, found->key, users);
 }
 
-// A directory that is away may deny that a group exists. So such a group keeps its members.
+// A group that is not found keeps its members, since an outage of LDAP may look the same.
 void marathon_take_groups(struct marathon *m, const struct json_tree *found, struct instant now)
 {
     struct groups *all = order_of(m)->groups;

@@ -54,7 +54,7 @@ static bool cap_binds(const struct ledger *l, const struct cap *cap, const char 
     return true;
 }
 
-// Quotas do not keep a role from its reservations, which a task takes first.
+// Whether quotas can limit the role here. They do not apply to its reservations, which go first.
 static bool is_capped(const struct lot *lot, const char *role)
 {
     return node_most(lot->node, role).of[ROOM_CPUS] == node_most(lot->node, "*").of[ROOM_CPUS];
@@ -315,7 +315,7 @@ static void add_gpu_rest(struct gpu_room *room, const char *role, int64_t size)
         room->rests[room->count++] = (struct gpu_rest){role, size};
 }
 
-// A share joins the fullest GPU that has room for it.
+// Takes GPUs from the room. A share joins the fullest GPU that has room for it.
 static void take_gpus(struct gpu_room *room, const char *role, int64_t size)
 {
     struct gpu_rest *best = NULL;
@@ -332,7 +332,7 @@ static void take_gpus(struct gpu_room *room, const char *role, int64_t size)
         add_gpu_rest(room, role, GPU_WHOLE - size);
 }
 
-// A shared GPU is whole again only when all its tasks have gone. `free` includes the unused parts.
+// Whether the need's GPUs fit. A shared GPU is whole again only once all its tasks have gone.
 static bool has_gpus(const struct lot *lot, const struct need *need, int64_t free)
 {
     int64_t wanted = need->size.of[ROOM_GPUS];
@@ -533,7 +533,7 @@ int price_compare(const struct price *a, const struct price *b)
     return (a->element < b->element) - (a->element > b->element);
 }
 
-// Under a cap, a victim on any node makes room. Those that turn out needless are put back.
+// Chooses victims on any node until the caps allow the task. Needless victims are then put back.
 static bool choose_for_caps(struct ledger *l, const struct need *need)
 {
     const char *role = need->spec->role;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: the cluster as it will be when all preempted tasks have ended and all
+// Private to this directory: the cluster as it will be when all preempted tasks have ended and all
 // claims have started, and the choice of further victims. A ledger lasts for one step.
 
 #pragma once
@@ -24,7 +24,7 @@ struct occupant {
     bool is_gone;          // it is a scavenger's, and it is ending or was chosen
 };
 
-// An active node.
+// A *lot* is an active node in the ledger.
 struct lot {
     const struct node *node;
     struct amounts promised;                // to waiting work

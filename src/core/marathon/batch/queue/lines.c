@@ -23,7 +23,7 @@ static int32_t find_rank(const struct run *run)
     return run->priority_max < 0 ? run->priority_max : 0;
 }
 
-// No node is that large, and the sum over all ranks does not overflow.
+// Caps an amount above any node's size, so that the sum over all ranks does not overflow.
 static int64_t bound(int64_t amount)
 {
     return amount < AMOUNT_MAX ? amount : AMOUNT_MAX;
@@ -188,7 +188,7 @@ static void free_line(struct order *order, struct line *line)
     slab_give(&order->line_slab, line);
 }
 
-// Either run may be NULL.
+// Replaces the first run of a line. Either run may be NULL.
 static void change_head(struct runs *all, struct line *line, struct run *former, struct run *head)
 {
     struct share *share = line->share;
@@ -247,7 +247,7 @@ static void leave(struct runs *all, struct run *run)
         queue_want_offers(all->marathon);
 }
 
-// Or a user could let held runs grow old, and then pass others with them.
+// Resets the age of a run that was long out of the queue, or users could age their held runs.
 static void note_absence(struct run *run, bool is_queued)
 {
     const struct marathon *m = run->marathon;
@@ -303,7 +303,7 @@ const struct run_listener order_listener = {
     .after_update = after_update,
 };
 
-// A plan's start has moved, and with it the gap before it.
+// Asks for offers again, since a plan's start has moved, and with it the gap for backfill.
 void order_note_new_ends(struct marathon *m)
 {
     if (runs_wait(m))

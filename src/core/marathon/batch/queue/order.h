@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The queue of submitted runs: in which order they start, where, and why they wait
-// (docs/jobs/queue.md). This is all that others see of it.
+// The queue of batch jobs: in which order they start, where, and why they wait
+// (docs/jobs/queue.md). This is the directory's only public header.
 
 #pragma once
 

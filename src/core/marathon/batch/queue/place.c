@@ -79,7 +79,7 @@ void runs_keep_offers(struct marathon *m, struct offer **offers, size_t count)
     timer_set(&m->timers, &all->keep_timer, all->keep_until + (is_keeping ? 0 : KEEP_PAUSE_NS));
 }
 
-// A full agent makes no offer, but the list of nodes has its size and its attributes.
+// Whether the run could ever use this agent, by the list of nodes. A full agent makes no offer.
 static bool may_use(const struct placing *p, const char *agent_id)
 {
     struct run *run = run_of(p->app);
@@ -172,7 +172,7 @@ static size_t gather(struct round *r, struct placing *p, struct run *run, struct
     size_t count = 0;
     AUTO_FREE struct choice *choices = mem_alloc((r->spot_count + 1) * sizeof(*choices));
     size_t choice_count = list_choices(r, p, choices);
-    // The second pass takes agents that are in doubt.
+    // The second pass also takes agents on which this work has failed.
     for (int pass = 0; pass < (blame_has_doubts(p) ? 2 : 1); pass++) {
         for (size_t i = 0; i < choice_count && count < run->nodes; i++) {
             const struct spot *at = choices[i].spot;

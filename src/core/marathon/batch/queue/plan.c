@@ -2,8 +2,8 @@
 //
 // Makes the plans of a round (round.h), and says what they leave to later runs.
 //
-// A plan needs any of the sites that are free at its start, so it does not choose among them. If
-// runs without a limit are in the way, that start rests on their assumed ends (site.c).
+// A plan can use any of the sites that are free at its start, so it does not choose among them. If
+// runs without a limit are in the way, that start depends on their assumed ends (site.c).
 //
 // A later plan lies on sites that the earlier runs cannot use. Only a plan that has stood for days
 // lets later plans have its sites, until its start.
@@ -19,7 +19,7 @@
 #define TOGETHER_MS 500    // tasks that were launched together report their starts within this time
 #define LENIENT_MS HOUR_MS // light users may pass a plan with an assumed start for so long
 
-// The master may not offer what is free: a quota may forbid it, or another framework sits on it.
+// A plan stalls if free room is not offered: a quota forbids it, or another framework holds it.
 #define STALL_NS (30 * NS_PER_S)
 #define STALL_GAP_NS (300 * NS_PER_S) // a longer time between two plans ends a stall
 
@@ -87,7 +87,7 @@ static void find_candidates(struct draft *d, bool by_offers)
     picker_end(&p);
 }
 
-// The order must not depend on the offers, or the chosen sites would change from round to round.
+// Sorts by start and id, and never by offers, or the chosen sites would change with each round.
 static int compare_candidates(const void *left, const void *right)
 {
     const struct candidate *a = left, *b = right;
@@ -129,7 +129,7 @@ static bool choose(struct draft *d, int64_t from)
     return count == d->line->want.nodes;
 }
 
-// A site that is open early may be closed again when the last one is ready.
+// Finds the plan's start. It iterates, since a site may be closed again when the last is ready.
 static bool find_start(struct draft *d, bool by_offers)
 {
     const struct round *r = d->round;
@@ -149,7 +149,7 @@ static bool find_start(struct draft *d, bool by_offers)
     return false;
 }
 
-// A short task of an app, or an agent that restarts, must not undo what has drained for hours.
+// Keeps an interrupted plan. An app's short task or an agent's restart must not undo hours of wait.
 static bool hold_on(struct draft *d)
 {
     struct round *r = d->round;
@@ -237,8 +237,8 @@ static bool is_uncertain(const struct candidate *c)
     return false;
 }
 
-// Runs without a limit must pass a task that never ends, or the cluster would stay idle. Their
-// assumed length grows with the wait, or runs that each last a week would pass for ever.
+// Whether the start is so far off that runs without a limit may pass, lest an endless task keep the
+// cluster idle. The threshold grows with the wait, or week-long runs would pass for ever.
 static bool is_far(const struct draft *d)
 {
     int64_t now = d->round->survey.now, gap_ms = d->start - now;
@@ -299,7 +299,7 @@ static void adopt(const struct draft *d)
     r->is_summed = false;
 }
 
-// Declined offers must come back if a task does not end as the plans expect.
+// Sets a timer to get declined offers back, in case a task does not end as the plans expect.
 static void await_lapse(const struct round *r)
 {
     int64_t now = r->survey.now, lapse = r->survey.lapse;
@@ -360,7 +360,7 @@ static bool is_in_way(const struct round *r, size_t plan, const struct line *lin
            !site_keeps_apart(site, line_head(line)->role, r->plans[plan].role);
 }
 
-// The GPUs of scavengers keep CPUs, as free GPUs do. In a pass, `offered` includes them already.
+// Whether the run would take the CPUs that scavengers' GPUs need. A pass counts those as offered.
 static bool strands_lent_gpus(const struct round *r, const struct line *line,
                               const struct site *site)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: who waits, what each user is due, and what admins have set
+// Private to this directory: who waits, what each user is due, and what admins have set
 // (docs/jobs/queue.md).
 //
 //   share (a user) ──> lines, by the turn of their first runs ──> runs, by turn
@@ -53,7 +53,7 @@ struct failure {
 struct kind {
     uint64_t serial;
     size_t line_count;
-    // The last verdict, and what it rests on.
+    // The last verdict, and what it depends on.
     enum fit fit;
     bool takes_headroom; // it could never start beside the headroom
     uint64_t nodes_version, settings_version;
@@ -150,7 +150,7 @@ struct share {
     char name[];
 };
 
-// A named reservation of nodes. Those of volumes/ are of another sort.
+// A named reservation of nodes. It is unrelated to the reservations of resources in volumes/.
 struct booking {
     struct arena *arena; // of `given` and the name
     const char *name;

@@ -34,8 +34,7 @@ bool reclaim_waits(const struct marathon *m)
     return holds_count_firm(m) > 0;
 }
 
-// Without jobs, only other apps could take an app's room, and each round reviews the holds for
-// that.
+// Whether apps need a pass. Without jobs they do not, since each round reviews their holds anyway.
 static bool apps_need_pass(const struct marathon *m)
 {
     if (!list_is_empty(holds_all(m)))

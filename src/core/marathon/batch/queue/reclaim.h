@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: lends idle room to scavengers, and takes it back
+// Private to this directory: lends idle room to scavenger jobs, and takes it back
 // (docs/reference/preemption.md).
 //
 // A *pass* finds places in a ledger for protected work that waits. The pass for apps renews their

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Preempts for a claimant, and follows its claim. Two pauses bound the harm of whatever the ledger
-// cannot know. Work that has not started in its freed room may not preempt for a while. A node on
-// which scavengers are preempted again and again gets none for a while.
+// Preempts for a claimant, and follows its claim. Two pauses limit the harm of a wrong ledger. Work
+// that has not started in its freed room may not preempt for a while. A node on which scavengers
+// are preempted again and again gets no scavengers for a while.
 
 #include "base/log.h"
 #include "marathon/batch/jobs/run_preempt.h"
@@ -56,7 +56,7 @@ static void repeat_pause(struct pause *pause, int64_t now, int64_t least_ns, int
     *pause = (struct pause){now, length_ns < most_ns ? length_ns : most_ns};
 }
 
-// Only a victim that has started since the node's last preemption shows a repetition.
+// Lengthens the node's pause for scavengers if this victim started after its last preemption.
 static void note_victim(struct marathon *m, const struct instance *i)
 {
     struct pause *pause = get_pause(&m->reclaim->node_pauses, i->agent_id, m->now.mono);

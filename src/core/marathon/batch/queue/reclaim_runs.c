@@ -35,8 +35,7 @@ static void count_own(struct picker *picker, struct run *run)
             picker_take(picker, nodes_find(m, hold->parts[at].entry->id));
 }
 
-// Moves the cheapest places for one element to the front of `bids`. Returns false if there are too
-// few.
+// Moves the cheapest places for one element to the front of `bids`. False: there are too few.
 static bool find_bids(struct round *r, struct run *run, const struct need *need, struct bid *bids)
 {
     struct ledger *l = &r->pass->ledger;

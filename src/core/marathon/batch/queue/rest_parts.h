@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: what the handlers of /v1/queue share. It is in rest_shares.c.
+// Private to this directory: what the handlers of /v1/queue share. It is in rest_shares.c.
 
 #pragma once
 

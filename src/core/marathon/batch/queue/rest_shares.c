@@ -124,7 +124,7 @@ static int compare_texts(const void *left, const void *right)
     return strcmp(*(const char *const *)left, *(const char *const *)right);
 }
 
-// The list ends with NULL.
+// Returns the map's keys, sorted, in a list that ends with NULL.
 static const char **sort_keys(struct rest_call *c, const struct map *map)
 {
     const char **keys = arena_calloc(c->arena, map->count + 1, sizeof(*keys));
@@ -137,7 +137,7 @@ static const char **sort_keys(struct rest_call *c, const struct map *map)
 
 // ---- warnings ----
 
-// She may be added later, so it is no refusal. Admins' runs may have users that are no members.
+// Only warns of unknown users: they may be added later, and admins' runs may have any user.
 void queue_warn_of_strangers(struct rest_call *c, const char *const *users, size_t count)
 {
     const struct marathon *m = c->marathon;
@@ -198,7 +198,7 @@ static double divide(double part, double whole)
     return whole > 0 ? part / whole : 0;
 }
 
-// After a start, the pool may be unknown and idle. With no whole to measure by, CPUs count alone.
+// Returns the user's past use. While the cluster's size is unknown, as after a start, CPUs count.
 static double find_use(const struct order *order, struct share *share)
 {
     double past = share_find_past(order, share);
@@ -674,7 +674,7 @@ static const char *tell_lost_booking(const struct run *run, const struct booking
     return NULL;
 }
 
-// A run without a limit may outlast its reservation, but must not reach into a later one.
+// Names a later reservation that the run would reach into. It may outlast its own, but no other.
 static const char *tell_later_booking(const struct run *run, const struct booking *own,
                                       struct arena *arena)
 {

@@ -56,7 +56,7 @@ void round_begin_without_offers(struct round *r, struct marathon *m)
     r->order->verdict_looks = VERDICT_LOOKS_MAX;
 }
 
-// The holds of apps come out of the node's first offers. Those of jobs count as stays.
+// Subtracts the holds of apps from the node's first offers. The holds of jobs count as stays.
 static void leave_held_room(struct round *r, struct spot *spot)
 {
     const struct node_entry *entry = spot->offer->node->entry;
@@ -93,7 +93,7 @@ void round_begin(struct round *r, struct marathon *m, enum hold_class class)
     }
 }
 
-// Declined offers must come back when a window or a reservation begins or ends.
+// Sets a timer to get declined offers back when a window or a reservation begins or ends.
 static void await_edge(struct round *r)
 {
     struct marathon *m = r->marathon;
@@ -125,7 +125,7 @@ bool round_has_room(struct round *r, const struct amounts *size)
     return r->most.of[ROOM_CPUS] > 0 && amounts_hold(&r->most, size);
 }
 
-// A scavenger may take what is kept for free GPUs, since it yields to GPU jobs.
+// Whether the run would take CPUs kept for free GPUs. A scavenger may, as it yields to GPU jobs.
 static bool strands_gpus(const struct line *line, const struct site *site)
 {
     if (site->offered.of[ROOM_GPUS] <= 0 || !amounts_hold(&site->offered, &line->want.size))
@@ -189,7 +189,7 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
             taken = spot->left;
         amounts_change(&spot->left, &taken, -1);
         amounts_change(&spot->site->offered, &taken, -1);
-        // for the run's next element
+        // Close the offer if the run's next element would strand GPUs or take the headroom.
         spot->offer->is_claimed |=
             strands_gpus(line, spot->site) || !leaves_headroom(r, line, spot->site);
         if (spot->site->has_stays)
@@ -204,7 +204,7 @@ void round_note_launch(struct round *r, struct run *run, struct offer *const *of
 
 // ---- one line ----
 
-// While one of her runs waits for a limit, her later ones may not take what it waits for.
+// Whether the line may not start. A user's later runs may not take what her earlier run waits for.
 bool round_bars(struct round *r, struct line *line)
 {
     struct share *share = line->share;
@@ -408,8 +408,8 @@ static bool may_start(struct round *r, const struct line *line)
     return !round_knows_failure(r, line);
 }
 
-// Steps over a line that waits for something else than other runs. A user may have any number of
-// those, until all users together have too many.
+// Skips a line that waits for something other than runs. A user may have any number of such lines,
+// until all users together have too many.
 static struct line *step_over(struct walk *w, const struct line *line)
 {
     w->aside_lines++;
@@ -459,8 +459,7 @@ static bool may_go_on(struct walk *w)
     return round_may_launch(r) && round_has_room(r, &(struct amounts){0});
 }
 
-// Most lines are not in the processor's caches. The next one gets there while others have their
-// turn.
+// Prefetches the user's next line while other users have their turn. Most lines are not cached.
 static void prefetch_next(const struct line *line)
 {
     const char *next = (const char *)line_at(line->in_share.next);
@@ -468,7 +467,7 @@ static void prefetch_next(const struct line *line)
         __builtin_prefetch(next + at);
 }
 
-// The next turn is usually a child of the heap's top.
+// Prefetches the shares of the heap's two children, one of which usually has the next turn.
 static void prefetch_shares(const struct walk *w)
 {
     for (size_t at = 1; at < 3 && at < w->count; at++) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room: one round of offers, with its view of the nodes and its plans. All of this
-// is made anew for each round, and only as far as that round needs it.
+// Private to this directory: one round of offers, with its view of the nodes and its plans. All of
+// this is made anew for each round, and only as far as that round needs it.
 //
 // A *plan* is the time at which a waiting run can start at the latest, and the room that it needs
 // then. It holds no offer. It only keeps later runs from taking what would delay that start.
@@ -25,7 +25,7 @@ static inline int64_t want_planned_length(const struct want *want)
     return want->length_ms > 0 ? want->length_ms : ASSUMED_MS;
 }
 
-// A running task of a run.
+// A *stay* is a running task of a run, with its expected end.
 struct stay {
     int64_t end; // at the latest, unless it is assumed
     struct amounts size;
@@ -46,7 +46,7 @@ struct stake {
     struct amounts spare; // what is left beside the run; may be negative
 };
 
-// A node, as runs see it.
+// A *site* is a node, as a round sees it.
 struct site {
     const struct node *node;
     size_t id_place; // among the survey's sites, by their ids; see survey_order_ids
@@ -226,8 +226,7 @@ bool round_has_room(struct round *r, const struct amounts *size); // in some off
 // Returns whether the line waits for something that no offer gives: its user's limit, its
 // reservation, or another role's guarantee.
 bool round_bars(struct round *r, struct line *line);
-// Sets `is_claimed` in the offers that the line may not take. Returns whether one is left that
-// fits.
+// Sets `is_claimed` in the offers that the line may not take. Returns whether another offer fits.
 bool round_open_offers(struct round *r, const struct line *line);
 void round_note_launch(struct round *r, struct run *run, struct offer *const *offers);
 bool round_knows_failure(const struct round *r, const struct line *line);

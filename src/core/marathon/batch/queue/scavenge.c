@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Starts scavengers on what all other work has left of the offers. The user whose scavengers hold
-// the least goes first. They need no plans and heed none, because a planned run preempts them.
+// the least goes first. Scavengers have no plans and ignore them, as a planned run preempts them.
 
 #include <string.h>
 

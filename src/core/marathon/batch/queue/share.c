@@ -548,7 +548,7 @@ bool line_must_join(const struct line *line)
            shares_find_allowance(line_head(line)->marathon, line->share->name).of[ROOM_GPUS] <= 0;
 }
 
-// Only the end of her runs can be waited for. Her apps and frameworks may never end.
+// Whether the limits forbid the run even after her runs end. Her apps and frameworks may never end.
 bool share_never_allows(const struct share *share, const struct want *want)
 {
     struct amounts lasting = share->kept;
@@ -666,7 +666,7 @@ static void find_total(struct marathon *m)
     amounts_raise(&order->total, &running);
 }
 
-// The sizes of the nodes may have changed, or were not known when the state was loaded.
+// Recounts exclusive runs after a new list of nodes, whose sizes may have changed or been unknown.
 static void recount_exclusive_runs(struct marathon *m)
 {
     if (order_of(m)->list_count == nodes_count_lists(m))
@@ -734,7 +734,7 @@ static char *write_share(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-// A busy user's record is renewed at each sweep. For any longer time, her use is not known.
+// Loads a user's usage. A busy user's record is renewed at each sweep, so older use is not known.
 static void read_use(struct marathon *m, struct share *share, const struct json_tree *json)
 {
     const struct amounts running = amounts_read(json_tree_get(json, "running"));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells in a few steps that a line cannot start, however many nodes and sizes there are.
+// Rules out, in a few steps, a line that cannot start, however many nodes and sizes there are.
 //
 // A *sieve* has the sites with free room, as they are for all lines of one sort. It is a binary
 // tree, and each branch knows the least and the most of its sites. So most branches count as a
@@ -145,7 +145,7 @@ static struct amounts find_free(const struct round *r, const struct sort *sort, 
     return left;
 }
 
-// Alike sites become neighbours.
+// Sorts the sites so that similar sites become neighbours in the tree.
 static int compare_leaves(const void *left, const void *right)
 {
     const struct opening *a = &((const struct leaf *)left)->opening;
@@ -223,8 +223,7 @@ static bool is_short(struct round *r, const struct sieve *sieve, const struct sh
     return count_leaves(r, whole_of(sieve), &of->need, of->count) < of->count;
 }
 
-// It leaves out what is not to blame, so that the shortage also refuses lines that need less of
-// that.
+// Remembers a shortage without the amounts that are not its cause, so it refuses other lines too.
 static void note_shortage(struct round *r, struct sieve *sieve, struct shortage known)
 {
     struct shortage wider = known;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node can give to a waiting run, and when. The tasks of apps and of other frameworks
-// never end. A run's task ends at its limit. Without a limit, or after it, its end is assumed.
+// Computes what a node can give to a waiting run, and when. Tasks of apps and other frameworks
+// count as endless. A run's task ends at its limit. Without a limit, or past it, we guess its end.
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@
 
 #define UNTOLD_MS 5000 // a task that has run for longer tells of its end before its room is offered
 
-// A window or a reservation that is months away must not stop all runs without a limit.
+// Against windows and reservations, a run without a limit counts as so long, and not as endless.
 #define UNLIMITED_MS DAY_MS
 
 // ---- the survey ----
@@ -64,7 +64,7 @@ static struct site *add_site(struct survey *s, const struct node *node)
     return site;
 }
 
-// An offer is newer than the list of nodes.
+// Adds an offer to its site. The offer's facts win, since it is newer than the list of nodes.
 struct site *survey_add_offer(struct survey *s, const struct offer *o)
 {
     struct site *site = map_get(&s->sites, o->node->id);
@@ -116,7 +116,7 @@ void site_add_stay(struct survey *s, struct site *site, const struct stay *stay)
     site->is_sorted = false;
 }
 
-// The stay's end has passed, as when an old agent cannot end a task.
+// Judges a stay whose end has passed, as when an old agent cannot end a task.
 static void judge_late(struct survey *s, struct stay *stay)
 {
     int64_t due = stay->end;
@@ -167,7 +167,7 @@ static void add_instance(struct survey *s, struct site *site, const struct insta
     site_add_stay(s, site, &stay);
 }
 
-// An element counts as running while it has a hold.
+// Adds the site's tasks and holds as stays. An element counts as running while it has a hold.
 static void add_stays(struct survey *s, struct site *site)
 {
     struct node_entry *entry = site->node->entry;
@@ -292,7 +292,7 @@ bool site_holds(const struct site *site, const char *role, const struct amounts 
     return amounts_hold(left, &need);
 }
 
-// The master may offer a task's room before it tells of its end.
+// Also true if the offers suffice, since the master may offer a task's room before its end is told.
 bool site_is_free(const struct site *site, const char *role, struct amounts left,
                   const struct amounts *size)
 {
@@ -483,7 +483,7 @@ bool picker_suits(const struct picker *p, const struct node *node)
     return node_eligible(&applicant, node) == WHY_NOT && share_allows_node(p->run, node);
 }
 
-// GROUP_BY is left out: whether it refuses a node depends on the order in which they come.
+// Skips GROUP_BY, whose verdict on a node depends on the order in which nodes are picked.
 bool picker_take(struct picker *p, const struct node *node)
 {
     for (size_t i = 0; p->tallies != NULL && i < p->spec->constraint_count; i++) {
@@ -588,7 +588,7 @@ bool kind_is_interrupted(const struct kind *kind, int64_t now_mono)
     return kind->interrupted_at != 0 && now_mono - kind->interrupted_at < INTERRUPTION_NS;
 }
 
-// A failed GPU stays away for long, so no plan keeps the node's other GPUs idle until it returns.
+// Whether the run fits only with failed GPUs. No plan keeps other GPUs idle for their repair.
 static bool needs_failed_gpus(struct run *run)
 {
     return run->gpus > 0 && !has_enough_nodes_with(run, FIT_NOT_NOW, BESIDE_FAILED_GPUS);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The troubles of submitted runs: those that can never start, as things are, and those that a
-// restore holds. A run that only waits for its turn has none, however long that takes.
+// The troubles of batch jobs: jobs that can never start as things are, and jobs that a restore
+// holds. A job that only waits for its turn has no trouble, however long that takes.
 
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
@@ -80,7 +80,7 @@ static bool find_trouble(struct findings *f, struct run *run, struct trouble *tr
     return true;
 }
 
-// A hold that a user has set or confirmed does not count.
+// Whether a restore holds an element. A hold that a user has set or confirmed does not count.
 static bool is_held_by_restore(struct findings *f, struct run *run)
 {
     bool has_doubts = false;

@@ -16,7 +16,7 @@
 
 enum { BACKLOG_ELEMENTS = 300 };
 
-// Counting the next minutes divides the offers of one round among users with the same past.
+// Returns a user's load. Adding the next minutes divides a round among users with the same past.
 static double find_load(const struct share *share, double now)
 {
     return (share->past + NEXT_MINUTES * now) / share->due;
