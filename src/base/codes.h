@@ -7,9 +7,9 @@
 #pragma once
 
 #define CODE_HEADER "Meseta-Code" // of a refusal
-// Of an answer with warnings: a name for each, in their order, with commas between.
+// Has the code's name for each of an answer's warnings, in their order, separated by commas.
 #define CODE_WARNINGS_HEADER "Meseta-Warning-Codes"
-// Of a refused UPDATE_FRAMEWORK: the roles that are the cause, with spaces between.
+// Has the roles that caused the refusal of an UPDATE_FRAMEWORK, separated by spaces.
 #define CODE_ROLES_HEADER "Meseta-Refused-Roles"
 
 #define CODES(X)                                                                                   \

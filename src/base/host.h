@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the text of a host says by itself, without a name service.
+// Classifies a host by its text alone, without a DNS lookup.
 
 #pragma once
 

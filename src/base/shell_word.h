@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words of commands that people paste into a shell. A word is quoted only if it needs that.
+// Quotes the words of commands that people paste into a shell, but only where that is needed.
 
 #pragma once
 

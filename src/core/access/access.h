@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who belongs to a secure cluster: its authorities, machines, accounts, laptops and tokens.
+// The membership of a secure cluster: its CAs, nodes, accounts, laptops and tokens.
 // proto/access.proto has the records. The shell does all cryptography, and passes fingerprints and
 // hashes. Times are seconds since 1970.
 //
@@ -21,8 +21,8 @@
 
 #define ACCESS_KEY_PREFIX "access/" // in the registry
 #define ACCESS_TOKEN_PREFIX ACCESS_KEY_PREFIX "tokens/"
-// The refusal of a renewal begins so only if the key's revocation is durable. A door takes it as
-// the proof that its machine was removed.
+// The refusal of a renewal begins with this text only if the key's revocation is durable.
+// mesos-door takes the text as proof that its node was removed.
 #define ACCESS_REVOKED_TEXT "The cluster has revoked this key"
 
 enum {
@@ -68,7 +68,7 @@ enum access_table {
 };
 // The table's messages by their keys.
 const struct map *access_table(const struct access *a, enum access_table table);
-// NULL until it is founded. All functions below but access_found need a founded cluster.
+// Returns NULL until the cluster is founded. All functions below but access_found require that.
 const Meseta__Access__Cluster *access_cluster(const struct access *a);
 void access_put_roster(const struct access *a, struct buf *out); // as JSON
 // The daemons' settings, which src/core/rollout changes. NULL: the cluster has never had any.
@@ -81,19 +81,19 @@ const Meseta__Access__Machine *access_find_machine_at(const struct access *a, co
 
 int access_found(struct access *a, const Meseta__Access__Founding *founding, struct error *err);
 const Meseta__Access__Authority *access_signer(const struct access *a);
-// With `is_at_once`, or after an exposed one, no earlier authority stays trusted, and the roster's
-// era changes.
+// Makes `next` the signing CA. With `is_at_once`, or if the present CA is exposed, no earlier CA
+// stays trusted, and the roster's era changes.
 int access_replace_authority(struct access *a, const Meseta__Access__Authority *next,
                              bool is_at_once, int64_t now, struct error *err);
-// Whether the cluster's own authority is so old that the shell should replace it.
+// Whether the cluster's own CA is so old that the shell should replace it.
 bool access_wants_authority(const struct access *a, int64_t now);
-// The machines that may still show a valid certificate of this authority.
+// Counts the nodes that may still have a valid certificate from this CA.
 size_t access_count_holders(const struct access *a, const char *authority, int64_t now);
 int access_check_lifetime(int64_t seconds, struct error *err);
 int access_change_settings(struct access *a, const Meseta__Access__Settings *settings,
                            struct error *err);
-// Drops the authorities, revoked keys, tokens and sessions that nobody needs any more.
-// Unless `is_clock_steady`, no token, session or revoked key is dropped for its age.
+// Drops the CAs, revoked keys, tokens and sessions that nobody needs any more. Unless
+// `is_clock_steady`, no token, session or revoked key is dropped for its age.
 void access_tidy(struct access *a, int64_t now, bool is_clock_steady);
 
 // ---- tokens (tokens.c) ----
@@ -102,10 +102,10 @@ int access_add_token(struct access *a, const Meseta__Access__NewToken *wish, con
                      const char *maker, int64_t now, const Meseta__Access__Token **ret_token,
                      struct error *err);
 int access_withdraw_token(struct access *a, const char *id, struct error *err);
-// "valid", "withdrawn", "used", "expired", or "outdated" after a change of authority.
+// Returns "valid", "withdrawn", "used", "expired", or "outdated" after a change of the CA.
 const char *access_token_state(const struct access *a, const Meseta__Access__Token *token,
                                int64_t now);
-// Refuses a secret that is no token's.
+// Finds a token by the hash of its secret. Fails if no token has that secret.
 int access_find_token(const struct access *a, const char *hash,
                       const Meseta__Access__Token **ret_token, struct error *err);
 
@@ -124,7 +124,7 @@ struct access_grant {
 struct access_newcomer {
     const char *token_hash;
     const char *name;
-    const char *const *hosts; // the others reach it by the first one
+    const char *const *hosts; // other nodes connect to the first host
     size_t host_count;
     const char *keys[MEMBER_KIND_COUNT]; // that it has proven to hold; NULL: none of that kind
     uint32_t port, service_port;
@@ -137,34 +137,34 @@ int access_draft_machine(struct arena *arena, const struct access_newcomer *newc
 // Admits a machine or laptop.
 int access_join(struct access *a, const struct access_newcomer *newcomer, int64_t now,
                 struct access_grant ret_grants[MEMBER_KIND_COUNT], struct error *err);
-// For the key of a machine or laptop. Without `hosts`, a machine keeps those that it has. The
-// first host is the machine's address. That of a master changes only by its master's key.
+// Renews the certificate for a node's or laptop's key. Without `hosts`, a node keeps its hosts. The
+// first host is the node's address. Only a master's own key can change a master's address.
 int access_renew(struct access *a, const char *key, const char *const *hosts, size_t host_count,
                  int64_t now, struct access_grant *ret_grant, struct error *err);
-// Replaces the first host of the master with this key. Returns 1 if it had another one.
+// Replaces the first host of the master with this key. Returns 1 if that changes the host.
 int access_move_master(struct access *a, const char *key, const char *host, struct error *err);
 int access_find_removable(const struct access *a, const char *name,
                           const Meseta__Access__Machine **ret_machine, struct error *err);
-// A master knew the authority's key. So `next` replaces the cluster's own authority at once, and a
-// site's is marked as exposed. For an agent, `next` may be NULL.
+// Removes a node. A master knew the CA's key, so `next` then replaces the cluster's own CA at once,
+// and a site's CA is marked as exposed. For an agent, `next` may be NULL.
 int access_remove_machine(struct access *a, const char *name, const Meseta__Access__Authority *next,
                           int64_t now, struct error *err);
-// A master that a restore has forgotten is known only by its key. This revokes it, and treats the
-// authority as above. Returns 1, and changes nothing, if the key is revoked already.
+// Revokes the key of a master that a restore has forgotten, and treats the CA as above. Returns 1,
+// and changes nothing, if the key is revoked already.
 int access_remove_forgotten_master(struct access *a, const char *key,
                                    const Meseta__Access__Authority *next, int64_t now,
                                    struct error *err);
-// For a restore after the loss of all masters: removes them all, and those that only `roster`
-// lists, treats the authority as above, and admits the newcomer as the only master. After an error,
-// the state is of no use.
+// For a restore after the loss of all masters. Removes all masters, also those that only `roster`
+// lists, treats the CA as above, and admits the newcomer as the only master. After an error, the
+// state is unusable.
 int access_replace_masters(struct access *a, const struct access_newcomer *newcomer,
                            const Meseta__Roster__Roster *roster,
                            const Meseta__Access__Authority *next, int64_t now, struct error *err);
-// Taking it away ends the machine's passes at once.
+// Sets whether the node is a login node. Clearing that ends the node's passes at once.
 int access_set_vouching(struct access *a, const char *name, bool may_vouch, int64_t now,
                         struct error *err);
-// Finds the machine that has this principal and this key. A certificate is not enough: it may be
-// from before a restore, or forged with an authority's key.
+// Finds the node that has this principal and this key. A certificate is not enough: it may be from
+// before a restore, or forged with a CA's key.
 int access_find_holder(const struct access *a, const char *principal, const char *key,
                        const Meseta__Access__Machine **ret_machine, struct error *err);
 void access_note_in_group(struct access *a, const char *name);
@@ -195,7 +195,7 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
 
 // ---- projects (projects.c) ----
 
-// A named login whose `user` is the project is removed when it leaves, and with the project.
+// A service account whose `user` is the project is removed when it leaves, or the project ends.
 int access_change_project(struct access *a, const Meseta__Access__ProjectChange *change,
                           struct error *err);
 // Denies node access to each project for which no admin has decided.
@@ -217,7 +217,7 @@ bool access_needs_groups(const struct access *a, const struct access_pass_wish *
 // another role now, and 0 if it stays. -EACCES: she gets no pass.
 int access_enroll(struct access *a, const char *user, const char *const *groups, size_t count,
                   struct error *err);
-// So often, the shell looks up the groups of each enrolled user, and calls access_review.
+// Returns how often the shell looks up each enrolled user's groups, and calls access_review.
 int64_t access_review_interval(const struct access *a);
 // `count` is 0 also if the lookup has failed. Returns whether she has another role now.
 bool access_review(struct access *a, const char *user, const char *const *groups, size_t count,

@@ -80,7 +80,7 @@ static int check_account(const Meseta__Roster__Roster__Account *account, struct 
     return access_check_user_name(account->user, "a Unix account", NAME_SIZE_MAX, err);
 }
 
-// A member may use the role with her Unix account's name, and so the volumes of that role.
+// Refuses a user named like the service's role. A member may use that role, and so its volumes.
 static int check_not_services_role(const struct access *a, const char *user, struct error *err)
 {
     const Meseta__Settings__Stored *stored = access_settings(a);
@@ -163,8 +163,8 @@ static void remove_laptop(struct access *a, const Meseta__Access__Laptop *laptop
     access_delete(a, ACCESS_LAPTOPS, laptop->key);
 }
 
-// The name stays listed. Otherwise only the ACLs would limit its passes and frameworks. Before a
-// lock in place it has no frameworks, and the name may be needed for a login of a file.
+// Closes an account. Its name stays listed, or only the ACLs would limit its passes and frameworks.
+// Before a lock in place it has no frameworks, and a credentials file may need the name.
 int access_remove_account(struct access *a, const char *name, bool is_login, int64_t now,
                           struct error *err)
 {
@@ -292,7 +292,7 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
     int r = access_check_voucher(a, wish, err);
     if (r < 0)
         return r;
-    // A pass for the voucher's own key would count as a laptop's, which may be an admin's.
+    // A pass for the login node's own key would count as a laptop's, which may be an admin's.
     if (wish->pass_key != NULL && access_check_new_key(a, wish->pass_key, NULL) < 0)
         return error_set(err, -EEXIST, "This key is a machine's or a laptop's: ask with a new key");
     const Meseta__Roster__Roster__Account *account;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Founds the cluster, replaces its authority, changes its settings, and drops what has run out.
+// Founds the cluster, replaces its CA, changes its settings, and drops expired records.
 
 #include "access/internal.h"
 #include "access/sessions.h"
@@ -8,9 +8,9 @@
 enum {
     LIFETIME_MIN_S = 60,
     LIFETIME_MAX_S = 366 * ACCESS_DAY_S,
-    RESERVE_S = 2 * LIFETIME_MAX_S, // what is left of the cluster's own authority at its change
+    RESERVE_S = 2 * LIFETIME_MAX_S, // the cluster's own CA is replaced so long before its end
     AUTHORITIES_MAX = 8,
-    TOKEN_MEMORY_S = 7 * ACCESS_DAY_S, // so long after its end, a refusal can say what it was
+    TOKEN_MEMORY_S = 7 * ACCESS_DAY_S, // an expired token is kept so long, to explain refusals
     DROPS_MAX = 200,                   // of a table in one batch
 };
 
@@ -95,7 +95,7 @@ static Meseta__Access__Cluster *copy_cluster(struct access *a)
     return WIRE_COPY(a->scratch, Meseta__Access__Cluster, access_cluster(a));
 }
 
-// A site may bring a newer certificate for the same key.
+// Accepts a newer certificate for the CA's present key, unless that key must stop being trusted.
 static int check_same_key(const struct access *a, bool is_at_once, struct error *err)
 {
     if (is_at_once || access_signer(a)->is_exposed)
@@ -105,7 +105,7 @@ static int check_same_key(const struct access *a, bool is_at_once, struct error 
     return 0;
 }
 
-// The era follows the clock, so that a restored registry does not repeat one.
+// Begins a new era. Its number follows the clock, so that a restored registry repeats no era.
 static void begin_era(Meseta__Access__Cluster *cluster, int64_t now)
 {
     cluster->has_era = true;
@@ -147,7 +147,7 @@ int access_replace_authority(struct access *a, const Meseta__Access__Authority *
     return 0;
 }
 
-// The earlier authorities go at once, since the removed master may have known them too.
+// Marks the CA as exposed, and drops the earlier CAs, which the removed master may have known too.
 void access_expose_authority(struct access *a)
 {
     Meseta__Access__Cluster *cluster = copy_cluster(a);

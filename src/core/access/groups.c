@@ -4,8 +4,8 @@
 // ordinary account, so nothing outside this core knows of groups. Each later pass needs her groups
 // again, and the shell *reviews* all enrolled users regularly.
 //
-// A directory that is away lists nobody, and a closed account stops its user's work. So a user whom
-// a review misses is no admin from then on, but her account is closed only some reviews later.
+// An outage of LDAP lists nobody, and closing an account stops its user's work. So a user whom a
+// review misses stops being an admin at once, but her account is closed only some reviews later.
 
 #include "access/internal.h"
 
@@ -65,7 +65,7 @@ static int apply(struct access *a, Meseta__Access__Enrollment enrollment, struct
     return r;
 }
 
-// Call after the table of groups has changed.
+// Recomputes the role of each enrolled user. Call it after the table of groups has changed.
 static void apply_all(struct access *a)
 {
     const struct map *table = &a->tables[ACCESS_ENROLLED];

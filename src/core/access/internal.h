@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What the files of this core share.
 
 #pragma once
 
@@ -14,7 +12,7 @@
 #include "base/text.h"
 #include "wire/wire.h"
 
-// For clocks that are behind the leader's.
+// A margin for clocks that are behind the leader's clock.
 enum { ACCESS_SLACK_S = 3600 };
 
 // A record never changes. A change puts a new one in its place.
@@ -54,7 +52,7 @@ char *access_spell_host(struct arena *arena, const char *host);
 
 // authority.c
 int64_t access_pass_lifetime(const struct access *a);
-// So long, the answer to the renewal may be lost, or the daemons may have yet to load the new file.
+// Whether the renewal is so recent that its answer may be lost, or its file not yet loaded.
 bool access_is_just_renewed(const Meseta__Access__Cluster *cluster, const Meseta__Access__Key *key,
                             int64_t now);
 void access_expose_authority(struct access *a);

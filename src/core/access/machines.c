@@ -12,8 +12,8 @@ enum {
     HOSTS_MAX = 32,
     KEY_DIGITS = 64,
     MACHINES_MAX = 100000,
-    // A master's key counts without a valid certificate. So one that was off for years must still
-    // find the proof of its removal.
+    // A master's key is accepted without a valid certificate. So its revocation is kept for years,
+    // and a master that was switched off still finds the proof of its removal.
     MASTER_REVOKED_S = 3650 * ACCESS_DAY_S,
 };
 
@@ -46,8 +46,8 @@ static int add_hosts(struct arena *arena, Meseta__Access__Machine *machine,
     return 0;
 }
 
-// Many machines have one address in common, such as that of Docker's bridge. The first keeps it. A
-// master keeps its first host in any case, since two masters may swap their addresses.
+// Drops the hosts that another node already has, such as the address of Docker's bridge. A master
+// always keeps its first host, since two masters may swap their addresses.
 static void drop_hosts_of_others(const struct access *a, Meseta__Access__Machine *machine)
 {
     size_t count = machine->master != NULL ? 1 : 0;
@@ -69,7 +69,7 @@ static int check_master_host(const char *host, struct error *err)
                      host);
 }
 
-// Where the master or the service with this seat is now.
+// Returns the present address of the master or service with this seat.
 static struct roster_address locate(const Meseta__Access__Machine *machine, const char *seat)
 {
     return roster_address_at(seat, machine->hosts, machine->n_hosts);
@@ -84,7 +84,7 @@ static void note_certificate(Meseta__Access__Key *key, const Meseta__Access__Clu
     if (!text_is_equal(key->authority, signer))
         key->former_authority = key->authority;
     else if (!access_is_just_renewed(cluster, key, now))
-        key->former_authority = NULL; // or each renewal would keep it trusted
+        key->former_authority = NULL; // or each renewal would keep the former CA trusted
     key->authority = signer;
     key->renewed = now;
     key->newest_expires = now + cluster->lifetime_seconds;
@@ -93,7 +93,7 @@ static void note_certificate(Meseta__Access__Key *key, const Meseta__Access__Clu
         key->expires = key->newest_expires;
 }
 
-// A master may have taken a host that the machine's record still lists.
+// Describes the node's certificate. It leaves out the hosts that a master has taken over.
 static struct access_grant make_grant(const struct access *a,
                                       const Meseta__Access__Machine *machine, enum member_kind kind)
 {
@@ -224,7 +224,7 @@ static int check_new_machine(const struct access *a, const Meseta__Access__Machi
     return r == 0 && machine->master != NULL ? check_new_master(a, machine, err) : r;
 }
 
-// A master that has moved away keeps its seats. A newcomer at its former address gets others.
+// Gives a newcomer other seats if it has the former address of a master, which keeps its seats.
 static void avoid_taken_seats(struct access *a, Meseta__Access__Machine *machine)
 {
     bool is_taken = false;
@@ -246,7 +246,7 @@ static void avoid_taken_seats(struct access *a, Meseta__Access__Machine *machine
             arena_strdup(a->scratch, roster_address_at(machine->service, &host, 1).text);
 }
 
-// The newcomer may have lost the answer. It has proven its keys, so it could also renew them.
+// Finds a node that repeats its join after a lost answer. It has proven its keys, as for a renewal.
 static const Meseta__Access__Machine *find_repeated(const struct access *a,
                                                     const struct access_newcomer *newcomer)
 {
@@ -257,7 +257,7 @@ static const Meseta__Access__Machine *find_repeated(const struct access *a,
     return text_is_equal(master, newcomer->keys[MEMBER_KIND_MASTER]) ? known : NULL;
 }
 
-// The group may know a master by its address already. An agent's door reports another by itself.
+// Refuses a repeated join from another address, since the group may know the first address.
 static int check_repeated(struct access *a, const Meseta__Access__Machine *known,
                           const struct access_newcomer *newcomer, int64_t now, struct error *err)
 {
@@ -374,8 +374,8 @@ int access_find_holder(const struct access *a, const char *principal, const char
 
 // ---- renewing ----
 
-// No machine is refused for a host that another has: the other may have yet to tell that its own
-// has changed.
+// Replaces a node's hosts. A host that another node has is dropped and not refused, since that node
+// may have yet to report its own change.
 static int change_hosts(struct access *a, Meseta__Access__Machine *machine,
                         const char *const *hosts, size_t count, struct error *err)
 {
@@ -454,7 +454,7 @@ int access_find_removable(const struct access *a, const char *name,
     return r;
 }
 
-// It may have vouched for passes until now.
+// Revokes a key until it expires, and until all passes that it may have vouched for expire.
 static void revoke_key(struct access *a, const Meseta__Access__Key *key, int64_t now)
 {
     int64_t passes_end = now + ACCESS_PASS_LIFETIME_S;

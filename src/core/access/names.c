@@ -24,7 +24,7 @@ int access_check_name(const char *name, const char *what, size_t size_max, struc
                      name, what, size_max);
 }
 
-// Winbind names a user DOMAIN\name.
+// Also allows a backslash, since Winbind names a user DOMAIN\name.
 int access_check_user_name(const char *name, const char *what, size_t size_max, struct error *err)
 {
     if (is_word(name, ASCII_ALNUM "._-@\\", size_max) && name[0] != '\\')
@@ -32,7 +32,7 @@ int access_check_user_name(const char *name, const char *what, size_t size_max, 
     return access_check_name(name, what, size_max, err);
 }
 
-// The groups of Active Directory have spaces.
+// Also allows spaces, which the groups of Active Directory have.
 int access_check_group_name(const char *name, struct error *err)
 {
     if (is_word(name, ASCII_ALNUM "._-@\\ ", GROUP_SIZE_MAX))

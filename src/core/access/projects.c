@@ -118,7 +118,7 @@ static int add_account(const struct access *a, const char *project, char *name,
     return 0;
 }
 
-// Each node gets the roster, which has all memberships.
+// Limits the memberships of projects, since they are in the roster, which each node gets.
 static int check_size(const struct access *a, const char *name, size_t count, struct error *err)
 {
     size_t sum = count;
@@ -161,7 +161,7 @@ void access_confine_projects(struct access *a)
     }
 }
 
-// A guest's own work is that of the project "@NAME", which has no record but her account.
+// Changes a guest's node access. Her project "@NAME" has no record, so her account stores it.
 static int change_guest(struct access *a, const Meseta__Access__ProjectChange *change,
                         struct error *err)
 {

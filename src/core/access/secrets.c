@@ -6,7 +6,7 @@
 #include "model/id_range.h"
 #include "model/stored_secret.h"
 
-// No stored owner or name has a slash, so only its own pair finds a secret.
+// Returns "OWNER/NAME". The key is unique, since no stored owner or name has a slash.
 static char *make_key(const char *owner, const char *name)
 {
     return mem_printf("%s/%s", owner, name);

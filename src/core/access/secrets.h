@@ -7,7 +7,7 @@
 
 #include "access/access.h"
 
-// An owner may take only a share of the room that the other owners leave. So there is always room
+// An owner may take only a share of the space that the other owners leave. So some space is always
 // left for the next owner.
 enum {
     SECRETS_COUNT_SHARES = 50,
@@ -19,8 +19,7 @@ enum {
 // Returns NULL if the owner has no such secret.
 const Meseta__Access__Secret *access_find_secret(const struct access *a, const char *owner,
                                                  const char *name);
-// Returns the owner's secret with that value, whose name is `stem` and a part without a dot; or
-// NULL.
+// Returns the owner's secret with that value, named `stem` and a part without a dot; or NULL.
 const Meseta__Access__Secret *access_match_secret(const struct access *a, const char *owner,
                                                   const char *stem, ProtobufCBinaryData value);
 // Stores a copy. Returns 1, and changes nothing, if the secret has that value already.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An invitation and a session are records of one table, under the hashes of different secrets. Each
-// counts only at the host for which it was made, and only in its era: a removed master has seen the
+// Invitations and sessions share one table, under the hashes of their secrets. Each is valid only
+// at the host for which it was made, and only in its era, since a removed master has seen the
 // cookies.
 
 #include "access/sessions.h"

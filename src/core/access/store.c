@@ -140,7 +140,7 @@ static void set_record(struct access *a, enum access_table table, const char *wh
     set_or_remove(&a->tables[table], key, message);
 }
 
-// Most changes of a machine are renewals, which must not wake every door.
+// Whether the roster shows both records alike. A mere renewal must not wake every mesos-door.
 static bool is_shown_alike(const Meseta__Access__Machine *one, const Meseta__Access__Machine *other)
 {
     bool is_master = one != NULL && one->master != NULL;
@@ -240,7 +240,7 @@ void access_adopt(struct access *a, const struct access *from)
             access_put(a, (enum access_table)table, entry->key, entry->value);
 }
 
-// The version follows the clock, so that a restored registry does not repeat one.
+// Raises the roster's version. It follows the clock, so that a restored registry repeats none.
 static void raise_version(struct access *a, int64_t now)
 {
     Meseta__Access__Cluster cluster = *access_cluster(a);

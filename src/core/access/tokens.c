@@ -7,7 +7,7 @@
 
 enum { TOKENS_MAX = 20000, TOKENS_OF_PERSON_MAX = 100, TTL_MAX_S = 366 * ACCESS_DAY_S };
 
-// A newcomer knows a master only by the authority, and would give its secret to a false one.
+// A newcomer recognizes a master only by the CA, and would give its secret to an impostor.
 static const char exposed[] =
     "A removed master knows the CA's key, and could pose as a master to whoever joins: first run "
     "'mesos cluster authority replace' with a new key, or with --own";
@@ -157,7 +157,7 @@ int access_withdraw_token(struct access *a, const char *id, struct error *err)
     return error_set(err, -ENOENT, "No token has this id: 'mesos cluster token --list' shows them");
 }
 
-// A removed admin may have kept the tokens and invitations that she has made.
+// Withdraws the tokens and invitations for or by this user, since she may have kept them.
 void access_withdraw_tokens_of(struct access *a, const char *user)
 {
     access_withdraw_invitations_by(a, user);

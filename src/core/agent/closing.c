@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ends all tasks and then the agent, which keeps its id: for a machine that shuts down. The agent
-// stays registered meanwhile, so frameworks hear of each end. They see it as a drain. Unlike a
-// drain it is not stored, since the next process must take tasks again.
+// For a node that shuts down: ends all tasks, and then the agent, which keeps its id. The agent
+// stays registered meanwhile, so frameworks hear of each end, as in a drain. Unlike a drain, this
+// is not stored, since the next agent process must take tasks again.
 //
 //   1. Each task gets a KILL, and its own kill policy. A recovery ends first: until then the agent
 //      refuses the calls by which a pod's executor signals its tasks.
@@ -30,7 +30,7 @@ static bool is_overdue(const struct agent_executor *executor, struct instant now
     return now.mono >= time_add(agent->closing.began, allowed);
 }
 
-// Returns whether one of them still runs.
+// Shuts down the framework's idle and overdue executors. Returns whether any executor still runs.
 static bool end_executors(struct agent_framework *framework, struct instant now)
 {
     bool is_running = false;
@@ -52,7 +52,7 @@ static void on_look_due(struct timer *timer, struct instant now)
     struct agent *agent = CONTAINER_OF(timer, struct agent, closing.look);
     bool has_updates = false;
     if (agent->state == AGENT_TERMINATING)
-        return; // it ends in that other way
+        return; // the agent is already ending in another way
     MAP_FOREACH (&agent->frameworks, entry) {
         struct agent_framework *framework =
             CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);

@@ -22,7 +22,7 @@ const char *agent_cluster_id(const struct agent *agent)
     return agent->cluster.id;
 }
 
-// --master, without the password of a ZooKeeper URL.
+// Returns --master, without the password of a ZooKeeper URL.
 static const char *find_masters(const struct agent *agent)
 {
     const char *at = strrchr(agent->options.masters, '@');

@@ -16,8 +16,8 @@
 #include "model/task_message.h"
 #include "model/task_start.h"
 
-#define LOOK_NS (100 * NS_PER_MS)    // whether the orders have left
-#define KEEP_AFTER_NS (2 * NS_PER_S) // a shorter task does not pay for a record of its start
+#define LOOK_NS (100 * NS_PER_MS)    // between two checks whether the orders have left
+#define KEEP_AFTER_NS (2 * NS_PER_S) // a shorter task's start is not checkpointed
 #define NEVER INT64_MAX
 
 enum { MARGIN_S = 10 };
@@ -32,7 +32,7 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-// A Docker executor runs outside its task's reach. It alone can end a container without the engine.
+// Docker's executor is exempt: its task cannot stop it, and the agent cannot end its container.
 static bool is_watched(const struct agent_executor *executor)
 {
     return agent_executor_is_built_in(executor) && !agent_executor_is_docker(executor);
@@ -142,7 +142,7 @@ static const char *find_own_container(const struct agent_task *task, struct aren
     return agent->ops.find_networks(agent->ctx, text, &networks, &count) ? text : NULL;
 }
 
-// The executor of an earlier release may report no end until it has launched the whole group.
+// Whether the task's group is still launching. An earlier executor may report no end until then.
 static bool is_group_launching(const struct agent_task *task, struct arena *arena)
 {
     LIST_FOREACH (&task->executor->launched, struct agent_task, link, other) {
@@ -163,7 +163,8 @@ static bool is_ending_otherwise(const struct agent_task *task)
     return executor->state == EXECUTOR_TERMINATING && task->deadline.kill_due == 0;
 }
 
-// A pod's task ends alone. Its executor gets a whole margin more, once that container is gone.
+// Runs each second while a task is overdue. In a pod only the task's container is destroyed, and
+// the executor then gets another whole margin.
 static void on_overdue_second(struct timer *timer, struct instant now)
 {
     struct agent_task *task = CONTAINER_OF(timer, struct agent_task, deadline.margin.timer);
@@ -264,7 +265,7 @@ static void on_orders_due(struct timer *timer, struct instant now)
     arm(task, now);
 }
 
-// The caller may send the order after this, so the effects are counted only at the first look.
+// Starts to poll for the orders' departure. The caller may send its order after this call.
 static void await_orders(struct agent_task *task, struct instant now)
 {
     struct task_orders *orders = &task->deadline.orders;
@@ -274,7 +275,7 @@ static void await_orders(struct agent_task *task, struct instant now)
         timer_set(&task->executor->framework->agent->timers, &orders->timer, now.mono + LOOK_NS);
 }
 
-// A command can stop its executor before that has reported the start.
+// Counts the task as started once its order has left. It could stop its executor before a report.
 static void order_start(struct agent_task *task, struct instant now)
 {
     if (task->deadline.started_at != 0 || task->deadline.orders.has_start)
@@ -312,7 +313,7 @@ static void on_idle_second(struct timer *timer, struct instant now)
         destroy(executor, "It is still there ten seconds after its last task");
 }
 
-// A task can report its own end in its executor's name, and run on.
+// Starts a margin for an idle executor. A task can forge the report of its own end, and run on.
 static void watch_idle(struct agent_executor *executor, struct instant now)
 {
     if (is_watched(executor) && is_idle(executor))
@@ -365,8 +366,8 @@ void agent_deadline_subscribed(struct agent_executor *executor, struct instant n
     watch_idle(executor, now);
 }
 
-// A kill without a connection counts too, or a task could escape by closing that. If the executor
-// comes back in time, the grace period begins anew.
+// Starts the grace period of a kill, even without a connection, or a task could escape by closing
+// the connection. If the executor reconnects in time, the grace period begins anew.
 void agent_deadline_note_kill(struct agent_task *task, const Mesos__V1__KillPolicy *override,
                               struct instant now)
 {

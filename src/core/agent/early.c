@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Command tasks that start before their executor (model/task_start.h). The agent says RUNNING for
-// such a task, and FINISHED if it succeeds without an executor. Every other end is reported by the
-// executor, which then has the task already and gets no LAUNCH. There is no STARTING, because the
-// task runs already when the agent hears of it. If it has succeeded by then, FINISHED is its only
+// Handles command tasks that start before their executor (model/task_start.h). The agent reports
+// RUNNING for such a task, and FINISHED if it succeeds without an executor. The executor reports
+// every other end; it has the task already, and gets no LAUNCH. There is no STARTING, because the
+// task already runs when the agent hears of it. If it has succeeded by then, FINISHED is its only
 // update.
 //
 // The agent learns of the start in one of three ways, whichever comes first: the container has
 // launched, its executor subscribes and names the task, or the container has ended. So a start is
 // also found that an earlier process has not checkpointed.
 //
-// The rule: a task that may have begun is never reported as one that has not.
+// The rule: a task that may have started is never reported as not started.
 
 #include <string.h>
 
@@ -57,7 +57,7 @@ bool agent_early_withhold(const struct agent_executor *executor)
     return agent->ops.withhold_task(agent->ctx, executor->container_id);
 }
 
-// Returns the task that has begun, or NULL if that has ended.
+// Marks the early task as launched, and returns it. Returns NULL if the task has ended.
 static struct agent_task *mark_launched(struct agent_executor *executor)
 {
     struct agent_task *task = find_task(executor, TASK_QUEUED);
@@ -107,7 +107,7 @@ void agent_early_subscribed(struct agent_executor *executor,
         note_start(executor, now);
         return;
     }
-    // A kill has waited until it was clear that the task has not begun.
+    // Carry out a kill that was deferred until the task was known not to have started.
     struct agent_task *task = find_task(executor, TASK_QUEUED);
     if (task != NULL && task->is_to_kill)
         agent_kill_queued(task, now);
@@ -128,7 +128,7 @@ void agent_early_terminated(struct agent_executor *executor,
         return;
     // A shell may exit with 0 after a limit has killed one of its children.
     bool has_succeeded = termination->early == EARLY_FINISHED && !termination->has_reason;
-    // Without RUNNING, an outage could pass for the task's time.
+    // Report RUNNING first, or the agent's downtime could count as the task's run time.
     if (!has_succeeded || executor->is_recovering)
         note_start(executor, now);
     struct agent_task *task = mark_launched(executor);

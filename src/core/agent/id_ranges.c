@@ -12,7 +12,7 @@
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
-// Returns whether that is news. A later range comes later in the list.
+// Returns whether the range is new. A later range comes later in the list.
 static bool add_range(struct agent *agent, const char *owner, uint32_t first_id)
 {
     struct agent_id_range *range = NULL;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What members and executors of a secure cluster may ask for in a nested container. An executor's
-// user can read its token, so it gets only what she has by ssh, and what the master has allowed for
-// its tasks.
+// Checks what members and executors of a secure cluster ask for in a nested container. An
+// executor's user can read its token. So an executor gets only the rights that the user has by ssh,
+// and what the master has allowed for its tasks.
 
 #include <string.h>
 
@@ -70,7 +70,7 @@ static bool has_command(const Mesos__V1__TaskInfo *task, const Mesos__V1__Comman
            extends_command(command, task->check->command->command, arena);
 }
 
-// A container gets its parent's user if it names none, and a session also its variables and mounts.
+// A nested container inherits its parent's user by default, and a session its variables and mounts.
 static const char *find_in_command(const Mesos__V1__CommandInfo *command, const char *user,
                                    bool is_in_other)
 {
@@ -78,7 +78,7 @@ static const char *find_in_command(const Mesos__V1__CommandInfo *command, const 
                        : privileges_find_in_command(command, user);
 }
 
-// A container with an image of its own could mount paths, and would share the executor's network.
+// Refuses an image too: such a container could mount paths, and would share the executor's network.
 static const char *find_node_access(const Mesos__V1__CommandInfo *command,
                                     const Mesos__V1__ContainerInfo *container)
 {

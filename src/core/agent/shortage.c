@@ -140,7 +140,7 @@ static void on_review_due(struct timer *timer, struct instant now)
 
 // ---- at the start ----
 
-// A volume on the root disk stays where it is. A volume on another disk would be out of reach.
+// Fails if the PATH or MOUNT disk of a volume is missing. Volumes on the root disk are not checked.
 static int check_disks(const struct resources *present, const struct resources *made,
                        struct error *err)
 {

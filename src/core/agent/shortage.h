@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An agent with --reconfiguration_policy=any that has less than its tasks or reservations hold.
+// Handles an agent with --reconfiguration_policy=any that has less than its tasks or reservations.
 //
 // The master admits no agent whose tasks have more than the agent. So the agent goes on reporting
 // the missing part for as long as something holds it, and then registers again without it:

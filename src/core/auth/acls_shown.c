@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads ACLs as /flags of Apache Mesos shows them, by turning them into JSON. Each line is
+// Parses ACLs in the form that Apache Mesos' /flags shows, by turning them into JSON. Each line is
 // `name {`, `}` or `name: value`.
 
 #include <errno.h>

@@ -13,11 +13,11 @@
 
 #define JOIN_TOKEN_PREFIX "meseta1-"
 
-// The numbers are in tokens.
+// These numbers are stored in tokens.
 enum member_kind { MEMBER_KIND_MASTER = 0, MEMBER_KIND_AGENT = 1, MEMBER_KIND_PERSON = 2 };
 enum { MEMBER_KIND_COUNT = 3 };
 
-// Their names, as the OU of a certificate has them. Each is also a folder of a membership.
+// The kinds' names, as in a certificate's OU. Each is also a subdirectory of a membership.
 #define TLS_KIND_MASTER "master"
 #define TLS_KIND_AGENT "agent"
 #define TLS_KIND_PERSON "person"
@@ -31,7 +31,7 @@ struct join_token {
     enum member_kind kind;
     int64_t expires;                 // seconds since 1970
     char authority[65];              // the fingerprint of the signing authority's key
-    char secret[JOIN_SECRET_SIZE];   // 32 small hexadecimal digits
+    char secret[JOIN_SECRET_SIZE];   // 32 lower-case hexadecimal digits
     char masters[JOIN_MASTERS_SIZE]; // "HOST:PORT,HOST:PORT"
 };
 

@@ -32,8 +32,8 @@
 enum { OPEN_FILES_MAX = 524288 };  // the hard limit that systemd gives to a login
 enum { MAPPING_COUNT_MAX = 2000 }; // an app's most ports, each with two protocols
 
-// The agent resolves a reference with its own rights, whoever asks. A stored secret is
-// always that of the task's user.
+// Refuses a reference to the node's resolver, which works with the agent's rights. A stored secret
+// is allowed, since it always belongs to the task's user.
 static const char *find_in_secret(const Mesos__V1__Secret *secret)
 {
     if (secret == NULL || stored_secret_name(secret) != NULL)
@@ -46,7 +46,7 @@ static const char *find_in_secret(const Mesos__V1__Secret *secret)
 
 // ---- commands ----
 
-// The agent mounts the files of the authorities, and connects to the endpoint.
+// Whether the agent acts on this variable: it mounts the CAs' files, and connects to the endpoint.
 static bool is_read_by_agent(const char *variable)
 {
     return text_starts_with(variable, "MESOS_EXECUTOR_SSL_CA_") ||
@@ -99,8 +99,8 @@ static const char *find_in_source(const Mesos__V1__Volume__Source *source, bool 
     return find_in_secret(source->secret);
 }
 
-// Root opens a host's path, and so gets past the folders that are closed to the user. Only with
-// the runtime `oci` is the path opened with her rights.
+// Refuses a host path, since root would open it past directories that are closed to the user. Only
+// the runtime `oci` opens the path with the user's rights.
 static const char *find_in_volume(const Mesos__V1__Volume *volume, bool has_image, bool is_oci)
 {
     if (!is_oci && volume->host_path != NULL && volume->host_path[0] == '/')
@@ -118,7 +118,7 @@ static bool has_capabilities(const Mesos__V1__CapabilityInfo *info)
     return info != NULL && info->n_capabilities > 0;
 }
 
-// A bounding set only takes away. A login shares the machine's pids and IPC too.
+// Allows a bounding set, which only removes rights, and the node's pids and IPC, as ssh does.
 static const char *find_in_linux_info(const Mesos__V1__LinuxInfo *info)
 {
     if (info == NULL)
@@ -130,7 +130,7 @@ static const char *find_in_linux_info(const Mesos__V1__LinuxInfo *info)
     return NULL;
 }
 
-// Root sets the limits, so it could raise them.
+// Whether a member may ask for this limit. Root sets the limits, and so could raise them.
 static bool is_ordinary_rlimit(const Mesos__V1__RLimitInfo__RLimit *limit)
 {
     switch (limit->type) {
@@ -191,8 +191,8 @@ static bool has_labels_for_plugins(const Mesos__V1__NetworkInfo *network)
     return false;
 }
 
-// A network's plugins run as root, and a port mapping can take over any port of the machine.
-// `oci_task` is the container's task, if that has the runtime `oci`.
+// Refuses CNI networks, whose plugins run as root, and port mappings that could take any port of
+// the node. `oci_task` is the container's task, if the task has the runtime `oci`.
 static const char *find_in_network(const Mesos__V1__NetworkInfo *network,
                                    const Mesos__V1__TaskInfo *oci_task)
 {

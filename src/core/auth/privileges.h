@@ -17,7 +17,7 @@ const char *privileges_find_in_executor(const Mesos__V1__ExecutorInfo *executor,
 const char *privileges_find_in_command(const Mesos__V1__CommandInfo *command, const char *user);
 const char *privileges_find_in_container(const Mesos__V1__ContainerInfo *container);
 
-// Quotas and shares count what a task requests, and memory beyond that cannot be taken back. So a
-// member may not ask for it either. The master and the service check this at a new request only.
+// Quotas and fair share count only requested memory, and memory beyond that cannot be reclaimed. So
+// a member may not set a higher limit. The master and the service check only new requests.
 #define PRIVILEGE_OF_MEMORY "a memory limit above the requested `mem` (request more instead)"
 const char *privileges_find_in_limits(const Mesos__V1__TaskInfo *task);

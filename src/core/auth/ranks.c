@@ -14,8 +14,8 @@ enum grant {
     OWN,            // the object is her Unix account, or a project of hers
     OWN_OR_UNNAMED, // the same, or no user is named, so that of the container around it applies
     ROLE,           // "*", the role with her account's name, or a role below that
-    FIGURES,        // the endpoints with metrics and use
-    IMAGES,         // those, and the list of images
+    FIGURES,        // the endpoints with metrics and usage
+    IMAGES,         // the same, and the list of images
 };
 
 static const struct {

@@ -25,7 +25,8 @@ struct roster {
     struct map namespaces; // -> the owner string
 };
 
-// An agent's pass makes a member of a person who is an admin. A login goes before a person.
+// Indexes an account by its Unix user. An admin counts too, since an agent's pass makes her a
+// member. A service account wins over a person.
 static void index_user(struct roster *roster, Meseta__Roster__Roster__Account *account)
 {
     enum rank rank = rank_from_role(account->role);

@@ -54,7 +54,7 @@ bool roster_allows_node_access(const struct roster *roster, const char *owner);
 // The owner with this namespace (model/project.h), or NULL. `roster` may be NULL.
 const char *roster_find_namespace_owner(const struct roster *roster, const char *name);
 bool roster_is_revoked(const struct roster *roster, const char *key);
-// Whether the passes for which this key has vouched have ended. That holds for a revoked key too.
+// Whether all passes that this key has vouched for are void, as they are for a revoked key.
 bool roster_refuses_voucher(const struct roster *roster, const char *key);
 
 // "Role" alone means a role of resources, so the code calls these ranks.

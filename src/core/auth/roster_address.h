@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the masters of a roster are now. A master's `address` and `service` are its *seats*: the
-// names under which its two groups count it. They are its addresses at the time it joined, and
-// never change. Its present host is the first of its `hosts`. So a move changes no group's members.
+// The present addresses of a roster's masters. A master's `address` and `service` are its *seats*:
+// its names in the Raft groups of masters and of services. They are the addresses that it joined
+// with, and never change. Its present host is the first of its `hosts`. So a move changes no group.
 
 #pragma once
 
 #include "auth/roster.h"
 
-// The door makes this file beside the roster when another machine has answered with this master's
-// key. While it exists, the master does not move by itself. `mesos cluster readdress` removes it.
+// mesos-door creates this file beside the roster when another node has answered with this master's
+// key. The master then does not change its address by itself. `mesos cluster readdress` removes it.
 #define ROSTER_DUPLICATE_FILE "duplicate"
-// The door notes there the network card that has a master's address, and in a second line the
-// address from which the machine has moved by itself. `mesos cluster readdress` removes it too.
+// In this file mesos-door notes the network card with a master's address, and in a second line the
+// address that the master has left by itself. `mesos cluster readdress` removes it too.
 #define ROSTER_MOVES_FILE "moves"
 
 enum { ROSTER_ADDRESS_SIZE = 304 };
@@ -28,14 +28,13 @@ struct roster_address roster_master_host(const Meseta__Roster__Roster__Master *m
 struct roster_address roster_master_address(const Meseta__Roster__Roster__Master *master);
 struct roster_address roster_service_address(const Meseta__Roster__Roster__Master *master);
 
-// In these three, `roster` may be NULL.
-// The master that has this seat in either group, or NULL.
+// Returns the master with this seat in either group, or NULL. In these three, `roster` may be NULL.
 const Meseta__Roster__Roster__Master *roster_find_seat(const struct roster *roster,
                                                        const char *seat);
 // The present address of a seat. A seat that the roster lacks is its own address.
 struct roster_address roster_locate(const struct roster *roster, const char *seat);
-// The seat of the master or service that is at this address now. NULL: it is only the seat of a
-// master that has moved away. Any other name is returned as it is.
+// Returns the seat of the master or service that is at this address now. Returns NULL if the name
+// is only the seat of a master that has moved away, and any other name as it is.
 const char *roster_seat_at(const struct roster *roster, const char *name);
 
 // Returns the seats of one group, separated by commas. The caller frees the text.

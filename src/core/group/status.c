@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an operator is shown: the members, their troubles, and why none of them leads.
+// Describes the group for operators: its members, their problems, and why no member leads.
 
 #include <string.h>
 
@@ -43,7 +43,7 @@ static bool is_slow(const struct group *g, const struct peer *peer)
            peer->reply.came_at - peer->reply.slow_since >= LASTING_BEATS * g->beat_ns;
 }
 
-// A member of the group that this one has left.
+// Returns a reachable member of the group that this member has left, or NULL.
 static const struct peer *find_left_fellow(const struct group *g)
 {
     for (size_t i = 0; i < g->peer_count; i++) {
@@ -181,7 +181,7 @@ void group_status(const struct group *g, struct group_status *ret_status)
             ret_status->members[ret_status->member_count++] = describe(g, &roster->seats[i]);
 }
 
-// What of the peer competes with this member's state, or NULL.
+// Returns how the peer's state conflicts with this member's state, or NULL.
 static const char *find_conflict(const struct group *g, const struct peer *peer)
 {
     if (!group_peer_is_near(g, peer) || (peer->seat_id == 0 && !peer->lists_us))
@@ -273,7 +273,7 @@ static void put_founding_obstacle(const struct group *g, struct buf *out)
     }
 }
 
-// A majority answers.
+// Explains why there is no leader, although a quorum answers.
 static void put_election_obstacle(const struct group *g, struct buf *out)
 {
     const struct seat *awaited = group_trust_find_awaited(g);
@@ -296,7 +296,7 @@ static void put_election_obstacle(const struct group *g, struct buf *out)
     }
 }
 
-// Why a voter cannot help to elect a leader.
+// Returns why a voter cannot help to elect a leader.
 static const char *find_absence(const struct group *g, const struct peer *peer)
 {
     if (peer == NULL)
@@ -312,7 +312,7 @@ static const char *find_absence(const struct group *g, const struct peer *peer)
     return "has lost its disk";
 }
 
-// Such a member's own count of the voters would mislead.
+// Says so if this member's list of members is outdated. Its count of voters would then mislead.
 static bool put_outdated(const struct group *g, struct buf *out)
 {
     for (size_t i = 0; i < g->peer_count; i++) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whose disk counts. Raft trusts every disk, but a disk may be of another kind or group, damaged,
-// or from the past. A member that finds its own disk in conflict with the others *stands aside*: it
-// neither leads, votes nor takes entries, and remembers that. It destroys nothing. An operator then
-// empties its disk, or recovers the group from it.
+// Decides which members' disks to trust. Raft trusts every disk, but a disk may be of another kind
+// or group, damaged, or an old copy. A member whose disk conflicts with the others *stands aside*:
+// it does not lead, vote or take entries, and remembers that. It destroys nothing. An operator then
+// empties its disk, or recovers the group from that disk.
 
 #include <string.h>
 
@@ -88,14 +88,14 @@ static void check_history(struct group *g, struct point theirs)
         stand_aside(g, GROUP_NEWER);
 }
 
-// A leader has all that was committed before its term, so its own entries come after that.
+// Checks this log against a new leader, whose own entries must follow all that was committed.
 static void check_leader(struct group *g, uint64_t term, uint64_t first_index)
 {
     if (term >= g->term)
         check_history(g, (struct point){first_index, term});
 }
 
-// A member that has committed more than this one's log holds.
+// Returns a member that has committed entries beyond this member's log, or NULL.
 const struct peer *group_trust_find_newer(const struct group *g)
 {
     for (size_t i = 0; i < g->peer_count; i++) {
@@ -107,8 +107,8 @@ const struct peer *group_trust_find_newer(const struct group *g)
     return NULL;
 }
 
-// Whether no voter that answers has known a leader since its start. Then all of their disks may be
-// from the past.
+// Whether no voter that answers has known a leader since its start. All of their disks may then be
+// old copies.
 static bool are_all_cold(const struct group *g)
 {
     for (size_t i = 0; i < g->roster.count; i++) {
@@ -132,14 +132,14 @@ static const struct seat *find_silent_voter(const struct group *g)
     return NULL;
 }
 
-// The voter for which an election still waits, since its disk may be the newest.
+// Returns the silent voter that an election still waits for, since its disk may be the newest.
 const struct seat *group_trust_find_awaited(const struct group *g)
 {
     return g->clock < COLD_BEATS * g->beat_ns && are_all_cold(g) ? find_silent_voter(g) : NULL;
 }
 
-// A voter's address at which a new member brings a state of its own: a backup, or what has left
-// this group and gone on alone. Members that have just started cannot tell which state is newer.
+// Returns a voter's seat at which a new member has a state of its own: a backup, or a fork of this
+// group. Members that have just started cannot tell which state is newer.
 const struct seat *group_trust_find_rival(const struct group *g)
 {
     if (!are_all_cold(g))
@@ -157,7 +157,7 @@ const struct seat *group_trust_find_rival(const struct group *g)
     return NULL;
 }
 
-// A member does not know of all its entries that they are committed. So the longest log goes first.
+// Whether a reachable voter has a longer log. It goes first, since its entries may be committed.
 static bool has_longer_log_near(const struct group *g)
 {
     uint64_t last = group_log_last(g), term = group_log_term(g, last);
@@ -184,8 +184,8 @@ bool group_trust_prepare_election(struct group *g)
         return find_silent_voter(g) == NULL && !has_longer_log_near(g);
     if (g->has_leapt || find_silent_voter(g) == NULL)
         return true;
-    // Old disks would use terms again that the missing voter has seen. After a leap, check_history
-    // tells the two histories apart.
+    // Skip many terms, or old disks would reuse terms that the missing voter has seen. After this
+    // leap, check_history can tell the two histories apart.
     log_warning("Electing a leader without %s, which has not answered since this member's start",
                 find_silent_voter(g)->address);
     g->has_leapt = true;
@@ -207,7 +207,7 @@ void group_trust_follow(struct group *g, const struct hello *hello)
     set_anchor(g, hello->anchor);
 }
 
-// The anchor outlasts reigns and the log, until each voter has shown that it shares this history.
+// Keeps the anchor, across leaders and log compaction, until each voter has shown this history.
 static void tend_anchor(struct group *g)
 {
     bool is_missed = false;
@@ -266,8 +266,8 @@ static void note_state(const struct group *g, struct peer *peer)
         peer->compared.awaited = peer->said.state;
 }
 
-// A state that came from a disk is in doubt until a majority has the same. It is wrong if a
-// majority has another.
+// Judges a state that was loaded from disk. It is in doubt until a quorum has the same state, and
+// wrong if a quorum has a different state.
 static void judge_state(struct group *g)
 {
     // A leader's log may have lost a former leader's last entries.
@@ -393,7 +393,7 @@ static void take_hello(struct group *g, struct peer *peer, const struct message 
         meet_stranger(g, peer);
 }
 
-// Sees each message first. False: it must change neither the term nor the log.
+// Filters each incoming message. Returns false if it must change neither the term nor the log.
 bool group_trust_admits(struct group *g, struct peer *peer, const struct message *message)
 {
     if (message->type == MESSAGE_HELLO)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In a secure cluster an agent's id belongs to the machine that has registered it. So the key of
-// one agent cannot take the id, the tasks or the address of another. An id from before the cluster
-// was locked belongs to the first machine that returns with it.
+// In a secure cluster an agent's id belongs to the node that has registered it. So one agent's key
+// cannot take the id, the tasks or the address of another agent. An id from before the cluster was
+// locked belongs to the first node that returns with it.
 //
 // The owner is one more field of the entries "agents/<id>" and "unreachable/<id>". So it lasts as
 // long as they do, and earlier releases skip it.

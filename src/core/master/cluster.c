@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/text.h"
 
-// The other masters have started by then, also after a power cut.
+// A new id is provisional for so long. By then all masters have started, even after a power cut.
 enum { PROVISIONAL_S = 24 * 3600 };
 
 // FNV-1a. It must never change: see make_id.
@@ -19,8 +19,8 @@ static uint64_t hash_text(const char *text)
     return hash;
 }
 
-// The id of a registry from an earlier release follows from its agents. So a backup from right
-// before the upgrade gets the same id again when it is restored.
+// Makes a cluster id. For a registry of an earlier release, the id follows from its agents, so that
+// a backup from right before the upgrade gets the same id when it is restored.
 static void make_id(const struct master_item *items, size_t count, uint64_t seed,
                     char ret_id[CLUSTER_ID_SIZE])
 {

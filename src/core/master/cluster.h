@@ -26,6 +26,6 @@ int master_cluster_settle(const struct master_item *items, size_t count,
 
 // Whether the id may still give way to that of a cluster which ZooKeeper has lost.
 bool master_cluster_is_provisional(const struct cluster_claim *claim, int64_t now_s);
-// The claim that follows then. Clients may have learned the provisional id, so it stays valid.
+// Returns the claim that resumes the lost cluster. The provisional id stays valid for its clients.
 struct cluster_claim master_cluster_resume(const struct cluster_claim *claim, const char *id,
                                            int64_t now_s);

@@ -163,7 +163,7 @@ static void close_channel(struct master *m, struct master_channel *channel)
     m->ops->close_agent(m->ctx, channel);
 }
 
-// The waiting agent registers again as soon as its channel is closed.
+// Once the holder is gone or late, closes the waiting agent's channel, so that it registers anew.
 static void on_poll(struct timer *timer, struct instant now)
 {
     struct contest *contest = CONTAINER_OF(timer, struct contest, poll);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whose a framework of a secure cluster is. A member may subscribe one only if she could have made
-// it: it has her name and her user, and has run nothing that only an admin may ask for.
+// Decides who owns a framework in a secure cluster. A member may subscribe only a framework that
+// she could have made: it has her name and her user, and has run nothing that needs an admin.
 //
-// The master judges what it launches. Of the time before it led, it knows only what agents report.
-// So a member waits for them, unless the id ends in her account, as those made for her do. If a
+// The master checks each launch. About the time before it led, it knows only what agents report. So
+// a member waits for the agents, unless the id ends in her account, like the ids made for her. If a
 // later report shows that the framework is not hers, she loses it.
 
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "base/uuid.h"
 #include "master/internal.h"
 
-#define LIVING_AGENTS_NS (30 * NS_PER_S) // they are back at a new leader within this time
+#define LIVING_AGENTS_NS (30 * NS_PER_S) // live agents return to a new leader within this time
 
 static const char other_account[] = "another account";
 
@@ -25,7 +25,7 @@ static size_t measure_name(const char *principal)
     return strlen(principal) - (is_capped ? strlen(PRINCIPAL_MEMBER_SUFFIX) : 0);
 }
 
-// The same person is "ann" or "ann:member", by who has vouched for her.
+// Whether two principals are one person. She is "ann" or "ann:member", by who has vouched for her.
 static bool is_same_name(const char *a, const char *b)
 {
     if (a == NULL || b == NULL)
@@ -38,7 +38,7 @@ static bool is_same_account(const Mesos__V1__FrameworkInfo *a, const Mesos__V1__
     return is_same_name(a->principal, b->principal) && strcmp(a->user, b->user) == 0;
 }
 
-// No id may have a backslash, and no account's name has a '+'.
+// Maps a backslash, which no id may have, to '+', which no account's name has.
 static char spell_in_id(char c)
 {
     return c == '\\' ? '+' : c;
@@ -75,7 +75,7 @@ bool master_framework_has_former_id(const struct framework *f)
 
 // ---- what it has run ----
 
-// No member has the user root.
+// Whether the framework could still be a member's. No member has the user root.
 static bool is_watched(const struct framework *f)
 {
     return f->privilege == NULL && acls_has_roster(f->master->options.acls) &&
@@ -138,7 +138,7 @@ static int check_agents_are_back(const struct master *m, const struct framework 
                      m->recovered.count, id);
 }
 
-// A master makes ids of its UUID, a dash and a number.
+// Whether the id has the form that a master makes: a UUID, a dash and a number.
 static bool looks_made_by_master(const char *id)
 {
     enum { DASH = UUID_TEXT_SIZE - 1 };
@@ -151,8 +151,8 @@ static bool looks_made_by_master(const char *id)
     return uuid_parse(text, &uuid) && text_parse_u64(id + DASH + 1, &number, NULL) == 0;
 }
 
-// An unknown id is nearly always a new one, and a dead machine is awaited for long. But it may be
-// hers from her time as an admin, or from when the cluster was open.
+// Fails with -EAGAIN while missing agents may know the id. The wait is short, as an unknown id is
+// nearly always new, unless the id may date from her time as an admin, or from an open cluster.
 static int check_id_is_new(const struct master *m, const char *id, struct instant now,
                            struct error *err)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Remembers how far the state of each node with persistent volumes has come. Such a node advances
-// a number on its disk every few seconds while it is registered: its generation. It tells the
-// number with its answers to pings, and only after the number is durable. So a reboot or a power
-// cut never brings back a lower generation, but an earlier copy of the disk does.
+// Tracks the *generation* of each node with persistent volumes: a number on its disk that the node
+// advances every few seconds while it is registered. The node sends the number with its answers to
+// pings, once the number is durable. So a reboot or a power cut never brings back a lower
+// generation, but an earlier copy of the disk does.
 //
 // The generation is two more fields of the entries "agents/<id>" and "unreachable/<id>", which
 // earlier releases skip. The registry lags behind the leader's memory, since writes are limited.
@@ -33,7 +33,7 @@ static const char *volumes_key(struct master *m, uint64_t volumes_id)
     return arena_printf(m->scratch, "%" PRIx64, volumes_id);
 }
 
-// Several agent ids may have had the same volumes. This returns the id that had them last.
+// Returns the record of the agent id that last had these volumes. Several ids may have had them.
 static struct generation *find_holder(struct master *m, uint64_t volumes_id)
 {
     return map_get(&m->generations_by_volumes, volumes_key(m, volumes_id));

@@ -161,7 +161,7 @@ static const char *check_share(const struct accepting *c, const struct resource_
                : "The first task on a shared GPU needs a whole GPU in its offer";
 }
 
-// Offers do not show a shared GPU, so a framework need not remember its reservation.
+// Gives the share the reservation of its GPU. Offers do not show a shared GPU to the framework.
 static void take_reservation(const struct accepting *c, const struct split_gpu *gpu,
                              struct resource_entry share, Mesos__V1__TaskInfo *info,
                              struct resources *wanted)

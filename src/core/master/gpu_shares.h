@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The GPUs that tasks share (model/gpu_share.h). What the tasks leave of such a GPU counts as used
-// by their framework until the last of them has ended. So offers have only whole GPUs. Nothing is
+// Accounts for GPUs that tasks share (model/gpu_share.h). The unused part of such a GPU counts as
+// used by their framework until its last task has ended. So offers have only whole GPUs. Nothing is
 // stored: a new master reads the labels of the tasks that the agent reports.
 
 #pragma once

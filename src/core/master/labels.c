@@ -28,7 +28,7 @@ struct labeled {
 
 // ---- a node's labels ----
 
-// "10" is a number, as in --attributes. "007" and "1.10" are texts, or they would lose digits.
+// Makes a label's attribute. "10" is a number, but "007" and "1.10" stay texts, digits intact.
 static Mesos__V1__Attribute *make_attribute(struct arena *arena, const Mesos__V1__Label *label)
 {
     Mesos__V1__Attribute **parsed;
@@ -115,7 +115,7 @@ static const char *find_node(const struct master *m, const Mesos__V1__AgentInfo 
     return owner != NULL ? owner : info->hostname;
 }
 
-// An agent cannot name its node itself.
+// Whether the agent's own attribute is hidden: by a label, or since only the master names a node.
 static bool is_hidden(const Mesos__V1__Attribute *own, const struct node_labels *labels)
 {
     if (strcmp(own->name, NODE_NAME_ATTRIBUTE) == 0)
@@ -248,7 +248,7 @@ static void on_durable(struct write *write)
     master_answer(m, write->waiter, 200, NULL);
 }
 
-// A change builds on the durable labels, so a node has one change at a time.
+// Whether a change of the node's labels is being written. The next change must wait for it.
 static bool is_changing(const struct master *m, const char *node)
 {
     MAP_FOREACH (&m->writes, entry) {
@@ -352,7 +352,7 @@ static void sight(const Mesos__V1__AgentInfo *info, const struct labeled *labele
         map_put(&s->own_attributes, own.attributes[i]->name, s);
 }
 
-// The caller frees `own_attributes`.
+// Collects what the node's agents have as attributes. The caller frees `own_attributes`.
 static struct sighting sight_node(const struct master *m, const char *node)
 {
     struct sighting s = {.node = node};

@@ -8,7 +8,7 @@
 
 struct framework;
 
-// False for that of a member of a secure cluster, also after she was removed.
+// Returns false for the framework of a secure cluster's member, even after she was removed.
 bool master_is_operators_framework(const struct framework *f);
 
 // Whether it is a mesos-marathon: it is an operator's, and has a service's label. Only such a

@@ -9,9 +9,9 @@
 // An agent is presumed dead only with --agent_silence_timeout. It then gets no offers, and the
 // service starts stand-ins for its stateless instances.
 //
-// If most agents are late, the fault is probably the master's. It then holds that verdict back,
-// and keeps holding it for as long as agents keep returning. A new leader begins with such a hold.
-// All times are on the listening clock, which stops while the master is behind with its input.
+// If most agents are late, the fault is probably the master's. It then presumes no agent dead, for
+// as long as agents keep returning. A new leader begins with such a hold. All times are on the
+// listening clock, which stops while the master is behind with its input.
 
 #pragma once
 

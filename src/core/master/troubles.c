@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A survey walks the records, a few in each step, and raises what is wrong with each. So no other
-// file has to know when a trouble begins or ends. An absence that an operator has planned is none.
+// file has to know when a trouble begins or ends. A planned absence is no trouble.
 
 #include "master/troubles.h"
 
@@ -67,8 +67,8 @@ void master_troubles_forget_agent(struct agent *a)
     master_clocks_forget(a->master, a->id);
 }
 
-// An agent speaks only of itself. The work that fills its disk or leaves a GPU idle is shown only
-// to those who see that user's tasks.
+// Filters an agent's reports: they may be only about itself. The work that fills its disk or leaves
+// a GPU idle is shown only to those who see that user's tasks.
 static bool admit_from_agent(void *ctx, struct trouble *trouble)
 {
     const struct agent *a = ctx;
@@ -101,7 +101,7 @@ void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *rep
         log_warning("Ignoring the problems of agent %s: %s", a->id, err.text);
 }
 
-// 0: the window has no end.
+// Returns the end of the maintenance window, or 0 if it has no end.
 static int64_t window_end_ns(const struct machine *machine)
 {
     const Mesos__V1__Unavailability *window = machine->unavailability;
@@ -110,13 +110,13 @@ static int64_t window_end_ns(const struct machine *machine)
     return time_add(window->start->nanoseconds, window->duration->nanoseconds);
 }
 
-// A window that has ended has a trouble of its own.
+// Also true after the window's end, since that has a trouble of its own.
 static bool is_in_maintenance(const struct master *m, const struct machine *machine)
 {
     return machine->is_down || machine->unavailability->start->nanoseconds <= m->now.wall;
 }
 
-// A deactivated agent that still has tasks was meant to finish them.
+// True in maintenance, and for a deactivated agent, unless that still had tasks to finish.
 static bool is_absence_planned(struct master *m, const char *id, const char *hostname,
                                const char *pid, bool has_tasks)
 {
@@ -145,7 +145,7 @@ void master_troubles_expect_restart(struct agent *a)
     a->flaps = (struct flaps){0};
 }
 
-// An agent may bring any id, and `mesos agent gone` takes a short one for another agent's name.
+// Returns "?" for an irregular id, which `mesos agent gone` could take for another agent's name.
 static const char *id_for_remedy(const char *id)
 {
     enum { UUID_LENGTH = 36 };
@@ -173,7 +173,7 @@ static void raise_absence(struct master *m, struct trouble trouble, const char *
         troubles_raise(m->troubles, &trouble, m->now);
 }
 
-// The service reports the apps of a silent agent at once, and their cause must not come later.
+// A silent agent's trouble is raised at once, since the service reports its apps at once.
 static int64_t absence_wait_ns(enum silence silence)
 {
     return silence == SILENCE_NONE ? AGENT_WAIT_NS : 0;
@@ -237,7 +237,7 @@ static struct map find_hosts_in_maintenance(struct master *m)
     return hosts;
 }
 
-// A master or a login node may run without an agent. A node in maintenance has no agent either.
+// Whether the node should run an agent. Masters, login nodes and nodes in maintenance need not.
 static bool needs_agent(const Meseta__Access__Machine *machine, const struct map *in_maintenance)
 {
     for (size_t i = 0; i < machine->n_hosts; i++)
@@ -307,7 +307,7 @@ static bool is_rival(const struct framework *other, const struct framework *f)
     return strcmp(other->info->name, DEFAULT_SERVICE_NAME) == 0;
 }
 
-// Whether a command without --service goes to it.
+// Whether commands without --service go to this framework.
 static bool is_default_service(const struct framework *f)
 {
     if (strcmp(f->info->name, DEFAULT_SERVICE_NAME) != 0)
@@ -318,8 +318,8 @@ static bool is_default_service(const struct framework *f)
     return true;
 }
 
-// Whether it speaks for the whole cluster. Without a roster, anybody can have the label. It then
-// counts only for a framework that gains nothing by it.
+// Whether the framework may report for the whole cluster. Without a roster anybody can set the
+// service's label, so the label counts only for a framework that gains nothing by it.
 static bool is_clusters_service(const struct framework *f)
 {
     const struct acls *acls = f->master->options.acls;
@@ -331,8 +331,8 @@ static bool is_clusters_service(const struct framework *f)
            is_default_service(f);
 }
 
-// A command sends the reader's login to its --service. So it takes an address only from the roster,
-// and never on a framework's word. Returns NULL for any other.
+// Returns the address if the roster lists it as a service, or else NULL. A suggested command sends
+// the reader's login to its --service, so a framework's own claim is not enough.
 static const char *find_listed_service(const struct master *m, const char *address)
 {
     if (!acls_has_roster(m->options.acls))
@@ -386,8 +386,8 @@ struct reporter {
     const char *name, *address; // see `service` in struct trouble
 };
 
-// A service speaks of itself, and of the users for whom it may run tasks. Whatever else it says is
-// a trouble of its own user: the rule that keeps its word out also keeps that work from running.
+// Filters a service's reports: they may be about itself, and about users for whom it may run tasks.
+// Any other report becomes a trouble of its own user, since that work cannot run either.
 static bool admit_from_service(void *ctx, struct trouble *trouble)
 {
     const struct reporter *reporter = ctx;
@@ -453,7 +453,7 @@ static void judge_service(struct master *m, struct framework *f)
         bool is_replaced = has_connected_namesake(f);
         enum trouble_kind kind =
             is_replaced ? TROUBLE_SERVICE_REPLACED : TROUBLE_SERVICE_DISCONNECTED;
-        // One follows the other without a gap.
+        // If one of these troubles is shown, the other replaces it without a wait.
         bool is_known = troubles_is_shown(m->troubles, TROUBLE_SERVICE_REPLACED, f->id) ||
                         troubles_is_shown(m->troubles, TROUBLE_SERVICE_DISCONNECTED, f->id);
         raise_for_service(f, kind, is_known ? 0 : SERVICE_WAIT_NS);
@@ -469,7 +469,7 @@ static void judge_service(struct master *m, struct framework *f)
     }
 }
 
-// Anybody chooses a framework's name. It must not read as a sentence or a command of ours.
+// Shortens a framework's name and removes its quotes, so that it cannot pass for our own text.
 static const char *shorten_name(struct master *m, const char *name)
 {
     bool is_cut = strlen(name) > NAME_SHOWN_MAX;
@@ -504,7 +504,7 @@ static void note_starving(struct master *m, struct master_survey *survey, void *
         survey->is_any_starving = !allocator_is_suppressed(m->allocator, f->id, f->roles[i]);
 }
 
-// Whether it has left an offer unanswered that frameworks of other roles could use.
+// Whether the framework has left an offer unanswered that frameworks of other roles could use.
 static bool keeps_offers(struct framework *f)
 {
     LIST_FOREACH (&f->offers, struct offer, by_framework, o) {
@@ -639,7 +639,7 @@ static void judge_sums(struct master *m, const struct master_survey *survey)
                                         number_text(m, m->agents.count + m->recovered.count)}};
         troubles_raise(m->troubles, &trouble, m->now);
     }
-    // Their troubles are shown before this one ends.
+    // Keep this trouble until the troubles of the missing agents are shown.
     if (awaits && m->now.mono - m->recovered_at < AGENT_WAIT_NS + 3 * NS_PER_S)
         troubles_raise(m->troubles, &(struct trouble){TROUBLE_MASTER_STARTS, self, .key = "self"},
                        m->now);

@@ -19,7 +19,7 @@ struct master_survey {
     const void *ctx;
     unsigned stage;
     size_t position, moves; // in the stage's map
-    const void *map;        // that one
+    const void *map;        // the map that `position` is in
     size_t active, unreported, services;
     bool is_any_starving;                // a framework wants offers, and gets none
     char example[TROUBLE_TEXT_SIZE_MAX]; // an agent that does not report

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `mesos app run` submits a job whose name is the id of its app. The job has the app's size, but at
-// least this, since an app may use more than it reserves and a job may not.
+// least these amounts, since an app may use more than it reserves and a job may not.
 
 #pragma once
 

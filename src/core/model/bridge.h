@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The network that an agent itself provides. A container with OciInfo is closed in that network,
+// The bridge network that an agent provides. A container with OciInfo is isolated in that network,
 // except for its mapped ports. So a member may ask for it.
 
 #pragma once

@@ -2,7 +2,7 @@
 //
 // The optional parts of an agent that some tasks need. An agent tells the master which of them are
 // broken, as a *list*: a text of names, each followed by a newline. The master offers no resource
-// of such a part. Plugins are no resources, so offers also name the parts, in an attribute.
+// of such a part. Plugins are not resources, so offers also name the parts, in an attribute.
 
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The causes of statuses, which tell what Mesos has no reason for. A master or an agent gives each
-// of its statuses a cause, at least CODE_OTHER. Only a status without one is judged by its message.
+// The causes of statuses, for cases that Mesos has no reason code for. A master or an agent gives
+// each status a cause, at least CODE_OTHER. Only a status without a cause is judged by its message.
 
 #pragma once
 

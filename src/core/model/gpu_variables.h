@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The variables that choose or number GPUs. The agent tells a task with GPUs its own, and those of
-// the submitter would be another task's there (docs/admin/isolation.md).
+// The variables that choose or number GPUs. The agent sets them for a task with GPUs. The
+// submitter's values could name another task's GPUs on that node (docs/admin/isolation.md).
 
 #pragma once
 

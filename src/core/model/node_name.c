@@ -60,7 +60,7 @@ static const char *name_of(const struct node_names *names)
 
 // ---- how well a word fits ----
 
-// "10" is no short form of "10.0.0.7".
+// Whether `word` is the first labels of `host`. "10" is not a short form of "10.0.0.7".
 static bool is_short_for(const char *word, const char *host)
 {
     size_t size = strlen(word);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A short name for the contents of a maintenance schedule. A client sends the tag of the schedule
-// that it has read along with its change, so that the master can tell whether another came between.
+// A tag is a hash of a maintenance schedule. A client sends the tag of the schedule that it has
+// read along with its change, so that the master can detect a concurrent change.
 
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // Turns sentences into codes, for senders that give none: Apache Mesos, other programs, and earlier
 // releases with their stored records. No other C file may match English (tests/lint/sentences.py).
-// The sentences here are history. They stay when today's messages change.
+// The sentences here are those of the past, and stay when today's messages change.
 
 #pragma once
 

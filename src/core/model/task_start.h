@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The variables with which a command task asks the agent for a cheaper start, or for last words.
-// An agent is free to ignore them, and earlier releases do. So the task's command must be complete
-// without them.
+// The variables with which a command task asks the agent for a cheaper start, or reports its
+// failure. An agent may ignore them, as earlier releases do. So the command must work without them.
 //
 // An *early start*: mesos-containerizer starts the command itself. It executes mesos-executor only
 // if the command fails, or still runs after a moment (src/programs/contain_task.c). Such a task has
@@ -47,8 +46,7 @@ enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 // With the value 1, a container lives for up to a second after a kill at its memory limit.
 #define TASK_GRACE_AT_OOM_VARIABLE "MESOS_GRACE_AT_OOM"
 
-// Of a kill that names no grace period: in the command executor, the default executor and the
-// agent.
+// The grace period of a kill that names none, in both built-in executors and in the agent.
 #define TASK_DEFAULT_GRACE_NS (3 * NS_PER_S)
 
 bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command);

@@ -36,7 +36,7 @@ const char *trouble_severity_name(enum trouble_severity severity)
     return names[severity];
 }
 
-// Makes it a string, even if nothing is appended.
+// Makes the buffer a C string, even if nothing is appended.
 static void terminate(struct buf *out)
 {
     buf_reserve(out, 1);
@@ -73,7 +73,7 @@ void trouble_put_statement(struct buf *out, const struct trouble *trouble)
 
 // ---- commands ----
 
-// See put_clean(). Shells also differ in what a backslash means within quotes.
+// Whether put_clean() leaves the value as it is. Shells also disagree about quoted backslashes.
 static bool is_whole(const char *value)
 {
     AUTO_BUF struct buf visible = BUF_INIT;

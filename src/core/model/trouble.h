@@ -116,7 +116,7 @@ struct trouble_view {
     bool hides_work;   // the reader may not see all users' work; the answer then says so
 };
 
-// Without masters or services nothing else can be mended, so their ranks are the lowest.
+// Ranks a part for sorting. Masters and services come first, since all other repairs need them.
 int trouble_rank_part(const char *part);
 // Appends the answer of /troubles: worst first, then by that rank, then oldest first. `view` may be
 // NULL.

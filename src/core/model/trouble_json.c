@@ -124,7 +124,7 @@ static size_t gather(const struct troubles *set, enum trouble_kind kind,
     return count;
 }
 
-// All work depends on the service, so a list that hides its trouble must not look well.
+// Returns a service's trouble that the view hides. The list must then not look healthy.
 static const struct trouble_entry *find_hidden(const struct troubles *set,
                                                const struct trouble_view *view)
 {
@@ -212,7 +212,7 @@ void troubles_put_json(const struct troubles *set, const struct trouble_view *vi
 
 // ---- writing a report ----
 
-// The first trouble of each kind and user goes first, so a report that is cut names each of them.
+// Sorts the first trouble of each kind and user first, so that a cut report still names each.
 static int compare_for_report(const void *x, const void *y)
 {
     const struct item *a = x, *b = y;

@@ -8,8 +8,8 @@
 // as one shell word. A name never changes, nor does the meaning of a value: alert rules and the
 // pages' translations depend on them.
 //
-// People paste a command unread, so it ends no work and starts none. A last resort stands in the
-// remedy, with its cost. A command in a remedy has no places, since only commands are quoted.
+// People paste a command without reading it, so it must not end or start work. A last resort goes
+// into the remedy, with its cost. A command in a remedy has no placeholders, which it cannot quote.
 
 #pragma once
 
@@ -358,8 +358,8 @@
     TROUBLE_KINDS_OF_MACHINES(K) TROUBLE_KINDS_OF_MASTERS(K) TROUBLE_KINDS_OF_AGENTS(K)            \
     TROUBLE_KINDS_OF_FRAMEWORKS(K)
 
-// What the service finds. Its commands for work only show: what starts or ends work is named in the
-// remedy, with its cost.
+// What the service finds. Its commands for work only show things. A command that starts or ends
+// work is named in the remedy, with its cost.
 #define TROUBLE_KINDS_OF_SERVICE(K)                                                                \
     K(SERVICE_NO_LEADER, "service_no_leader", CRITICAL, "service",                                 \
       "No mesos-marathon leads, so no app or job starts: {1}.",                                    \

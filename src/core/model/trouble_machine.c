@@ -90,7 +90,7 @@ static void judge_disk(struct troubles *set, const struct machine_facts *f, stru
 
 // ---- certificates ----
 
-// The door renews after a third of the life at the latest.
+// Raises a trouble after half of the certificate's life. mesos-door renews it after a third.
 static void judge_members_certificate(struct troubles *set, const struct machine_facts *f,
                                       struct instant now)
 {
@@ -106,7 +106,7 @@ static void judge_members_certificate(struct troubles *set, const struct machine
     troubles_raise(set, &trouble, now);
 }
 
-// A program that renews short certificates gets three quarters of their life for it.
+// Warns before an expiry. A certificate that a program renews gets three quarters of its life.
 static void judge_own_certificate(struct troubles *set, const struct machine_facts *f,
                                   struct instant now)
 {
@@ -184,7 +184,7 @@ void trouble_judge_obstacle(struct troubles *set, const char *host, const char *
     }
 }
 
-// A path with spaces or backticks could read as a sentence of the remedy.
+// Replaces a path with spaces or backticks, which could pass for a sentence of the remedy.
 static void confine_path(const char **path, const char *stand_in)
 {
     if (*path == NULL || strpbrk(*path, " `") != NULL)
@@ -253,8 +253,8 @@ bool trouble_asks_subject(enum trouble_kind kind)
     return strstr(trouble_row(kind)->command, "--service={0}") != NULL;
 }
 
-// A core may not call gmtime, which reads files. Years here begin in March, so that a leap day is
-// their last, and 400 of them always have the same length.
+// Formats a time without gmtime, which reads files. Years here begin in March, so that a leap day
+// is their last day, and 400 years always have the same length.
 const char *trouble_time_text(int64_t seconds, char ret_text[TROUBLE_TIME_SIZE])
 {
     enum { DAYS_OF_400_YEARS = 146097, DAYS_TO_1970 = 719468 };

@@ -156,7 +156,7 @@ static char *copy_cut(const char *text)
     return mem_strndup(text, utf8_whole_size(text, strnlen(text, ROLLOUT_NOTE_SIZE_MAX)));
 }
 
-// Only names of the peer's own settings count, so the record limits the size of their list.
+// Notes which settings the peer overrides. Only known names count, which bounds the list's size.
 static void take_note(struct rollout_peer *peer, const Meseta__Settings__Report *report,
                       const Meseta__Settings__Values *values)
 {
@@ -190,7 +190,7 @@ void rollout_take_report(struct rollout *r, struct rollout_peer *peer, enum sett
     AUTO_FREE struct turn *turn = map_remove(&kind->turns, peer->node);
     peer->lacks_turn = peer->owes_report = false;
     enum rollout_state state = find_state(kind, peer);
-    // A master or service needs no turn: it has a master's key, and its turn may end the leader.
+    // Only an agent needs a turn. A master or service is trusted, and its turn may end the leader.
     if (daemon == SETTINGS_AGENT && target->has_trial && (turn == NULL || !turn->has_trial) &&
         (state == ROLLOUT_APPLIED || state == ROLLOUT_FAILED)) {
         peer->lacks_turn = true;
@@ -254,8 +254,8 @@ static bool has_trial_turn(const struct kind *kind)
 
 enum { RANK_ON_MASTER, RANK_PLAIN, RANK_LEADER, RANK_DOUBTFUL, RANK_COUNT };
 
-// A lower rank goes first. A daemon that has failed before may fail again for its own reasons, and
-// would take a good trial back.
+// Ranks the peers; the lowest goes first. A daemon that has failed before goes late, since it may
+// fail again for its own reasons, and would roll a good trial back.
 static int rank_of(const struct rollout_peer *peer)
 {
     if (peer->lacks_turn || (peer->note != NULL && peer->note->failure != NULL))
@@ -263,7 +263,7 @@ static int rank_of(const struct rollout_peer *peer)
     return peer->leads ? RANK_LEADER : peer->is_on_master ? RANK_ON_MASTER : RANK_PLAIN;
 }
 
-// Agents go a tenth at a time.
+// Returns how many daemons restart at once: a tenth of the agents, or one master or service.
 static size_t find_batch_size(const struct kind *kind, enum settings_daemon daemon)
 {
     size_t size = daemon == SETTINGS_AGENT ? kind->peer_count / 10 : 1;

@@ -242,7 +242,7 @@ bool settings_confirm(Meseta__Settings__Stored *stored, enum settings_daemon dae
     return has_changed;
 }
 
-// A plain name changes the flag of several kinds of daemon, whose values may have to agree.
+// Rolls the same setting back for the other kinds of daemon, whose values may have to agree.
 static void take_back_namesakes(Meseta__Settings__Stored *stored,
                                 const Meseta__Settings__Setting *failed)
 {
