@@ -44,11 +44,11 @@ static void add_file(enum clerk_kind kind, const char *folder, const char *name)
     add_place(kind, path);
 }
 
-// Any text may be a path. One that is not names no file, and so allows nothing.
+// Allows the files that text flags name. A value that is not a path names no file, and is harmless.
 static void add_flags(const struct flag_table *table, const struct daemon_flags *flags)
 {
     for (size_t i = 0; i < table->count; i++) {
-        // The user can write the cluster's settings, so root has not named these.
+        // Skip the cluster's settings: the daemon's user can write them, so they are not root's.
         if (table->rows[i].type != FLAG_TEXT || settings_own_uses(table->rows[i].name))
             continue;
         const char *value = *(char *const *)((const char *)flags + table->rows[i].offset);

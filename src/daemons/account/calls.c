@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The daemon's side of the clerk. The linker sends our calls on paths here (--wrap, meson.build).
-// Each makes the real call, and asks the clerk if the kernel denies it. Without a clerk, the real
-// call is all that happens.
+// The daemon's side of the clerk (clerk.c). The linker redirects our system calls on paths here
+// (--wrap, meson.build). Each wrapper makes the real call, and asks the clerk if the kernel denies
+// it. Without a clerk, only the real call happens.
 
 #include <dirent.h>
 #include <errno.h>
@@ -37,7 +37,7 @@ static bool is_denied(bool has_failed)
     return has_failed && clerk >= 0 && (errno == EACCES || errno == EPERM);
 }
 
-// Some files are read every few seconds, so a repeat is left out.
+// Logs a refusal, unless it repeats the last refusal. Some files are read every few seconds.
 static void tell_refusal(const char *path)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -74,7 +74,7 @@ static const char *find_name(const char *place, const char *path)
     return path + size + strspn(path + size, "/");
 }
 
-// Puts the path as a place and a name. The clerk judges again, so a mistake here opens nothing.
+// Splits the path into a place and a name. The clerk checks again, so a mistake here opens nothing.
 static bool make_request(const struct question *q, struct clerk_request *ret_request)
 {
     struct clerk_request request = {.call = q->call, .flags = q->flags, .mode = q->mode};
@@ -238,7 +238,7 @@ WRAP(int, access, (const char *path, int mode))
     return -1;
 }
 
-// The clerk comes first. An agent may share a folder below /tmp, so that must be root's too.
+// Asks the clerk first: an agent may share a directory below /tmp, so root must own that too.
 WRAP(int, mkdir, (const char *path, mode_t mode))
 {
     if (clerk < 0)
@@ -381,7 +381,7 @@ static int open_for_sqlite(const char *path, int flags, int mode)
     return __wrap_open64(path, flags, mode);
 }
 
-// SQLite would resolve the links in a path, but the clerk's places go by root's spelling.
+// Keeps SQLite from resolving links in a path, since the clerk knows only root's spelling of it.
 static int keep_path(sqlite3_vfs *files, const char *path, int size, char *ret_path)
 {
     (void)files;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The clerk works on its daemon's files, in the parent that stays root. Each request brings a
-// socket for its answer and gets a thread, so that a disk that hangs holds up no other.
+// The *clerk* opens files for its daemon, in the parent process that stays root. Each request
+// brings a socket for its answer and gets a thread, so that a hanging disk delays no other.
 
 #include "clerk.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a daemon may ask of its clerk, and how it asks. Both are the same program.
+// The requests that a daemon may send to its clerk. Both processes run the same program.
 
 #pragma once
 

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "clerk.h"
 
-// logrotate hands the names of logs to a shell.
+// Refuses spaces, slashes and control characters, since logrotate hands log names to a shell.
 static bool is_plain_name(const char *name)
 {
     for (; *name != '\0'; name++)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Follows a path that root has named, one part at a time. Each folder is judged by its descriptor
-// before a name is looked up in it. So neither a link nor a race leads root where the user wants.
+// Follows a path that root has named, one part at a time. Each directory is checked by its
+// descriptor before a lookup in it. So the user cannot redirect root by a link or a race.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,7 +31,7 @@ static bool may_have_acl(int folder)
            (errno != ENODATA && errno != EOPNOTSUPP);
 }
 
-// With an ACL, the group's bits are the most that any named user or group gets.
+// Whether the user may write the directory. With an ACL, the group's bits bound all named entries.
 static bool may_user_write(const struct clerk_rules *rules, int folder, const struct stat *status)
 {
     if ((status->st_mode & S_IWOTH) != 0)

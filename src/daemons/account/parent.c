@@ -31,7 +31,7 @@ pid_t parent_fork(void)
     return pid;
 }
 
-// So pidof finds only the daemon. The name in the kernel stays, since init scripts check it.
+// Overwrites argv, so that pidof finds only the daemon. The kernel's name stays for init scripts.
 static void hide_command(char **argv)
 {
     size_t room = strlen(argv[0]) + 1;

@@ -41,7 +41,7 @@ static bool may_move(const struct agent_daemon *d)
            (d->agent->info->id == NULL || agent_link_takes_moves(d->link));
 }
 
-// An executor that cannot use a socket finds the agent's address in its contact file.
+// Rewrites the contact files, in which executors without a socket find the agent's address.
 static void tell_executors(struct agent_daemon *d)
 {
     MAP_FOREACH (&d->agent->containers, entry) {
@@ -114,7 +114,7 @@ static void on_found(void *ctx, const char *ip)
     take_ip(d, ip != NULL && own_address_is_served(ip, d->master_port) ? ip : d->local_ip);
 }
 
-// The masters or the ZooKeeper servers. The caller frees the list.
+// Lists the masters, or else the ZooKeeper servers. The caller frees the list.
 static char *list_peers(const char *flag)
 {
     AUTO_FREE char *copy = mem_strdup(flag);
@@ -137,7 +137,7 @@ static bool is_lost_ip_back(const struct agent_daemon *d)
            own_address_is_here(d->lost_ip);
 }
 
-// The master ends such tasks when it sees the agent's link close.
+// Whether some framework lacks `checkpoint`. The master ends its tasks when the link closes.
 static bool has_tasks_without_checkpoint(const struct agent_daemon *d)
 {
     MAP_FOREACH (&d->agent->frameworks, entry)
@@ -161,8 +161,8 @@ static void on_master_reached(void *ctx)
     connect_anew(d);
 }
 
-// Nothing ends a connection whose own address is gone, until the master's pings are missed. It
-// outlasts a short loss, so it is given up only when a master answers at another address of ours.
+// Probes the masters while the link's own address is gone; otherwise only missed pings would tell.
+// The link survives a short loss, and ends only once a master answers by another address.
 static void look_for_loss(struct timer *timer, struct instant now)
 {
     struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, address_timer);
@@ -176,7 +176,7 @@ static void look_for_loss(struct timer *timer, struct instant now)
         connect_anew(d);
 }
 
-// The address at which a member's agent should be, or NULL if it is not time to change anything.
+// Returns the address that a member's agent should move to, or NULL if it should stay for now.
 static const char *find_move(struct agent_daemon *d, const char *link_ip)
 {
     const char *present = d->is_address_known ? d->agent->ip : find_former_ip(d, link_ip);

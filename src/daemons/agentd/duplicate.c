@@ -121,7 +121,7 @@ static void write_mark(struct agent_daemon *d, const char *original)
     env_work_start(d->env, ENV_POOL_SANDBOXES, &note->work);
 }
 
-// After a failure the generation stays as it is, which never locks the node out.
+// Publishes the new generation. After a failure the former stays, which never locks the node out.
 static void on_generation_written(struct env_work *work)
 {
     const struct note_write *note = CONTAINER_OF(work, struct note_write, work);
@@ -135,7 +135,7 @@ static void on_generation_written(struct env_work *work)
     note_free(work);
 }
 
-// A node without volumes writes the file once after each start.
+// Writes the next generation when that is due. A node without volumes does so only once per start.
 static void advance_generation(struct agent_daemon *d)
 {
     struct instant now = env_now(d->env);

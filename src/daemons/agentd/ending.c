@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What SIGTERM means. systemd sends it for a stop or a restart, which tasks survive, and at the
-// machine's shutdown, which they do not. So the agent asks systemd which it is; that works under
+// Decides what SIGTERM means. systemd sends it for a stop or a restart, which tasks survive, and at
+// the node's shutdown, which they do not. So the agent asks systemd which it is; that works under
 // any unit file. Without a clear answer it leaves the tasks alone.
 
 #include <unistd.h>

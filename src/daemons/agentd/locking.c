@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The lock makes the agent execute itself anew. That is a restart like any other, except that the
-// executors stay its children.
+// When the cluster is locked, the agent executes itself anew. That is a restart like any other,
+// except that the executors stay its children.
 
 #include "agentd/locking.h"
 
@@ -36,7 +36,7 @@ void agent_locking_note(const struct agent_executor *e, const char *why)
         map_remove(&own.troubles, e->container_id);
 }
 
-// The user of one of these tasks that this agent would refuse after the lock, or NULL.
+// Returns the user of a task that this agent would refuse after the lock, or NULL.
 static const char *find_refused_user(const struct agent_executor *e, const struct list *tasks)
 {
     LIST_FOREACH (tasks, struct agent_task, link, task) {

@@ -33,7 +33,7 @@ struct name_servers {
     size_t count;
 };
 
-// It waits for all lookups, so that an agent's restart does not restart a dnsmasq that is right.
+// Passes the addresses on once all lookups are done, so that dnsmasq is not restarted needlessly.
 static void tell_resolver(const struct name_servers *all)
 {
     AUTO_BUF struct buf addresses = BUF_INIT;

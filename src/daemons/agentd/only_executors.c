@@ -43,7 +43,7 @@ bool agent_admits_caller(const struct agent_daemon *d, struct http_request *r,
     return refuse(r, 403);
 }
 
-// Not 503: a pod's executor would repeat the launch, and never end.
+// Refuses with 403. After a 503, a pod's executor would repeat the launch, and never end.
 bool agent_admits_launch(const struct agent_daemon *d, struct http_request *r)
 {
     return !d->flags->serve_only_executors || refuse(r, 403);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In a secure cluster, a launch closes its sandbox and its volumes to other users. Those from
-// before are closed here, on a thread, when the agent first starts in such a cluster.
+// In a secure cluster, a launch closes its sandbox and its volumes to other users. This file closes
+// older sandboxes and volumes, on a thread, when the agent first starts in such a cluster.
 //
 // The file <work_dir>/meta/closed says that this is done. So an owner may open hers again. After a
 // failure the next start tries anew. A start in an open cluster deletes the file.
@@ -101,7 +101,7 @@ static void walk(struct closing *c, const char *folder, const char *const *steps
     closedir(stream);
 }
 
-// This also finds the volumes that the checkpoints have lost.
+// Closes all volumes on a disk, also those that the checkpoints have lost.
 static void close_disk(struct closing *c, const char *disk)
 {
     walk(c, arena_printf(c->arena, "%s/roles", disk), (const char *[]){"", NULL}, close_volume);
@@ -179,7 +179,7 @@ static void spare_shared(struct closing *c, const struct agent *agent)
     }
 }
 
-// In a container of root or of the Docker engine, any users may work on a volume.
+// Spares the volumes in containers of root or of Docker, where any users may be working on them.
 static void spare_used(struct closing *c, const struct agent *agent)
 {
     MAP_FOREACH (&agent->containers, entry) {

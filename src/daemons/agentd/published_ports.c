@@ -131,7 +131,7 @@ static bool has_port(const char *text, uint64_t port)
     return text != NULL && address_parse(text, 1, &address, NULL) == 0 && address.port == port;
 }
 
-// A daemon may be stopped, and any node may become a master.
+// Whether a daemon may need the port. It may only be stopped, and any node may become a master.
 static bool is_for_daemons(const struct published_ports *ports, uint64_t port, struct arena *arena)
 {
     // Private networks; master, agent and lock; DNS; mesos-marathon.

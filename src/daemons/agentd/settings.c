@@ -62,7 +62,7 @@ static bool is_checking(void *ctx)
     return agent_health_obstacle(health) != NULL && agent_health_failure(health) == NULL;
 }
 
-// The checks are a part of the fault's name, so a node that is blocked confirms no other checks.
+// Names the checks. They are part of a fault's name, so a blocked node confirms no other checks.
 static void put_checks(const struct agent_flags *flags, struct buf *out)
 {
     const char *const checks[] = {flags->required_mounts, flags->health_script};
@@ -76,8 +76,8 @@ static void put_checks(const struct agent_flags *flags, struct buf *out)
     }
 }
 
-// An agent that has run before starts although an isolator does not, but then refuses tasks. It
-// also refuses them while a health check fails, and only that may be what the operator wants.
+// Lists the agent's faults: isolators that did not start, and a failing health check. Either makes
+// it refuse tasks, but only the health check may be what the operator wants.
 static void put_faults(void *ctx, bool is_meant, struct settings_faults *out)
 {
     const struct agent_daemon *d = ctx;

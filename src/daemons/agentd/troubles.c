@@ -92,7 +92,7 @@ static bool is_empty(const struct troubles *set)
     return true;
 }
 
-// A master begins with no troubles of an agent, so a failover costs healthy agents no message.
+// Sends the troubles if they have changed. A healthy agent sends nothing, even after a failover.
 static void report(struct agent_troubles *t)
 {
     if (!t->is_wanted || t->daemon->agent->state != AGENT_REGISTERED)

@@ -57,7 +57,7 @@ struct disk_room checkup_room_of(const struct statvfs *fs)
     };
 }
 
-// The folder's own path may be too long for a socket's address.
+// Whether no mesos-door listens. It goes by a descriptor, as the path may be too long for a socket.
 static bool lacks_door(const char *folder)
 {
     AUTO_CLOSE int directory = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);

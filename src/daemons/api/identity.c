@@ -107,7 +107,7 @@ bool identity_is_of_agent(const struct principal *who)
     return proof == PROOF_VOUCHER || proof == PROOF_HEARSAY;
 }
 
-// Its streams stay when it becomes an admin. Not so if an agent has vouched for it.
+// Raises a new admin's rank in place, so her streams go on. A pass from an agent is never raised.
 static void take_promotion(struct identities *all, struct identity *one)
 {
     if (identity_is_of_agent(&one->base) || !rank_is_member_or_viewer(one->rank))
@@ -197,7 +197,7 @@ int identity_check_standing(const struct roster *roster, const struct tls_peer *
     return strcmp(peer->kind, TLS_KIND_PERSON) == 0 ? check_person(roster, peer, err) : 0;
 }
 
-// She may have become an admin after an agent got her pass.
+// Caps an agent's pass at the rank of a member. Its user may have become an admin since.
 static const struct principal *get_capped(struct identities *all, enum proof proof, const char *key,
                                           const char *principal)
 {

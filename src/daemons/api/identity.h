@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who a client of a secure cluster is: by its certificate, its named login, or the word of a
-// master. Used by login.c.
+// Identifies a client of a secure cluster: by its certificate, by a service account's secret, or
+// because a master speaks for it. Used by login.c.
 
 #pragma once
 

@@ -20,7 +20,7 @@ void api_locking_note_own_login(const char *header)
         text_format(own_login, sizeof(own_login), "%s", login.principal);
 }
 
-// The password of an account's name does not count.
+// Writes a login of the password file, unless the roster has that name, which disables the login.
 static void put_login(void *ctx, const char *name)
 {
     const struct roster *roster = locking_roster() != NULL ? locking_roster() : membership_roster();

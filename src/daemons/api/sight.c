@@ -31,7 +31,7 @@ Mesos__V1__TaskStatus *api_status_without_secrets(const Mesos__V1__TaskStatus *f
     return to;
 }
 
-// `discovery` stays, for DNS servers. Labels hold packages' options and load balancers' passwords.
+// Keeps `discovery` for DNS servers. Drops labels, which hold packages' options and passwords.
 Mesos__V1__Task *api_task_without_secrets(const Mesos__V1__Task *from, struct arena *arena)
 {
     Mesos__V1__Task *to = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What containers really use, as their agents measure it. The master collects these figures only
+// The containers' real usage, as their agents measure it. The master collects these figures only
 // while somebody looks at them.
 
 #pragma once

@@ -92,8 +92,8 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
     door_rely_on_agent(door, false);
 }
 
-// Such a caller could also write the roster's file. Root in a container that has only the socket
-// cannot show the proof.
+// Whether the caller is the node's agent. It must show a hash of the node's key, which root in a
+// container with only the socket cannot. Such a caller could also write the roster's file.
 bool agent_feed_is_agent(const struct door *door, const struct http_request *r, uid_t uid)
 {
     char proof[PKI_FINGERPRINT_SIZE];

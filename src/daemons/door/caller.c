@@ -117,7 +117,7 @@ static const char *find_mount(void)
     return NULL;
 }
 
-// The caller frees it.
+// Returns this process's cgroup of version 2, or "". The caller frees it.
 static char *find_own_path(const char *own_cgroups)
 {
     const char *line =
@@ -126,8 +126,8 @@ static char *find_own_path(const char *own_cgroups)
     return path != NULL ? mem_strndup(path, strcspn(path, "\n")) : mem_strdup("");
 }
 
-// Before Linux 5.15, all sockets report the root cgroup once net_cls or net_prio of version 1 is in
-// use. Where the door has a cgroup of its own, so have the users.
+// Whether the kernel may hide the socket's cgroup. Before Linux 5.15, all sockets report the root
+// once net_cls or net_prio of version 1 is in use. If the door has a cgroup, so have the users.
 static bool may_be_hidden(const char *path, const char *own_path, const char *own_cgroups)
 {
     if (path[strspn(path, "/")] != '\0' || own_path[strspn(own_path, "/")] == '\0')

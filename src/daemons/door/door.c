@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The door's life, and what its parts share: the roster, the machine's certificates, and who leads.
+// Starts and stops mesos-door, and keeps what its parts share: roster, certificates and leader.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -324,7 +324,7 @@ void door_free(struct door *door)
     mem_free(door);
 }
 
-// The masters may start after their doors. So a door is ready as soon as it listens.
+// Tells systemd the door's state. It is ready once it listens, since the masters may start later.
 enum service_state door_describe(void *ctx, struct buf *out)
 {
     const struct door *door = ctx;

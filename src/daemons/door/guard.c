@@ -7,7 +7,7 @@
 #include "net/address.h"
 #include "net/errand_name.h"
 
-// A page can give its own name a loopback address. Its requests then have that name as their Host.
+// Whether the Host header is loopback. A page may point its own name at loopback (DNS rebinding).
 static bool is_loopback(const char *host)
 {
     struct address address;

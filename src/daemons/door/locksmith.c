@@ -103,7 +103,7 @@ static void on_look_due(struct timer *timer, struct instant now)
     env_work_start(l->env, ENV_POOL_FILES, &l->chore->work);
 }
 
-// The variables of the cluster's own master must not reach it.
+// Makes the locksmith's environment, without the variables of the cluster's own master.
 static char *const *make_environment(struct arena *arena, const struct address *address)
 {
     static const char *const foreign[] = {"MESOS_", "MESETA_", "LIBPROCESS_", "SSL_"};

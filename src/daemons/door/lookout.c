@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Masters that were removed while they were off may elect a leader of their own. Their doors follow
-// that one, which never refuses them. So the door of a master keeps asking the other masters of its
+// that leader, which never refuses them. So a master's door keeps asking the other masters of its
 // roster, one at a time. Any of them may know that this master's key is revoked.
 //
-// Only that is a proof. A roster that merely lacks the key may be from before this master joined.
+// Only a revocation proves the removal. A roster that lacks the key may predate this master's join.
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gets passes from the leader, and keeps one for each user. All callers of one user share one
-// attempt, and her attempts keep a distance. So nobody can flood the name service or the leader.
+// Gets passes from the leader, and keeps a pass for each user. All callers of a user share one
+// attempt, and attempts are rate-limited. So nobody can flood the name service or the leader.
 //
 //   look up the name, and make a key and a request (on a thread) -> ask the leader
 
@@ -59,7 +59,7 @@ static void drop_pass(struct user *user)
     user->pass = (struct pass){0};
 }
 
-// The part of the pass' life that is over; 1 if there is none.
+// Returns the elapsed fraction of the pass's life, or 1 without a pass.
 static double find_age(const struct user *user)
 {
     int64_t age = env_now(user->passes->door->env).wall - user->got_at;
@@ -199,7 +199,7 @@ static void on_prepared(struct env_work *work)
     drop_preparing(work);
 }
 
-// The lookup goes on, so a user whose lookup hangs never takes a second thread.
+// Fails the waiters, but lets the lookup go on, so a hanging lookup never takes a second thread.
 static void on_lookup_limit(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -273,7 +273,7 @@ const char *passes_find_name(struct passes *passes, uid_t uid)
     return uid == 0 ? "root" : find_user(passes, uid)->name;
 }
 
-// Accounts, masters or authorities may have changed.
+// Drops all passes, since accounts, masters or CAs may have changed.
 void passes_on_roster(struct passes *passes)
 {
     MAP_FOREACH (&passes->users, entry)

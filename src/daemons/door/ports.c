@@ -158,7 +158,7 @@ static void on_abort(void *ctx, struct http_request *r)
         env_work_forget(&TAKE_PTR(guest->check)->work);
 }
 
-// To its clients, the door is a master that always leads, and has no peers.
+// Answers the questions about masters itself: to its clients, the door is a lone leading master.
 static bool answers_for_master(struct http_request *r)
 {
     const char *path = http_path(r), *host = http_get_header(r, "Host");
@@ -259,7 +259,7 @@ static bool listen_at(struct port *port, const char *ip, struct error *trouble)
     return false;
 }
 
-// Any user can take a port. That must not keep the door from its other work.
+// Listens on all ports that are free. Any user can take a port, which must not stop the door.
 static void listen_all(struct relay_ports *ports)
 {
     bool had_trouble = ports->trouble.code != 0;

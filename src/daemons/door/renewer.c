@@ -117,7 +117,7 @@ static bool names_host(const struct door *door, enum member_kind kind, const cha
     return false;
 }
 
-// The leader puts a master's listed address first.
+// Whether the certificate has this address first, where the leader puts a master's listed address.
 static bool is_master_listed_here(const struct door *door)
 {
     AUTO_FREE struct pki_hosts *hosts = mem_zalloc(sizeof(*hosts));
@@ -131,7 +131,7 @@ static bool names_own_address(const struct door *door, enum member_kind kind)
                                       : names_host(door, kind, door->machine.address);
 }
 
-// It is due after a quarter to a third of its life.
+// Plans the next renewal, after a quarter to a third of the certificate's life.
 static void plan_next(struct renewer *n, enum member_kind kind, bool is_fresh)
 {
     struct pki_facts facts = read_facts(n->door, kind);
@@ -173,7 +173,7 @@ void renewer_on_refusal(struct renewer *n)
     force(n, n->door->machine.kind, is_fresh ? PAUSE_MIN_NS : 0);
 }
 
-// An address that the operator has given stands alone.
+// Lists the node's addresses, or none if the operator has given an address.
 static struct addresses list_addresses(const struct door *door)
 {
     struct addresses all = {0};
@@ -205,7 +205,7 @@ static void notice_new_addresses(struct renewer *n)
     n->seen = present;
 }
 
-// A clock may be set at any time, so each look checks the dates.
+// Checks the certificate's dates at each look, since the clock may be set at any time.
 static void check_dates(struct renewer *n, enum member_kind kind, struct instant now)
 {
     const struct plan *plan = &n->plans[kind];
@@ -276,8 +276,8 @@ static int take_certificate(struct renewer *n, const char *certificate, struct e
     return 0;
 }
 
-// The leader leaves out an address that it may not sign for, or lists for another machine. That
-// machine may have yet to move.
+// Checks that the new certificate has our address. The leader leaves out an address that it may not
+// sign for, or lists for another node. That node may have yet to move.
 static void check_address(struct renewer *n)
 {
     const struct door *door = n->door;
@@ -366,10 +366,10 @@ static void on_strangers_result(void *ctx, const struct errand_result *result)
     fail(n, "the leader cannot be reached, or is not yet in this machine's roster");
 }
 
-// A machine that was off for long may know only standbys. They give the roster only for a good
-// certificate, and only the unknown leader gives that. So the door asks it without checks. That
-// request names no hosts, so whoever sends it again changes none. The certificate serves only to
-// get the roster.
+// Asks a leader that our roster lacks, without checking its certificate. A node that was off for
+// long may know only standbys. They give the roster only for a valid certificate, which only the
+// leader issues. The request names no hosts, so a replay changes none. The certificate serves only
+// to get the roster.
 static bool ask_stranger(struct renewer *n, const char *location)
 {
     struct address leader;
@@ -463,7 +463,7 @@ static void add_host(struct pki_hosts *hosts, const char *host)
         text_format(hosts->names[hosts->count++], PKI_HOST_SIZE, "%s", host);
 }
 
-// The address comes first. The other hosts stay, but for addresses that the machine has lost.
+// Lists the hosts to request: the address first, then the former hosts, without lost addresses.
 static void list_hosts(const struct renewer *n, struct pki_hosts *hosts)
 {
     const struct door *door = n->door;
@@ -495,7 +495,7 @@ static void begin_signing(struct renewer *n, const char *address)
     env_work_start(n->door->env, ENV_POOL_SECRETS, &s->work);
 }
 
-// The network may return at any time, and a master's group waits for it. So the pause stays short.
+// Goes on with the address that was found. Retries stay frequent, since a quorum may be waiting.
 static void on_address(void *ctx, const char *address, const char *why)
 {
     struct renewer *n = ctx;

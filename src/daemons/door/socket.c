@@ -109,7 +109,7 @@ static void on_name(struct pass_waiter *waiter, const struct pass *pass, int sta
                           why != NULL ? why : "Cannot find the name of your Unix account");
 }
 
-// A master's key is an admin's, so the door of a master relays for no job.
+// Relays a job's request. A master's door refuses, since its key would make the job an admin.
 static void serve_job(struct visitor *visitor, struct http_request *r)
 {
     struct door *door = visitor->door;

@@ -129,7 +129,7 @@ static void follow_standby(struct fellows *f, const char *name)
 
 // ---- a group ----
 
-// Returns whether the member could vote now. Only one that works is sent the group's password.
+// Returns whether the member could vote now. Only a working member is sent the group's password.
 static bool examine_member(struct fellows *f, struct member *member, const struct group_member *one)
 {
     const char *problem = member_problem(member, one);
@@ -189,8 +189,8 @@ static void note_candidate(void *ctx, const char *address, bool is_mesos)
         map_put(present, address, present);
 }
 
-// ZooKeeper has no list of the services that there should be, so those that were seen count. One at
-// a new address takes the place of one that has left.
+// Remembers a service, since ZooKeeper has no list of those that should exist. A service at a new
+// address replaces a service that has left.
 static void remember(struct fellows *f, const struct map *present, const char *address)
 {
     if (map_has(&f->candidates, address))

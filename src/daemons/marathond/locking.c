@@ -27,7 +27,7 @@ static void note_peer(void *ctx, const char *address)
             address);
 }
 
-// The group may know a machine by a name that the roster lacks. So the number decides.
+// Refuses peers that the roster lacks. It compares counts, since the group may use other names.
 static void check_peers(const struct marathon_server *server, struct buf *out)
 {
     struct peers peers = {0};

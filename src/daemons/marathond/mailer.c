@@ -78,7 +78,7 @@ static void on_end(void *ctx, struct program_result *result)
     drop_first_mail(sender);
 }
 
-// The loop waits for an exec. So a shell opens the program, whose disk may hang.
+// Starts the mail program through a shell. The loop waits for each exec, and a disk may hang.
 static void start(struct sender *sender)
 {
     struct mailer *mailer = sender->mailer;

@@ -217,7 +217,7 @@ void service_troubles_serve_own(void *ctx, struct http_request *r)
 
 // ---- metrics ----
 
-// Those of troubles, the disk and the certificate, under the names that all daemons use.
+// Writes the metrics of troubles, disk and certificate, under the names that all daemons use.
 static void put_shared(const struct service_troubles *t, struct buf *out)
 {
     struct api_metric_sink *sink = api_metric_sink_new();
@@ -243,7 +243,7 @@ static void put_gauge(struct buf *out, const char *name, const char *help, uint6
                help, name, name, (unsigned long long)value);
 }
 
-// A standby has no work, and a 0 would say that none waits.
+// Writes the metrics of work. A standby leaves them out, since a 0 would say that nothing waits.
 static void put_work(const struct work_figures *f, struct buf *out)
 {
     put_gauge(out, "instances_wanted", "Instances that apps and pods should have.",

@@ -116,7 +116,7 @@ void master_identity_accept_loss(struct master_server *server, struct http_reque
 
 // ---- the note ----
 
-// A provisional id must not replace what this master knows from before a loss.
+// Notes the cluster's id. A provisional id must not replace an id from before a loss.
 static void note_id(struct master_identity *k, const char *id, bool is_provisional)
 {
     bool knows_more = cluster_note_is_missing(k->note) || cluster_note_id(k->note)[0] != '\0';

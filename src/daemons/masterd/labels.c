@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /labels: the labels that operators give nodes (master/labels.h). A node is given by its exact
-// name.
+// /labels: the labels that operators give nodes (master/labels.h). A node's name must be exact.
 //
 //   GET                  {"nodes": {"gpu1": {"labels": [{"key": "rack", "value": "r7"}]}}}
 //   POST ?node=NAME      {"labels": [...]} sets labels; a label without a value is removed
@@ -39,7 +38,7 @@ static void list_labels(const struct master *m, struct http_request *r)
     api_respond_json(r, &out);
 }
 
-// A node may be off, down for maintenance, or a machine that has joined and has no agent yet.
+// Whether the name is a node's. The node may be off, in maintenance, or still without an agent.
 static bool is_node(const struct master_server *server, const char *name)
 {
     const struct master *m = server->core;

@@ -28,7 +28,7 @@ static char *find_flag_name(struct arena *arena, enum settings_daemon daemon, co
     return settings_find_daemon(name) == (int)daemon ? dot + 1 : NULL;
 }
 
-// Why the cluster does not store this flag for that node, or for all nodes. NULL: it does.
+// Returns why the cluster cannot store this flag for that node, or for all nodes; or NULL.
 static const char *find_hindrance(const struct flag *row, enum settings_daemon daemon,
                                   const char *node)
 {

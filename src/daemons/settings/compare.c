@@ -25,7 +25,7 @@ void settings_describe_content(struct arena *arena, struct json_tree *descriptio
                   json_tree_new(arena, JSON_TREE_TEXT, digest));
 }
 
-// White space makes no difference.
+// Notes the digest of a JSON flag, without its white space.
 static void describe_json(struct arena *arena, struct json_tree *description, const char *name,
                           const struct buf *text)
 {

@@ -152,7 +152,7 @@ int settings_folder_begin(const char *folder, enum settings_daemon daemon,
         settings_folder_remove(folder, daemon, file);
     if (values == NULL || values->n_values == 0)
         return 0;
-    // An agent that does not start could never get a setting for its node that fixes the fault.
+    // An agent only tries the values. If it did not start, it could never get a setting that helps.
     return settings_folder_write(
         folder, daemon, daemon == SETTINGS_AGENT ? SETTINGS_NEXT : SETTINGS_GOOD, values, err);
 }

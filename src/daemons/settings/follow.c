@@ -19,10 +19,10 @@
 
 #define LOOK_EARLY_NS (50 * NS_PER_MS) // until the daemon is ready
 #define LOOK_NS NS_PER_S
-// A daemon that waits for others has started too. These are the times of env/service.h.
+// A daemon that only waits for its peers counts as started after WAIT_NS, as in env/service.h.
 #define WAIT_NS (5 * NS_PER_S)
 #define PREPARE_NS (30 * NS_PER_S)
-// For the first result of a check. The next start must still fit into the leader's three minutes.
+// The wait for a check's first result. The next start must still fit into the turn's three minutes.
 #define CHECK_NS (120 * NS_PER_S)
 #define END_NS (5 * NS_PER_S)
 #define RETRY_NS (5 * NS_PER_S) // after a write has failed
@@ -301,7 +301,7 @@ static bool has_started(struct instant now)
            now.mono - follow.began >= (state == SERVICE_WAITS ? WAIT_NS : PREPARE_NS);
 }
 
-// Only the result of a check can tell whether the values on trial are good.
+// Whether to wait for a check's result, which alone tells whether the values on trial are good.
 static bool awaits_check(struct instant now)
 {
     if (follow.part.is_checking == NULL || !follow.part.is_checking(follow.part.ctx))

@@ -139,7 +139,7 @@ static int move_file(enum settings_file from, enum settings_file to)
     return settings_folder_move(own.folder, own.program.daemon, from, to, NULL);
 }
 
-// A file that cannot be read counts as absent here, since the leader sends its values again.
+// Chooses the values to start with. An unreadable file counts as absent: the leader sends it again.
 static void choose_values(void)
 {
     Meseta__Settings__Values *next = NULL, *trial = NULL, *failed = NULL;

@@ -56,7 +56,7 @@ struct measurement {
     struct buf items;   // struct item
     struct map holders; // user and name -> struct holder
     struct map seen;    // the volumes and inodes that have been counted
-    // The thread finds the rest.
+    // The thread fills in the following members.
     struct statx disk;
     bool counts_files; // the disk lacks inodes more than bytes, so amounts are numbers of files
     uint64_t used;
@@ -205,7 +205,7 @@ static const char *find_variable(const Mesos__V1__TaskInfo *task, const char *na
     return NULL;
 }
 
-// Anybody chooses these names. They must not read as a sentence or a command of ours.
+// Shortens a user's name for work, and replaces its spaces and quotes, lest it pass for our text.
 static const char *confine(struct arena *arena, const char *name)
 {
     size_t size = strlen(name);

@@ -47,7 +47,7 @@ uint64_t agent_gpus_held_by(const struct agent_gpus *g, const char *container_id
     return resources_scalar(e->allocated, "gpus") > 0 ? container->gpus : 0;
 }
 
-// Runs at the start of a check, so that no task is charged with the use of its predecessor.
+// Lists who holds each GPU. It runs as a check starts, so no task gets its predecessor's use.
 static void list_holders(struct agent_gpus *g, struct instant now)
 {
     struct map former = g->holders;
@@ -121,7 +121,7 @@ void agent_gpus_put_withheld(const struct agent_gpus *g, struct buf *list)
         buf_printf(list, BROKEN_GPUS_PREFIX "%d\n", (int)count);
 }
 
-// The master must withhold a failed GPU before it hears that the GPU is free.
+// Reports failed GPUs before a task's end, so that the master withholds them before they are free.
 void agent_gpus_precede(struct agent_gpus *g, const Meseta__Link__ToMaster *message)
 {
     if (g != NULL && g->failed != 0 &&
@@ -185,7 +185,7 @@ static void on_check_end(void *ctx, struct program_result *result)
         agent_gpus_tell_master(g);
 }
 
-// No signal ends a process that hangs in the kernel. Such processes must not pile up.
+// Whether the last check hangs in the kernel. No signal ends it, and such checks must not pile up.
 static bool is_last_check_stuck(struct agent_gpus *g)
 {
     if (g->pidfd >= 0 && poll(&(struct pollfd){.fd = g->pidfd, .events = POLLIN}, 1, 0) == 0)

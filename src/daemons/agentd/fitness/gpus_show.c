@@ -56,7 +56,7 @@ static void put_indices(const struct agent_gpus *g, uint64_t set, struct buf *ou
         buf_printf(out, "%s%u", out->size > 0 ? "," : "", g->all[__builtin_ctzll(set)].index);
 }
 
-// It is rounded down to its unit, since each change of the text is a message to the master.
+// Formats a duration, rounded down to its unit, since each new text costs a message to the master.
 static const char *tell_span(struct arena *arena, int64_t ns)
 {
     long long seconds = ns / NS_PER_S;

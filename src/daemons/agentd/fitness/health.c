@@ -113,7 +113,7 @@ static void on_script_end(void *ctx, struct program_result *result)
     judge(h, &h->of_script, failure.size > 0 ? failure.data : NULL);
 }
 
-// The script gets no variable of the agent, since those may hold passwords.
+// Runs the health script, without the agent's variables, which may hold passwords.
 static void on_script_due(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -173,7 +173,7 @@ void agent_health_free(struct agent_health *h)
     mem_free(h);
 }
 
-// A missing mount comes first, since the script may fail only for that reason.
+// Returns the failed check. A missing mount comes first, since it may be why the script fails.
 static const char *find_failed(const struct agent_health *h)
 {
     return h->of_mounts.obstacle != NULL ? h->of_mounts.obstacle : h->of_script.obstacle;

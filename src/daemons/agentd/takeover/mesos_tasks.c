@@ -41,7 +41,7 @@ const char *mesos_tasks_find_end(const char *log, struct arena *arena)
     return arena_strndup(arena, last, size);
 }
 
-// The file is the task's own, so it may be anything.
+// Reads the end of the task's stderr. The task owns that file, so it may be a link or a pipe.
 static const char *read_end(struct handover *h, const struct mesos_container *container)
 {
     char tail[TAIL_SIZE + 1] = "";
@@ -57,7 +57,7 @@ static const char *read_end(struct handover *h, const struct mesos_container *co
     return mesos_tasks_find_end(tail, h->arena);
 }
 
-// How the command has ended, or NULL if it runs or has ended with its executor.
+// Returns how the command has ended, or NULL if it runs or has ended with its executor.
 static const char *find_end(struct handover *h, const struct mesos_container *container,
                             const struct run_file *file)
 {

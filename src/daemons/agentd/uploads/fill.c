@@ -110,7 +110,7 @@ static void on_silence(struct timer *timer, struct instant now)
     finish(CONTAINER_OF(timer, struct fill, timer), "The transfer has stalled");
 }
 
-// A report also keeps the service from giving the launch up.
+// Reports the copy's progress, which also keeps the service from giving the launch up.
 static void note_progress(struct fill *f)
 {
     struct agent_daemon *d = f->daemon;

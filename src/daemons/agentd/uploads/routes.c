@@ -54,7 +54,7 @@ static const char *pass_person(const struct agent_daemon *d, struct http_request
     return named != NULL ? named : UPLOAD_NO_MEMBER;
 }
 
-// Responds if it returns false.
+// Admits the service, and agents if `admits_agents`. Otherwise it responds, and returns false.
 static bool pass_daemon(const struct agent_daemon *d, struct http_request *r, bool admits_agents)
 {
     enum rank rank = find_standing(d, r).rank;

@@ -87,7 +87,7 @@ static void on_reader_late(struct timer *timer, struct instant now)
                    "The client does not read");
 }
 
-// The head waits for the first output, so that a refusal by the helper gets its own status.
+// Streams the helper's output. The head waits for it, so that a refusal gets its own status.
 static void on_output(struct transfer *t, const void *data, size_t size)
 {
     struct archive_request *a = cast(t);
@@ -122,7 +122,7 @@ void archive_export(struct agent_daemon *d, struct http_request *r, enum transfe
 
 // ---- import ----
 
-// The helper then finds the archive cut off, and removes what it has unpacked.
+// Ends the input when the client leaves. The helper sees a cut archive, and removes what it wrote.
 static void on_writer_left(void *ctx, struct http_request *r)
 {
     (void)r;

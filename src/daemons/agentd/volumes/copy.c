@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "net/http_client.h"
 
-// The source's machine may have lost its power.
+// A copy fails after this silence, since the source node may have lost power.
 #define SILENCE_NS (30 * NS_PER_S)
 
 enum { REFUSAL_SIZE_MAX = 600, FAILURES_MAX = 3 };

@@ -47,7 +47,7 @@ struct volume_place records_place(const struct agent_daemon *d, const struct age
 
 // ---- on a thread ----
 
-// If the node does not know the user yet, her first launch does this.
+// Gives a volume to its owner. If the node does not know the user yet, her first launch does so.
 static int give_to_owner(const struct record *record, struct error *err)
 {
     const char *path = record->place.path;

@@ -88,7 +88,7 @@ static void on_job_done(struct env_work *work)
     job_free(work);
 }
 
-// `id` NULL: all volumes.
+// Makes a job for one volume, or for all volumes if `id` is NULL.
 static struct job *job_new(struct agent_daemon *d, const char *id,
                            struct agent_volume **ret_volumes)
 {
@@ -517,7 +517,7 @@ static void answer_pull(struct job *job, struct http_request *r)
     api_audit(r, job->volumes->id, NULL);
     if (copy_report(job->daemon, r, job->volumes->path))
         return;
-    // The target has given an earlier request up, perhaps with its power.
+    // Abort an earlier transfer, which the target has given up, perhaps in a power cut.
     struct transfer *earlier = transfer_find(job->daemon, job->volumes->path, TRANSFER_SEND);
     if (earlier != NULL)
         transfer_abort(earlier, 409, "Another request has taken this one's place");

@@ -44,7 +44,7 @@ static void close_pipe(struct transfer *t)
     buf_free(&t->queued);
 }
 
-// The text may quote a user's file name.
+// Logs a failed transfer. The text is escaped, since it may quote a user's file name.
 static void log_job_failure(const struct transfer *t)
 {
     if (t->status == 200 || t->status == 404)

@@ -101,6 +101,6 @@ bool routes_are_sealing(const struct agent_daemon *daemon, const char *path);
 
 // ---- records.c ----
 
-// The texts are copied into the arena.
+// Describes a volume's place. The texts are copied into the arena.
 struct volume_place records_place(const struct agent_daemon *daemon,
                                   const struct agent_volume *volume, struct arena *arena);

@@ -124,7 +124,7 @@ static const struct destination *find_destination(const struct http_request *r, 
     return NULL;
 }
 
-// The pages' policy allows any script of this origin, and a user's file must not be such a script.
+// Whether the browser fetches data or a page. A user's file must not load as this origin's script.
 static bool is_fetch_or_download(const struct http_request *r)
 {
     const char *use = http_get_header(r, "Sec-Fetch-Dest");

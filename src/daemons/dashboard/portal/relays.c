@@ -135,7 +135,7 @@ static struct slot *get_idle_slot(struct portal_relays *relays, struct visitor *
     return slot;
 }
 
-// The master asks itself like any other client, so that there is one path through its gate.
+// Points the relays at this master. It asks itself like any client, so all requests pass its gate.
 static void locate_self(struct relay_map *map)
 {
     const Meseta__Roster__Roster__Master *own = membership_own_master();

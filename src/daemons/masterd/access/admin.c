@@ -176,7 +176,7 @@ static void serve_tokens(void *ctx, struct http_request *r)
 
 // ---- machines ----
 
-// The end of the certificate in use. An earlier one may last longer. None outlasts its authority.
+// Returns when the newest certificate ends, at the latest with its CA. Older ones may last longer.
 static int64_t find_end(const struct master_access *s, const Meseta__Access__Key *key)
 {
     const Meseta__Access__Cluster *cluster = access_cluster(s->core);
@@ -446,7 +446,7 @@ static void on_enrolled_for_removal(struct access_job *job)
         close_account(s, access_job_end(job), name, false);
         return;
     }
-    // A directory that is away often just lists nobody.
+    // During an outage, LDAP often just lists nobody.
     AUTO_FREE char *word = shell_word(name);
     error_set(
         &job->err, job->result == -EAGAIN ? -EAGAIN : -ENOENT,
@@ -456,8 +456,8 @@ static void on_enrolled_for_removal(struct access_job *job)
     access_job_refuse(job, name);
 }
 
-// A group's user who has never logged in gets an account that is closed at once, and keeps her out.
-// Any other name gets none, so a misspelled name is still an error.
+// Bars a group's user who has never logged in, with an account that is closed at once. Any other
+// name gets no account, so a misspelled name is still an error.
 static void remove_newcomer(struct master_access *s, struct http_request *r, const char *name)
 {
     struct access_job *job = access_job_new(s, r, false);
@@ -531,7 +531,7 @@ static void serve_projects(void *ctx, struct http_request *r)
     }
 }
 
-// Anybody may remove the laptop whose key she shows.
+// Removes the laptop whose key the client shows. That needs no further right.
 static void serve_logout(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;

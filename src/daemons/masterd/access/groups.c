@@ -64,7 +64,7 @@ static void await_logins(struct access_job *job)
     enroll(job);
 }
 
-// A new account would lock out a login of that name.
+// Asks for the logins of files before a first enrollment: a new account disables its namesake.
 static void check_name(struct access_job *job)
 {
     struct group_lookup *l = job->lookup;

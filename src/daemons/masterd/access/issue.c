@@ -187,7 +187,7 @@ static int decide_join(struct access_job *job, struct access_grant *ret_grants)
     return 0;
 }
 
-// A host that a site's authority forbids must show before the machine is stored.
+// Verifies a join, and that a site's CA allows its hosts, before anything is stored.
 static void verify_newcomer(struct access_job *job)
 {
     const struct issue *issue = job->state;
@@ -209,7 +209,7 @@ static void verify_newcomer(struct access_job *job)
             needed[at]);
 }
 
-// A wrong secret costs one hash.
+// Handles a join. The token is checked first, so a wrong secret costs only one hash.
 static void serve_join(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;

@@ -74,7 +74,7 @@ static bool has_staging_task(const struct framework *f)
     return false;
 }
 
-// The agents name the executors that they have. These may still be on their way.
+// Refuses while a task without checkpoints is staging. Its agent may not know its executor yet.
 static void check_launches(const struct master *m, struct buf *out)
 {
     MAP_FOREACH (&m->frameworks, entry) {
@@ -87,7 +87,7 @@ static void check_launches(const struct master *m, struct buf *out)
     }
 }
 
-// An open cluster has no key with which it could sign their permits.
+// Refuses while tasks use the overlay. An open cluster had no key to sign their permits.
 static void check_private_networks(const struct master *m, struct buf *out)
 {
     const char *task_id = master_overlay_find_any_task(m->overlay);
@@ -183,7 +183,7 @@ static bool is_path(const struct http_request *r, const char *path)
     return strcmp(api_route_of(r)->path, path) == 0;
 }
 
-// Nobody may take it for the cluster. After the lock, a change would miss the real registry.
+// Admits only /meseta, so nobody takes the locksmith for the cluster. After the lock, only reads.
 static bool admit_at_locksmith(void *ctx, struct http_request *r)
 {
     const struct master_access *s = ctx;
@@ -331,7 +331,7 @@ static void put_absentees(struct json_writer *w, const struct master *m, struct 
         json_key_i64(w, "seconds_left", (m->recovery.deadline - now.mono) / NS_PER_S);
 }
 
-// A registry that has an authority keeps it. So the same request may come again.
+// Takes the locksmith's records. A registry that has a CA keeps it, so the request can be repeated.
 static void serve_lock(void *ctx, struct http_request *r)
 {
     struct master_access *s = ctx;

@@ -245,7 +245,7 @@ void access_remove_master(struct master_access *s, struct http_request *r, const
     access_job_run(job, make_authority, leave_group);
 }
 
-// The group was founded without a master that the registry has forgotten.
+// Revokes a master that the registry has forgotten. The group never had it, so it needs no change.
 static void finish_removal_by_key(struct access_job *job)
 {
     const char *key = ((const struct change *)job->state)->removed;

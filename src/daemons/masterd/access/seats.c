@@ -2,9 +2,9 @@
 //
 // Gives a new master its seat in the group. It has no vote there until it has caught up.
 //
-// A standby knows only the keys in its folder, and so does the leader after a restart. If it
-// refused a voter's key, the group might never have a leader again, and only a leader brings a
-// newer roster. So the newcomer waits until each member that runs has it in its folder.
+// A standby knows only the keys in its membership directory, as does the leader after a restart. If
+// it refused a voter's key, the group might never elect a leader again, and only a leader brings a
+// newer roster. So the newcomer waits until each running member has stored its key.
 //
 // A master keeps its seat when it moves. The others send to it only at the roster's address, so of
 // two machines with its key only one can take part.
@@ -50,7 +50,7 @@ static struct standby *find_standby(struct master_access *s, const char *address
     return standby;
 }
 
-// If its last answer lacks the key, it is asked again.
+// Whether the standby's roster has the key. If its last answer lacks the key, it is asked again.
 static bool standby_knows(struct master_access *s, const char *address, const char *key)
 {
     static const struct http_call_options call = {
@@ -110,8 +110,8 @@ bool access_has_seat(const struct master_access *s, const char *address)
     return find_seat(s, address, &seat);
 }
 
-// The name of a master whose folder lacks the key, or NULL. One that is off hears of the key from
-// any of the others when it is back.
+// Returns the name of a master whose stored roster lacks the key, or NULL. A master that is off
+// does not count: it learns the key from the others when it returns.
 static const char *find_laggard(struct master_access *s, const char *key)
 {
     const Meseta__Roster__Roster *roster = roster_message(membership_roster());

@@ -130,7 +130,7 @@ static void serve_secrets(void *ctx, struct http_request *r)
     }
 }
 
-// Whoever has a master's key can read the registry's file too.
+// Whether the client has a master's key. Such a client could read the registry's file anyway.
 static bool is_master(const struct http_request *r)
 {
     const char *principal = api_principal(r)->name;

@@ -84,7 +84,7 @@ static int check_rules(const struct master_access *s, const struct acls *acls, b
     return 0;
 }
 
-// `mesos user add` takes @GROUP, so people expect the same of ACLs.
+// Refuses @GROUP in ACLs. It has no effect there, but people expect it from `mesos user add`.
 static int refuse_groups(const char *acls, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

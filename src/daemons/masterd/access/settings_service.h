@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-marathon exits when a master refuses its framework. No daemon's parser can foresee that,
-// since it depends on the settings of both daemons.
+// Checks that the masters would admit mesos-marathon, which exits if they refuse its framework. No
+// daemon's parser can foresee that, since it depends on the settings of both daemons.
 
 #pragma once
 

@@ -337,7 +337,7 @@ static void warn_of_authority(struct master_access *s)
                                    : "The CA expires within 30 days, or has expired");
 }
 
-// A clock that has just jumped, or with which the machine has just started, may soon be corrected.
+// Whether the clock is steady. After a jump or a boot, it may soon be corrected.
 static bool watch_clock(struct master_access *s, struct instant now)
 {
     int64_t lag_ns = now.wall - now.mono;
@@ -362,7 +362,7 @@ static void do_chores(struct timer *timer, struct instant now)
     warn_of_authority(s);
 }
 
-// A master that the registry does not list would lock everybody out, itself too.
+// Takes the registry's roster. It fails if that lacks this master, which would lock everybody out.
 static int take_stored_roster(struct master_access *s, struct error *err)
 {
     AUTO_BUF struct buf roster = BUF_INIT;

@@ -94,7 +94,7 @@ static void note_candidate(void *ctx, const char *address, bool is_mesos)
         map_put(ctx, address, ctx);
 }
 
-// A master at a new address takes the place of one that has left.
+// Remembers a master. A master at a new address replaces a master that has left.
 static void remember(struct master_troubles *t, const struct map *present, const char *address)
 {
     if (map_has(&t->candidates, address) || t->candidates.count >= CANDIDATES_MAX)

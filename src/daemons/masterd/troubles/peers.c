@@ -61,7 +61,7 @@ static const char *find_refusal(const struct master_troubles *t, const struct ht
     return NULL;
 }
 
-// Masters that share neither keys nor a password cannot prove to each other who they are.
+// Whether the masters lack both keys and a password, and so cannot authenticate each other.
 bool troubles_peers_must_hide(const struct master_troubles *t)
 {
     struct member *member = replica_member(t->server->replica);
@@ -166,7 +166,7 @@ static void list_candidate(void *ctx, const char *address, bool is_mesos)
         list_peer(c->troubles, address);
 }
 
-// A member that is of no use has its trouble already. Only one that works gets the password.
+// Lists the standbys to ask. A broken member has its trouble already, and gets no password.
 static void list_peers(struct master_troubles *t)
 {
     const struct member *member = replica_member(t->server->replica);

@@ -21,7 +21,7 @@ enum { PAUSE_PER_WORK = 50 };
 
 // ---- surveys ----
 
-// A busy machine must not make a survey look costly.
+// Returns this thread's CPU time, so that a busy node does not make a survey look costly.
 static int64_t processor_ns(void)
 {
     struct timespec used;
@@ -70,7 +70,7 @@ static void go_on(struct env_hook *hook, struct instant now)
     env_timer_set(server->env, &t->timer, pause > PAUSE_NS ? pause : PAUSE_NS);
 }
 
-// So the backups are overdue also if this master's schedule never runs.
+// Registers the schedule of backups, so that they become overdue even if it never runs.
 static void expect_backups(struct master_troubles *t, struct instant now)
 {
     const struct master_flags *flags = t->backup_flags;
@@ -165,7 +165,7 @@ static const char *read_backup(struct http_request *r, struct master_backup *ret
     return NULL;
 }
 
-// It needs the rights of a backup itself, and those to see its troubles.
+// Takes a report of a backup. The client needs the rights to make a backup and to see its troubles.
 static void take_backup(void *ctx, struct http_request *r)
 {
     struct master_server *server = ((struct master_troubles *)ctx)->server;
@@ -184,7 +184,7 @@ static void take_backup(void *ctx, struct http_request *r)
     http_respond_status(r, 202);
 }
 
-// It needs the rights of a backup, like the route above.
+// Accepts the loss of the registry. The client needs the same rights as for take_backup.
 static void accept_loss(void *ctx, struct http_request *r)
 {
     struct master_server *server = ((struct master_troubles *)ctx)->server;

@@ -67,7 +67,7 @@ struct journal {
 
 // ---- the threads ----
 
-// It keeps the spelling of the work directory, by which a clerk knows it (daemons/account).
+// Returns the path's directory as it is spelled, since the clerk goes by that (daemons/account).
 static char *folder_of(const char *path)
 {
     const char *slash = strrchr(path, '/');

@@ -7,7 +7,7 @@
 #include "masterd/access/secure.h"
 #include "wire/wire.h"
 
-// For a machine without an agent.
+// Returns the node's name for a machine without an agent.
 static const char *find_name(const struct master_server *server, const Mesos__V1__MachineID *id)
 {
     const char *name = master_access_name_machine(server, id);
