@@ -40,7 +40,7 @@ static bool has_controller(const char *names, const char *name)
     return strstr(all, wanted) != NULL;
 }
 
-// Java ignores all limits if it misses one of the first four, also if the agent does not use it.
+// Whether to show the hierarchy. Java ignores all limits if one of the first four is missing.
 static bool has_limits(const char *names)
 {
     static const char *const shown[] = {"cpu", "cpuacct", "cpuset", "memory", "pids", "blkio"};
@@ -70,7 +70,7 @@ static bool uses_version_1(const char *list)
     return false;
 }
 
-// Controllers that share a hierarchy get links to it.
+// Mounts a hierarchy of version 1. Controllers that share it get links to it.
 static bool mount_hierarchy(const char *names)
 {
     char path[sizeof(TOP) + NAMES_SIZE];

@@ -145,8 +145,8 @@ static void on_child(int signal)
     (void)signal;
 }
 
-// It reaps orphans, and ends after the program and the last orphan. `start` closes when the first
-// process exists. The container cannot trace it, and the executor can kill it.
+// The init reaps orphans, and ends after the program and the last orphan. `start` closes when the
+// first process exists. The container cannot trace the init, and the executor can kill it.
 static _Noreturn void be_init(int start)
 {
     const struct contain_oci *c = &contain_oci;

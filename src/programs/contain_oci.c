@@ -95,7 +95,7 @@ static void take_numbers(const struct order_record *record)
     c->has_terminal = (read_number(record, ORDER_OCI_OPTIONS) & ORDER_OCI_HAS_TERMINAL) != 0;
 }
 
-// A session cannot have other capabilities or another filter than its container.
+// Reads the container's settings. A session gets the capabilities and the filter of its container.
 static void take_settings(struct order_reader order, bool is_of_session)
 {
     struct contain_oci *c = &contain_oci;
@@ -181,8 +181,8 @@ static void write_map(pid_t pid, const char *name, uint32_t root)
     close(fd);
 }
 
-// The namespace belongs to the owner, so her executor can signal the processes in it. Its maker
-// keeps root's capabilities, so rules against namespaces of ordinary users do not apply.
+// Creates the user namespace as the owner, so that her executor can signal the processes in it. The
+// creator keeps root's capabilities, so rules against ordinary users' namespaces do not apply.
 static int make_users(void)
 {
     int ends[2], code = ECHILD;
@@ -245,7 +245,7 @@ static int open_of_process(int64_t pid, const char *name)
     return fd;
 }
 
-// The process's name comes first in the file, and may hold anything.
+// Reads the parent's pid. It parses from the last ')', since the process's name may hold anything.
 static long read_parent(int64_t pid)
 {
     char text[256] = "";
@@ -288,7 +288,7 @@ void contain_oci_join(int pidfd, int kinds)
 
 // ---- the user ----
 
-// A missing file is empty, and so is one that could block.
+// Reads an account file of the image. A file that is missing, or could block, counts as empty.
 struct oci_text contain_oci_read_accounts(int root, const char *path)
 {
     struct open_how how = {
@@ -341,7 +341,7 @@ void contain_oci_find_user(int root)
 
 // ---- the last step ----
 
-// The container's root does this, so the path leads nowhere that she could not go.
+// Enters the working directory as the container's root, without any of the host's rights.
 static void enter_directory(void)
 {
     int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -362,7 +362,7 @@ static void open_streams(void)
         (void)!fchown(STDIN_FILENO, contain_oci.root_uid, contain_host_gid(TTY_GROUP));
 }
 
-// The image's ldconfig runs as the container's root, without capabilities.
+// Runs the image's ldconfig as the container's root, without capabilities.
 static void register_gpu_driver(void)
 {
     const char *list = *find_variable("LD_LIBRARY_PATH=");

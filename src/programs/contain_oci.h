@@ -49,8 +49,7 @@ uid_t contain_host_uid(uid_t uid);
 gid_t contain_host_gid(gid_t gid);
 // Whether the container's root may do anything with this file.
 bool contain_oci_owns(const struct stat *file);
-// Gives an entry of a directory that no user can reach to the container's root. Only with
-// `is_outside`.
+// With `is_outside`: gives an entry to the container's root. No user may reach its directory.
 void contain_give_to_root(int directory, const char *name);
 
 // Reads a file of /etc in the directory `root`. The caller frees its data.

@@ -46,7 +46,7 @@ int contain_map_store(const char *store, int place)
     return -1;
 }
 
-// A change of the owner clears setuid bits and capabilities, so they are set again.
+// Shifts a file's owner. That clears setuid bits and capabilities, so they are set again.
 static int shift_owner(const char *path, const struct stat *file, int kind, struct FTW *where)
 {
     static const char attribute[] = "security.capability";
@@ -134,7 +134,7 @@ static void await_child(pid_t pid, const char *failure, const char *path)
         _exit(1); // the child has told the agent
 }
 
-// The host's root would get past a closed directory in a volume. The child shares the descriptors.
+// Works in a child that shares our descriptors. The host's root would get past closed directories.
 int contain_oci_place(int root, const char *path, bool is_directory)
 {
     static const char failure[] = "Failed to create the mount point";
@@ -258,7 +258,7 @@ static void fill(int source, int volume, const char *path)
         contain_fail("Failed to fill the volume", path);
 }
 
-// The owner may change the volume meanwhile, so a child with only her rights does the work.
+// A child with only the owner's rights does the work, since she may change the volume meanwhile.
 void contain_fill_volume(int root, const char *path, int tree)
 {
     struct open_how how = {

@@ -40,8 +40,8 @@ void contain_owner_take_record(const struct order_record *record)
 
 // ---- paths of the host ----
 
-// With her file system ids, root has no capabilities for files. It keeps the others, with which the
-// links in /proc would lead into any process.
+// Opens a path with the owner's file system ids, which drops root's capabilities for files. Links
+// in /proc are refused, since the remaining capabilities would follow them into any process.
 static int open_as_owner(const char *path)
 {
     const struct contain_oci *c = &contain_oci;
@@ -106,7 +106,7 @@ static void prepend(int root, int etc, const char *path, const char *entries)
     contain_give_to_root(etc, name);
 }
 
-// Only groups of the node's own file get a name: this program has no name service.
+// Lists the owner's groups. Only those of /etc/group get a name: this program has no name service.
 static char *list_groups(void)
 {
     char *text = NULL;

@@ -184,7 +184,7 @@ static int execute_command(const struct task *task)
     return errno;
 }
 
-// The executor adds this file's line to the task's message.
+// Writes the failure file, whose line the executor adds to the task's message.
 static void write_failure(const struct task *task, int code)
 {
     char path[PATH_MAX];

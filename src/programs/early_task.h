@@ -18,7 +18,6 @@ struct early_task {
     int64_t began;             // monotonic
 };
 
-// Takes the last argument off the list if it tells of such a task, and reads the task into the
-// arena.
+// If the last argument describes such a task, removes it, and reads the task into the arena.
 int early_task_read(int *argc, char **argv, struct arena *arena, struct early_task *ret,
                     struct error *err);

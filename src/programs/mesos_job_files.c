@@ -63,7 +63,7 @@ static int run_in_sandbox(const char *path, step_fn *step, int fd, struct error 
     return r < 0 ? r : step(fd, err);
 }
 
-// Root's OCI containers run as the first id of their range. No task has entered the sandbox yet.
+// Gives the files to the first id of the range, as which root's OCI containers run.
 static int give_to_container(const char *sandbox, uint32_t first_id, struct error *err)
 {
     struct stat there;

@@ -49,7 +49,7 @@ struct order {
     char ticket[VOLUME_WORD_SIZE];
 };
 
-// The kernel forgets that signal when the user changes.
+// Ends this process with its parent. Call it after a change of user, which clears that signal.
 static void end_with(pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
@@ -91,7 +91,7 @@ static int become_owner(const struct order *o, bool is_root, struct error *err)
 
 // ---- packing ----
 
-// A volume that was unsealed meanwhile may have changed.
+// Fails if the volume was unsealed during the copy, and so may have changed.
 static int confirm_seal(void *ctx, struct error *err)
 {
     const struct order *o = ctx;

@@ -32,7 +32,7 @@ enum {
     ENTRY_SIZE_MAX = 1024 * 1024, // a group's entry lists all its members
 };
 
-// The modules belong to another version of the C library, and would crash the program.
+// Turns the NSS modules off. They belong to another version of the C library, and would crash.
 __attribute__((constructor)) static void load_no_modules(void)
 {
     static const char *const databases[] = {"passwd", "group", "initgroups"};
@@ -114,7 +114,7 @@ static void getent_end(struct getent *getent)
 
 #define AUTO_GETENT __attribute__((cleanup(getent_end)))
 
-// getent would take such a name for an id.
+// Whether getent would take the name for an id.
 static bool is_number(const char *name)
 {
     char *end;

@@ -2,7 +2,7 @@
 //
 // Puts a running container back into its version 1 cgroups. When systemd switches a controller on
 // or off, it moves the processes of its units in that hierarchy, and removes all empty cgroups
-// there. It leaves the freezer's hierarchy alone, so that one still lists the container.
+// there. It leaves the freezer's hierarchy alone, so the freezer still lists the container.
 
 #include <errno.h>
 #include <fcntl.h>

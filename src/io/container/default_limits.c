@@ -102,7 +102,7 @@ static void tighten(struct containerizer_options *options, const struct cgroup_d
         options->cgroups_pids_max = default_pids_max();
 }
 
-// Only a trial shows whether a controller is mounted, writable, and may be passed on.
+// Tries a controller. Only a trial shows whether it is mounted, writable, and can be delegated.
 static int try_limit(struct containerizer *c, int kind, uint32_t wanted, struct error *err)
 {
     struct cgroup_driver *driver = NULL;

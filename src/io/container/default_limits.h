@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --container_limits: the limits that an agent applies wherever its machine can. An isolator in
-// --isolation is a demand, and the agent refuses to start without it. A limit here is a wish, and
-// the agent only warns. So one setting suits every machine.
+// --container_limits: the limits that an agent applies wherever its node can. Without an isolator
+// of --isolation, the agent refuses to start. Without one of these limits, it only warns. So one
+// setting suits every node.
 
 #pragma once
 

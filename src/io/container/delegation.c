@@ -24,7 +24,7 @@
 enum { SCOPE_TRIES_MAX = 5, SCOPE_PAUSE_MS = 100 };
 enum { LIMIT_SIZE_MAX = 64 };
 
-// Returns this process's cgroup, or the one that an agent has cleared by moving it. NULL: none.
+// Returns this process's cgroup, or the cgroup that an agent has moved it out of. NULL: none.
 static char *find_own_cgroup(void)
 {
     char *path = cgroup_of_process(getpid(), "::");
@@ -109,7 +109,7 @@ static bool is_above_scope(const char *path)
            strcmp(name, "/app.slice") == 0;
 }
 
-// Whoever has limited the agent, as a unit or a batch job does, means its tasks too.
+// Refuses to leave a cgroup with limits, as of a unit or a batch job. They are meant for tasks too.
 static int check_no_limit_is_left(const char *tree, const char *own, struct error *err)
 {
     AUTO_FREE char *path = mem_strdup(own);
@@ -143,7 +143,7 @@ static int make_scope(const char *name, const char *pid, struct error *err)
     return code < 0 ? code : ask_systemd(wait, NULL, err);
 }
 
-// The scope's own cgroup takes no process while it passes controllers on.
+// Joins the agent's leaf, or else the scope itself, which takes no process while it delegates.
 static bool join_scope(const char *name, const char *pid, struct error *err)
 {
     static const char *const places[] = {"/" CGROUP_AGENT_LEAF, "/"};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the cgroup of version 2 in which an agent without root may make its own. That is the one
-// it runs in, if it is delegated to it. Otherwise the user's systemd makes a delegated scope, and
+// Finds the cgroup of version 2 in which an agent without root may create cgroups. That is its own
+// cgroup, if that is delegated to it. Otherwise the user's systemd makes a delegated scope, and
 // moves the agent there. The agent itself has to move: it can start a process in a cgroup only if
 // it may write to a cgroup that contains both.
 //

@@ -26,7 +26,7 @@ static long find_major_version(const char *pattern)
     return version;
 }
 
-// Only data center GPUs take a newer libcuda. On the others it fails where the driver's own works.
+// Whether the node has a desktop GPU. Only data center GPUs take a libcuda newer than the driver.
 static bool has_desktop_gpu(void)
 {
     static const char *const brands[] = {"GeForce", "TITAN", "Quadro", "RTX"};

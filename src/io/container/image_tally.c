@@ -40,7 +40,7 @@ static long long count_entries(const char *layer)
 void image_tally_note(const char *layer)
 {
     char text[32];
-    // Setting a number that every layer reaches shows first whether the walk is of any use.
+    // Set the attribute to 0 first. That shows whether the file system takes it, before the walk.
     if (setxattr(layer, IMAGE_ATTRIBUTE_ENTRIES, "0", 1, 0) < 0)
         return;
     snprintf(text, sizeof(text), "%lld", count_entries(layer));

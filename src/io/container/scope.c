@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // systemd-run makes the scope, so the agent needs neither libsystemd nor a bus. That process then
-// becomes the *anchor*: a `cat` that reads from the agent, and so ends with it.
+// becomes the *anchor*: a `cat` that reads from the agent, and so ends with the agent.
 
 #include "container/scope.h"
 
@@ -153,7 +153,7 @@ static void start_anchor(struct scope *scope)
     env_timer_set(scope->owner->env, &scope->timer, LOOK_INTERVAL_NS);
 }
 
-// False: systemd-run is still at work.
+// Finds the scope's cgroups. Returns false while systemd-run is still at work.
 static bool find_directories(struct scope *scope)
 {
     pid_t pid = program_pid(scope->anchor);
@@ -181,7 +181,7 @@ static bool find_directories(struct scope *scope)
     return true;
 }
 
-// Containers have run without a scope for a while.
+// Moves in the containers that have started while there was no scope.
 static void catch_up(const struct scope *scope)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -324,7 +324,7 @@ static void move_descendants(struct move *move, pid_t pid)
         closedir(dir);
 }
 
-// The first process moves last, so that the next agent goes on with a move that was cut short.
+// Moves a container. Its first process moves last, so the next agent resumes an interrupted move.
 static void move_container(struct move *move, const struct container *container)
 {
     move->spared = container->pid;
@@ -358,7 +358,7 @@ bool scope_take_in(const struct scope *scope, const struct container *container)
     return was_outside;
 }
 
-// Other programs may share the agent's unit, so only known ones move. Mesos' have the same names.
+// Moves a process if it is our helper or Mesos'. Other programs may share the agent's unit.
 static void move_helper(void *ctx, pid_t pid)
 {
     const struct move *move = ctx;

@@ -32,7 +32,7 @@ static _Noreturn void remove_as_owner(int directory, const struct stat *info)
     if (geteuid() == 0 &&
         (setgroups(0, NULL) < 0 || setgid(info->st_gid) < 0 || setuid(info->st_uid) < 0))
         _exit(1);
-    // A store that is half removed must not have its name.
+    // Rename the store first, so that nobody uses a store that is half removed.
     if (fchdir(directory) == 0 && path_remove_tree("removed", NULL) == 0 &&
         flock(directory, LOCK_EX | LOCK_NB) == 0 && rename(USER_STORE, "removed") == 0 &&
         flock(directory, LOCK_UN) == 0)

@@ -104,7 +104,7 @@ int volume_check_disk(const struct volume_place *place, struct error *err)
                            DISK_HAS_VOLUMES | (place->is_mount ? DISK_IS_MOUNT : 0), err);
 }
 
-// Without a record, data counts for more than the label: a copy would replace that data.
+// Guesses the state without a record. Content wins over the label, since a copy would replace it.
 static int find_first_state(const struct volume_place *place, enum volume_state *ret_state,
                             struct error *err)
 {

@@ -43,7 +43,7 @@ int volume_record_set(const struct volume_place *place, const char *name, const 
 
 // Checks the mark of the volume's disk. Call it before the functions above.
 int volume_check_disk(const struct volume_place *place, struct error *err);
-// Does that too.
+// Checks the disk too.
 int volume_read_state(const struct volume_place *place, enum volume_state *ret_state,
                       struct error *err);
 // -EBUSY, with a text for users, unless the state is VOLUME_OPEN.

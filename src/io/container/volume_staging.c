@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The owner of a volume can rename whatever is at its top. So everything here goes by descriptors.
+// The owner of a volume can rename whatever is at its top. So this file works by descriptors.
 
 #include "container/volume_staging.h"
 

@@ -37,5 +37,5 @@ void volume_staging_end(struct volume_staging *staging);
 
 // Completes a commit that a crash has interrupted. Call it before the volume is used.
 int volume_staging_finish(const struct volume_place *place, struct error *err);
-// Does that, and deletes what a crash has left.
+// Like volume_staging_finish, and also deletes what a crash has left.
 void volume_staging_sweep(const struct volume_place *place);

@@ -56,7 +56,7 @@ int become_user(const struct become_user *user)
     if (syscall(SYS_capget, &header, roots) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return -errno;
     uint32_t wanted = user->has_low_port ? 1u << CAP_NET_BIND_SERVICE : 0;
-    // It opens root's blocks. Without the filter, it would also let this process cripple any other.
+    // CAP_SYS_RESOURCE opens root's disk reserve. Without the filter, it could limit any process.
     if (shut_others_limits())
         wanted |= 1u << CAP_SYS_RESOURCE;
     uint32_t kept = wanted & roots[0].permitted;

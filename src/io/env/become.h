@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A daemon that root has started becomes another user, for good.
+// Drops root for good: a daemon that root has started becomes another user.
 
 #pragma once
 

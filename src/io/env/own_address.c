@@ -23,8 +23,8 @@
 
 enum presence { PRESENCE_UNKNOWN, PRESENCE_HERE, PRESENCE_GONE };
 
-// No packet is sent. With ip_nonlocal_bind any bind succeeds, but no route starts at a foreign
-// address.
+// Finds out whether the node has the address, by a route lookup without any packet. A bind would
+// not tell, since ip_nonlocal_bind lets any bind succeed.
 static enum presence find_presence(const char *ip)
 {
     union {
@@ -93,7 +93,7 @@ static bool find_source(const char *peer_ip, char ret_ip[INET_ADDRSTRLEN])
            uv_ip4_name(&address, ret_ip, INET_ADDRSTRLEN) == 0;
 }
 
-// "" if there is no default route. The kernel lists the preferred one first.
+// Finds the default route's interface, or "". The kernel lists the preferred route first.
 static void find_default_interface(char ret_name[IF_NAMESIZE])
 {
     FILE *routes = fopen("/proc/net/route", "re");

@@ -46,6 +46,6 @@ struct own_address {
     char ip[INET_ADDRSTRLEN];       // loopback if the machine has no other
     char named_ip[INET_ADDRSTRLEN]; // of the name, even if that is loopback; "": it has none
 };
-// Blocks; for use before the loop runs. `name` is what the operator calls this machine, or NULL
-// for its own name. Its address is taken, unless that is loopback only by the name service's say.
+// Blocks, so call it before the loop runs. `name` is the operator's name for this node, or NULL for
+// its host name. That name's address is taken, unless only the name service makes it loopback.
 struct own_address own_address_wait(struct env *env, const char *name, const char *peers);

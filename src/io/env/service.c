@@ -45,7 +45,7 @@ static const char *const names[] = {
 static char *values[ARRAY_COUNT(names)]; // kept until the end; NULL: it was not set
 static bool wants_priorities;
 
-// JOURNAL_STREAM is inherited by programs whose output goes elsewhere, so it names the stream.
+// Whether `fd` leads to the journal. JOURNAL_STREAM may be inherited, so it compares the inode.
 static bool is_journal(int fd)
 {
     struct stat file;
@@ -99,7 +99,7 @@ struct reporter {
     char *told;      // the last message that was sent
 };
 
-// A name that begins with "@" is an abstract one.
+// Sends a datagram to NOTIFY_SOCKET. A name that begins with "@" is an abstract socket.
 static int send_message(int fd, const struct buf *message)
 {
     const char *name = values[NOTIFY_SOCKET];

@@ -99,7 +99,7 @@ static bool read_process(pid_t pid, struct process *ret)
     return parent != 0;
 }
 
-// The state is that of the main thread, which the others may outlive.
+// A zombie with threads still lives: the state is that of the main thread, which may end first.
 static bool is_living(const struct process *one)
 {
     return one->state != 'Z' || one->has_threads;
@@ -259,8 +259,8 @@ bool task_process_has_children(void)
     return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-// The kernel prefers the main thread of a process that runs, but of a stopped one any thread may
-// take the signal. A handler in Python would then never run.
+// Sends SIGTERM to the main thread if that handles it. In a stopped process any thread might take
+// the signal, and a handler in Python would then never run.
 static int signal_one(const struct process *one, int signal)
 {
     if (signal == SIGTERM && one->has_threads && one->handles_term && one->main_takes_term)
@@ -352,8 +352,8 @@ static bool may_hang_up_a_group(const struct processes *all, const struct proces
     return false;
 }
 
-// A wrapper such as timeout passes SIGTERM on. While its child is stopped, that one and ours become
-// one. A second signal would end many programs as they save their work.
+// Continues wrappers such as timeout first. They pass SIGTERM on, and it merges with ours while the
+// child is stopped. A second signal would end many programs as they save their work.
 static void let_wrappers_go_on(const struct processes *all)
 {
     int left_ms = WRAPPER_WAIT_MS;
@@ -393,7 +393,7 @@ static bool stop_and_judge(pid_t pid)
     return false;
 }
 
-// One that ignores SIGTERM is not awaited: it may itself wait for the leader's end, or the hangup.
+// Lists the processes to wait for. A process that ignores SIGTERM may be waiting for the leader.
 static void note_awaited(const struct processes *all, struct task_hold *hold)
 {
     hold->awaited = mem_calloc(all->living_count, sizeof(*hold->awaited));
@@ -406,8 +406,8 @@ static unsigned signal_all(struct processes all, int signal, struct task_hold *h
                            unsigned *ret_refused)
 {
     scan(&all);
-    // A process that runs could see another one end before its own signal comes. A script would
-    // then go on to its next command.
+    // Stop all first, or a script could see its child end before its own signal comes, and go on to
+    // its next command.
     if (signal == SIGTERM || signal == SIGKILL)
         stop_all(&all);
     unsigned count = signal_living(&all, signal, ret_refused);

@@ -47,8 +47,7 @@ size_t task_process_list(struct task_process_member **ret_members);
 typedef bool task_process_filter(const void *context, const struct task_process_member *one);
 void task_process_terminate_except(task_process_filter *spares, const void *context);
 
-// Kills the processes of a session that a child leads, in whatever process group, and their
-// descendants.
+// Kills all processes of the session that a child leads, in any group, and their descendants.
 void task_process_kill_session(pid_t leader);
 
 // A process that stays stopped until others have ended. The caller frees `awaited`.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The User-Agent of requests to an address that a task or an app has named: downloads, images,
-// checks and callbacks. Their sender may be root. The door knows them by it, and gives them no
+// checks and callbacks. Their sender may be root, so the door recognizes them and gives them no
 // pass.
 
 #pragma once

@@ -9,7 +9,7 @@
 #define REPLY_NS (2 * NS_PER_S)
 
 enum {
-    // These keep a thread busy at a round-trip time of 200 ms.
+    // So many open handshakes keep a thread busy at a round-trip time of 200 ms.
     REPLIES_PER_THREAD = 128,
     // A step takes about a millisecond, so these last a thread through a long turn of the loop.
     STEPS_PER_THREAD = 16,

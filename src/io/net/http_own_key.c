@@ -10,7 +10,7 @@
 #include "net/pki.h"
 #include "net/tls_context.h"
 
-// TLS wants the key in a certificate. Clients look at nothing else in it.
+// Wraps the key in a certificate, as TLS demands. Clients check only the key.
 static int make_certificate(const char *key, char **ret_certificate, struct error *err)
 {
     enum { LIFETIME_S = 24 * 3600 };

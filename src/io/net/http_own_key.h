@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A server with a key of its own, for clients that learn its pin on a safe way.
+// A server with a key of its own, for clients that get its pin over a trusted channel.
 
 #pragma once
 

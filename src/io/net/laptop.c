@@ -65,7 +65,7 @@ static int read_papers(const char *folder, struct papers *p, struct error *err)
     return r;
 }
 
-// Only its owner can open the key's folder, so nobody else can hold the lock.
+// Locks the key's directory. Only its owner can open that, so nobody else can hold the lock.
 int laptop_lock(const char *folder)
 {
     AUTO_FREE char *path = mem_printf("%s/" TLS_KIND_PERSON, folder);
@@ -90,7 +90,7 @@ int laptop_save(const char *folder, const char *certificate, const struct roster
 
 // ---- the outline ----
 
-// It keeps the leader's, or else the newest.
+// Takes a master's outline. It keeps the leader's outline, or else the newest.
 static bool on_outline(void *ctx, int status, const struct buf *body)
 {
     struct outline *best = ctx;
@@ -134,7 +134,7 @@ static int find_outline(const struct roster *known, struct outline *outline, str
                      why.text);
 }
 
-// A standby may lag. Only the leader can have gone back to an older roster, by a restore.
+// Whether the roster has changed. A standby may lag, so only the leader's may be older (a restore).
 static bool is_news(const struct outline *outline, const struct roster *known)
 {
     return outline->is_of_leader ? version_of(outline->roster) != version_of(known)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a member's folder says about locking in place.
+// Reads from the membership directory whether the cluster is being locked in place.
 
 #include "net/locking.h"
 
@@ -17,7 +17,7 @@ bool locking_is_in_place(const char *folder)
     return folder[0] != '\0' && access(path, F_OK) == 0;
 }
 
-// A folder that cannot be read does not wait. So its daemons refuse to start, and are never open.
+// An unreadable directory counts as not waiting, so its daemons refuse to start and never run open.
 bool locking_is_waiting(const char *folder)
 {
     struct roster *roster;

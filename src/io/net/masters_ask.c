@@ -45,7 +45,7 @@ static int fail_by_errno(struct talk *t, int code)
 
 // ---- connecting ----
 
-// `code` says why the former address has failed.
+// Connects to the next address. `code` says why the former address has failed.
 static int connect_to_next(struct talk *t, int code)
 {
     while (t->next != NULL) {
@@ -99,7 +99,7 @@ static int begin(struct talk *t, struct tls_trust *trust, const char *target, co
 
 // ---- talking ----
 
-// The request leaves only after the trust has accepted the server.
+// Advances the handshake. The request leaves only after the trust has accepted the server.
 static int shake(struct talk *t, const char *data, size_t size, size_t *ret_used)
 {
     int r = tls_session_shake(t->session, data, size, ret_used, &t->out, &t->trouble);

@@ -68,7 +68,7 @@ static void forget_request(struct relay *p)
     buf_free(&p->held);
 }
 
-// Without the goodbye, a master would keep the framework of a scheduler that has ended.
+// Ends the relay with a goodbye, or a master would keep the framework of an ended scheduler.
 static void let_client_go(struct relay *p)
 {
     if (p->call != NULL && p->map->says_goodbye)
@@ -113,7 +113,7 @@ static void respond_unavailable(struct relay *p, const char *why)
                       p->target == RELAY_MASTER ? "leading master" : "mesos-marathon", why);
 }
 
-// The request has had no effect.
+// Retries a request that has had no effect.
 static void try_again(struct relay *p, const char *why)
 {
     disconnect(p);
@@ -263,7 +263,7 @@ bool member_relay_find_service(struct relay_map *map, struct address *ret_addres
     return false;
 }
 
-// Others stay behind. So a client cannot name another person (Meseta-For), or pose as a daemon.
+// Copies only the listed headers, so a client cannot name another person, or pose as a daemon.
 static size_t copy_request_headers(const struct http_request *r, struct http_header *headers)
 {
     static const char *const passed[] = {
@@ -371,7 +371,7 @@ static void give_up_server(struct relay *p, const char *why)
         try_again(p, why);
 }
 
-// A paused or cut-off leader closes no connection by itself.
+// Gives up a master that no longer leads. A paused or cut-off leader closes no connection itself.
 void member_relay_on_leader(struct relay *p)
 {
     if (p->target != RELAY_MASTER || p->call == NULL)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The folder that makes a machine or a laptop a member of a secure cluster, and the daemon that
-// runs with it (--membership). `mesos cluster` makes the folder, and mesos-door renews it.
+// The directory that makes a node or a laptop a member of a secure cluster, and the daemon that
+// runs with it (--membership). `mesos cluster` creates the directory, and mesos-door renews it.
 //
 //   roster.json, ca.pem, machine.json, door.sock, lock, removed
 //   KIND/key.pem, KIND/cert.pem      for each kind that this member has (TLS_KIND_...)

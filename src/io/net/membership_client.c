@@ -212,7 +212,7 @@ static int get_machines_trust(const char *folder, struct tls_trust **ret_trust, 
     return r;
 }
 
-// It goes on while the laptop sleeps, and nobody sets it.
+// Reads a clock that goes on while the laptop sleeps, and that nobody sets.
 static int64_t read_boot_clock(void)
 {
     struct timespec now = {0};

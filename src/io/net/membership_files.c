@@ -18,7 +18,7 @@
 
 enum { MACHINE_SIZE_MAX = 4096 };
 
-// Whoever can open a file can hold its lock, so the folder itself will not do.
+// Locks a private file. Whoever can open a file can hold its lock, so the directory will not do.
 int membership_lock(const char *folder, int *ret_fd, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/" MEMBERSHIP_LOCK, folder);

@@ -37,7 +37,7 @@ DEFINE_CLEANUP(X509_STORE)
 DEFINE_CLEANUP(X509_STORE_CTX)
 #define OWNED(type) __attribute__((cleanup(free_##type))) type
 
-// A TLS session of this thread would take what is left in OpenSSL's queue for its own error.
+// Sets an error, and clears OpenSSL's queue, which a TLS session would take for its own error.
 static int refuse(struct error *err, const char *why)
 {
     ERR_clear_error();
@@ -67,7 +67,7 @@ static char *copy_text(BIO *bio)
     return mem_strndup(data, (size_t)size);
 }
 
-// Without a passphrase, OpenSSL would ask the terminal for one.
+// An empty passphrase. Without any, OpenSSL would prompt at the terminal.
 static char no_passphrase[] = "";
 
 static EVP_PKEY *parse_key(const char *text)
@@ -132,7 +132,7 @@ static int hash_public_key(const X509_PUBKEY *key, char ret[PKI_FINGERPRINT_SIZE
     return 0;
 }
 
-// One key can be written in several ways. Its fingerprint is that of OpenSSL's own.
+// Hashes a key in OpenSSL's own encoding, since a key can be encoded in several ways.
 static int hash_key(EVP_PKEY *key, char ret[PKI_FINGERPRINT_SIZE], struct error *err)
 {
     X509_PUBKEY *public = NULL;
@@ -252,8 +252,8 @@ int pki_make_request(const char *key, const char *const *hosts, size_t host_coun
     return 0;
 }
 
-// Other keys could make a check slow. A compressed point or spelled-out curve has another size, and
-// would give one key a second fingerprint.
+// Accepts only P-256 keys in the usual encoding. Other keys could make a check slow. A compressed
+// point or a spelled-out curve would give one key a second fingerprint.
 static bool has_usual_key(X509_REQ *request)
 {
     enum { P256_INFO_SIZE = 91 };
@@ -357,7 +357,7 @@ static int verify(X509 *certificate, X509 *authority, int purpose, int64_t now, 
         X509_STORE_CTX_set_purpose(context, purpose) != 1)
         return fail(err, "check a certificate");
     X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
-    // Or name constraints would take a name such as "ann.lee" for a host.
+    // Ignore the subject, or name constraints would take a name such as "ann.lee" for a host.
     X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(context),
                                     X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     X509_STORE_CTX_set_time(context, 0, (time_t)now);
@@ -366,7 +366,7 @@ static int verify(X509 *certificate, X509 *authority, int purpose, int64_t now, 
     return 0;
 }
 
-// An authority may be limited in ways that only a check of its certificates shows.
+// Issues and verifies a trial certificate, since some limits of a CA show only that way.
 static int try_authority(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
                          int64_t now, struct error *err)
 {
@@ -388,7 +388,7 @@ static bool limits_names(const X509 *authority)
     return X509_get_ext_by_NID(authority, NID_name_constraints, -1) >= 0;
 }
 
-// One trial covers many hosts. After a failure it covers half as many, to find the culprit.
+// Returns the first host that the CA forbids. A failed trial is halved until the host is found.
 static size_t find_forbidden(X509 *authority, EVP_PKEY *key, const char *const *hosts, size_t count,
                              int64_t now)
 {
@@ -544,7 +544,7 @@ int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct 
     char fingerprint[PKI_FINGERPRINT_SIZE], name[PKI_NAME_SIZE];
     if (hash_key(key, fingerprint, NULL) < 0)
         return fail(err, "make a key");
-    // Two authorities that are trusted side by side need different names.
+    // Two CAs that are trusted side by side need different names.
     text_format(name, sizeof(name), "Meseta authority %.16s", fingerprint);
     // It is valid since 1970, because `now` may be from a clock that is far ahead.
     if (!begin_certificate(own, key, 0, now + AUTHORITY_LIFETIME_S) ||

@@ -16,7 +16,7 @@
 #include "base/error.h"
 
 enum {
-    PKI_FINGERPRINT_SIZE = 65, // 64 small hexadecimal digits and a NUL
+    PKI_FINGERPRINT_SIZE = 65, // 64 lower-case hexadecimal digits and a NUL
     PKI_NAME_SIZE = 65,
     PKI_HOST_SIZE = 254,
     PKI_HOSTS_MAX = 32,
@@ -46,13 +46,13 @@ struct pki_authority {
     int64_t expires;
 };
 
-// Makes an authority that lasts ten years.
+// Makes a CA that lasts ten years.
 int pki_make_authority(int64_t now, struct pki_authority *ret_authority, struct error *err);
-// Checks that a site's own authority can sign for servers and clients. Of a chain, it takes the
-// first certificate.
+// Checks that a site's own CA can sign for servers and clients. Of a chain, it takes the first
+// certificate.
 int pki_check_authority(const char *certificate, const char *key, int64_t now,
                         struct pki_authority *ret_authority, struct error *err);
-// Returns the index of the first host that the authority's name constraints forbid, or `count`.
+// Returns the index of the first host that the CA's name constraints forbid, or `count`.
 size_t pki_find_forbidden_host(const struct pki_authority *authority, const char *const *hosts,
                                size_t count, int64_t now);
 void pki_authority_free(struct pki_authority *authority);
@@ -82,10 +82,10 @@ struct pki_order {
     const char *voucher;      // only for a person: a fingerprint
     const char *const *hosts; // only for a machine
     size_t host_count;
-    int64_t now, lifetime_s; // it never outlasts the authority
+    int64_t now, lifetime_s; // it never outlasts the CA
 };
 
-// Leaves out the hosts that the authority's name constraints forbid.
+// Issues a certificate, without the hosts that the CA's name constraints forbid.
 int pki_issue(const char *authority_certificate, const char *authority_key,
               const struct pki_order *order, char **ret_certificate, struct error *err);
 
@@ -105,6 +105,6 @@ int pki_read_x509(const struct x509_st *certificate, struct pki_facts *ret_facts
 // The names and addresses in a certificate.
 int pki_read_hosts(const char *certificate, struct pki_hosts *ret_hosts, struct error *err);
 
-// Checks that this authority has signed the certificate, and that both are valid at `now`.
+// Checks that this CA has signed the certificate, and that both are valid at `now`.
 int pki_verify(const char *certificate, const char *authority_certificate, int64_t now,
                struct error *err);

@@ -24,7 +24,7 @@ struct service_probe {
     struct http_answer answer;
 };
 
-// Only the leading service opens shells.
+// Points the relays at the leading service, which alone opens shells.
 static void turn_to_leader(struct service_probe *p, const struct buf *answer)
 {
     const Meseta__Roster__Roster *message = roster_message(p->map->roster);

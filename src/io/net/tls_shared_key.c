@@ -46,8 +46,8 @@ static unsigned give_servers_key(SSL *ssl, const char *name, unsigned char *key,
     return strcmp(name, shared->name) == 0 ? copy_key(shared, key, key_room) : 0;
 }
 
-// TLS lets a server ignore the key, and show a certificate instead. OpenSSL calls a session with a
-// pre-shared key reused.
+// Checks that the server used the key: TLS lets it show a certificate instead. OpenSSL calls a
+// session with a pre-shared key reused.
 static int check_server(const struct tls_trust *trust, X509 *certificate, STACK_OF(X509) * chain,
                         const struct tls_goal *goal, const char *host, struct error *err)
 {

@@ -23,7 +23,7 @@
 
 _Static_assert((int)TLS_FINGERPRINT_SIZE == (int)PKI_FINGERPRINT_SIZE, "they are the same text");
 
-// After a change of authority this problem passes, once both ends have the new roster.
+// After a change of the CA, this problem passes once both ends have the new roster.
 static const char unknown_authority[] =
     "is of another cluster, or of an authority that was replaced";
 
@@ -63,7 +63,7 @@ static const char *find_problem(const struct trust *trust, X509 *certificate,
     CHECK(check != NULL && X509_STORE_CTX_init(check, trust->authorities, certificate, chain) == 1);
     X509_STORE_CTX_set_flags(check, X509_V_FLAG_PARTIAL_CHAIN);
     X509_STORE_CTX_set_purpose(check, purpose);
-    // Or name constraints would take a name such as "ann.lee" for a host.
+    // Ignore the subject, or name constraints would take a name such as "ann.lee" for a host.
     X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(check),
                                     X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     bool is_good = X509_verify_cert(check) == 1;
@@ -163,7 +163,7 @@ static void destroy(struct tls_trust *base)
     mem_free(trust);
 }
 
-// Only the first certificate of the text counts. The others may lead to a site's root.
+// Trusts the first certificate of the text only, since the others may lead to a site's root.
 static int add_authority(struct trust *trust, const char *pem, struct error *err)
 {
     BIO *bio = BIO_new_mem_buf(pem, -1);
@@ -172,7 +172,7 @@ static int add_authority(struct trust *trust, const char *pem, struct error *err
     if (authority == NULL)
         return error_set(err, -EINVAL, "The certificate of a CA cannot be read");
     X509_STORE_add_cert(trust->authorities, authority);
-    // So a browser does not offer its user's other certificates.
+    // Name the CA, so that a browser does not offer its user's other certificates.
     SSL_CTX_add_client_CA(trust->base.context, authority);
     X509_free(authority);
     return 0;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TLS in a secure cluster: whom one end believes, and which certificate it shows. A trust never
-// changes, and any thread may use it. A process has one for all its connections (membership.h). A
-// single client may have another (http_client_use_trust, address.trust).
+// TLS in a secure cluster. A *trust* says whom one end accepts, and which certificate it shows. It
+// never changes, and any thread may use it. A process has one trust for all its connections
+// (membership.h). A single client may have another (http_client_use_trust, address.trust).
 
 #pragma once
 
@@ -22,7 +22,7 @@ struct tls_trust;
 struct tls_trust_options {
     // A server must have the key of one of its masters, whatever else its certificate says.
     const struct roster *roster;
-    // PEM. A server must have a valid certificate of this authority, of the kind "master".
+    // PEM. A server must have a valid certificate of this CA, of the kind "master".
     const char *authority;
     // Any server will do. Send it nothing, and believe nothing that you cannot check.
     bool checks_nothing;

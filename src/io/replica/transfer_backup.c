@@ -156,7 +156,7 @@ struct noting {
     char *path, *text;
 };
 
-// Without the note only a check is missing, so a failure is no error.
+// Writes the note if it has changed. A failure is ignored, since it only disables a check.
 static void write_note(struct env_work *work)
 {
     struct noting *n = CONTAINER_OF(work, struct noting, work);

@@ -73,7 +73,7 @@ int bridge_check_subnets(const struct containerizer_options *options, struct err
 
 // ---- what the node must have ----
 
-// A route of a quarter of all addresses or more is a default route, or part of one.
+// Refuses a subnet that overlaps a route. Routes of /2 or wider count as default routes.
 static int check_routes(const char *text, struct subnet subnet, const char *setting,
                         struct error *what)
 {
@@ -124,7 +124,7 @@ static int check_programs(struct containerizer *c, const char *directories, stru
                      has_plugins || has_iptables ? "" : " and ", has_iptables ? "" : "iptables");
 }
 
-// The namespace ends with the thread, and takes the bridge with it.
+// Tries to create a bridge in a new network namespace, which ends with the thread.
 static int try_to_make_bridge(void)
 {
     if (unshare(CLONE_NEWNET) < 0)

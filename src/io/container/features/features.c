@@ -112,7 +112,7 @@ static bool file_starts_with(const char *directory, const char *name, const char
     return file_read(path, 64, &text, NULL, NULL) == 0 && text_starts_with(text, start);
 }
 
-// A card that is set aside for virtual machines is not this node's.
+// Whether the PCI device is an NVIDIA GPU, and not set aside for virtual machines.
 static bool is_nvidia_card(const char *directory)
 {
     char driver[PATH_MAX] = "";
@@ -136,7 +136,7 @@ bool features_see_nvidia_gpu(void)
     return has_seen;
 }
 
-// The isolator is on also without a GPU. So an agent notices that its former GPUs are gone.
+// Turns gpu/nvidia on, even without a GPU, so that an agent notices when its former GPUs are gone.
 static int try_gpus(struct containerizer *c, struct error *what)
 {
     if (containerizer_isolates(c, "gpu/nvidia"))
@@ -151,7 +151,7 @@ static int try_gpus(struct containerizer *c, struct error *what)
     return 0;
 }
 
-// Only the isolator's start, and then the recovery, tell what has become of the GPUs.
+// Notes the finding for GPUs, which is known only after the isolator's start and the recovery.
 static void note_gpus(struct containerizer *c)
 {
     struct feature_finding *finding = &c->features.all[FEATURE_GPUS];

@@ -66,7 +66,7 @@ static void kill_process(const struct resolver *r)
     (void)syscall(SYS_pidfd_send_signal, r->pidfd, SIGKILL, NULL, 0);
 }
 
-// A restart of the agent's unit must not reach dnsmasq.
+// Moves dnsmasq into the containers' scope, so that a restart of the agent's unit spares it.
 static void move_to_scope(const struct resolver *r)
 {
     const char *files[SCOPE_FILES_MAX];
@@ -75,7 +75,7 @@ static void move_to_scope(const struct resolver *r)
         (void)file_write(files[i - 1], pid, strlen(pid), NULL);
 }
 
-// The pid may be another process's by now, so the arguments decide.
+// Finds an earlier agent's dnsmasq. It checks the arguments, since the pid may have been reused.
 static void find_former(struct resolver *r)
 {
     AUTO_FREE char *text = NULL;
@@ -249,7 +249,7 @@ static int write_conf(const struct resolver *r, struct error *err)
     if (file_read("/etc/resolv.conf", FILE_SIZE_MAX, &host, NULL, NULL) < 0)
         return error_set(err, -ENOENT, "Create /etc/resolv.conf, and restart the agent");
     network_put_resolvers(host, LOOPBACK_ADDRESS, &text);
-    // A new file would take the mounts of the former one away from running containers.
+    // Overwrite the file in place. Running containers have it mounted, and would miss a new file.
     if (access(r->conf_path, F_OK) == 0)
         return file_write(r->conf_path, text.data, text.size, err);
     return file_replace(r->conf_path, text.data, text.size, 0644, err);

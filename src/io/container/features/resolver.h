@@ -28,7 +28,7 @@ void resolver_set_servers(struct containerizer *c, const char *addresses);
 struct resolver *resolver_free(struct resolver *resolver, bool leaves_containers);
 
 // Containers with an image or a network get the resolver, and those that ask (model/task_wishes.h).
-// Others would need a mount namespace just for that, which makes a short job dearer.
+// Others would need a mount namespace just for that, which slows a short job down.
 
 // For a container without /etc files of its own: whether it gets /etc/resolv.conf, and that mount.
 bool resolver_needs_mount(const struct container *container);

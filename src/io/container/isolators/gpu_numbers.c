@@ -66,8 +66,8 @@ static size_t count_devices(void)
     return 0;
 }
 
-// Fails where the numbers would be wrong: an operator may name more `gpus` than there are, so that
-// tasks share them.
+// Chooses the GPUs' numbers. It fails if an operator has named more `gpus` than there are, so that
+// tasks share them, since the numbers would then be wrong.
 static int choose_numbers(const char *choice, size_t count, unsigned numbers[GPUS_MAX],
                           struct error *err)
 {
@@ -125,7 +125,7 @@ static char *file_of(const struct container *container)
     return mem_printf("%s/%s", container->owner->gpus->folder, container->id);
 }
 
-// A line has a minor number. The name of a shared GPU follows a NUL, where earlier releases stop.
+// Records the GPUs' minor numbers. A shared GPU's name follows a NUL, where earlier releases stop.
 static int write_down(const struct container *container, struct error *err)
 {
     const struct gpus *gpus = container->owner->gpus;
@@ -218,7 +218,7 @@ static int update(struct container *container, struct error *err)
     return container_change_devices(container, err);
 }
 
-// The master hears of a task's end before its container is gone, and may give its GPUs away.
+// Waits for free GPUs. The master may give a task's GPUs away before its container is gone.
 static int arrange(struct container *container, struct error *err)
 {
     const struct gpus *gpus = container->owner->gpus;
@@ -259,7 +259,7 @@ static int recover(struct container *container, struct error *err)
     return 0;
 }
 
-// Orphans keep their GPUs until they have ended.
+// Deletes the records of containers that are gone. Orphans keep their GPUs until they have ended.
 static void sweep(struct containerizer *c)
 {
     DIR *stream = c->gpus != NULL ? opendir(c->gpus->folder) : NULL;
@@ -301,7 +301,7 @@ static bool is_allowed(const struct containerizer *c, const struct device *gpu)
     return false;
 }
 
-// CUDA counts only the GPUs that it can open. With `as_seen`, so does the list.
+// Lists the container's GPUs. With `as_seen`, it numbers only those that CUDA can open.
 static void put_numbers(const struct container *container, bool as_seen, struct buf *out)
 {
     const struct gpus *gpus = container->owner->gpus;

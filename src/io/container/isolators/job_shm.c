@@ -27,7 +27,7 @@ static bool uses_nodes_shm(const struct container *container)
            text_starts_with(options->launcher_dir, SHM);
 }
 
-// An image has a /dev/shm of its own already.
+// Whether the container gets a private /dev/shm. An image has its own already.
 static bool is_wanted(const struct container *container)
 {
     const struct container_spec *spec = container->spec;
@@ -42,7 +42,7 @@ static bool is_wanted(const struct container *container)
            !uses_nodes_shm(container);
 }
 
-// The flag is a default of clusters, so an agent that cannot mount must still start.
+// Only warns if the agent cannot mount, since the flag is a default of clusters.
 static int start(struct containerizer *c, struct error *err)
 {
     struct error why = {.text = "It has no " SHM};

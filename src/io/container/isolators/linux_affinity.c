@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives a command task processors of its own, if it asks by MESOS_PIN_CPUS=1 and has whole cpus. It
-// is only a favour: a task that cannot have them runs on all, like any other.
+// Gives a command task processors of its own, if it asks by MESOS_PIN_CPUS=1 and has whole cpus.
+// This is best effort: a task that cannot have them runs on all processors, like any other.
 //
 // Agents that share a machine must not choose the same processor, so the holder's agent takes a
 // lock in /sys. Each network namespace has its own /sys, with locks of its own. Nothing is stored:
@@ -48,7 +48,7 @@ static int read_place(int number, const char *name, int fallback)
     return file_read(path, 64, &text, &size, NULL) == 0 ? (int)strtol(text, NULL, 10) : fallback;
 }
 
-// Agents that cannot see each other's locks would all choose the same processors.
+// Whether other agents may hold locks that we cannot see, and so would choose the same processors.
 static bool may_have_hidden_rivals(int64_t allowed_count)
 {
     if (access(FIRST_NETWORK_FILE, F_OK) == 0)
@@ -121,7 +121,7 @@ static bool lock(struct processor *one)
     return true;
 }
 
-// Closing is not enough, as a child may not have exec'ed yet.
+// Releases a processor's lock. Closing is not enough, as a child may not have exec'ed yet.
 static void unlock(struct processor *one)
 {
     if (one->lock_fd < 0)
@@ -213,7 +213,7 @@ static int arrange(struct container *container, struct error *err)
     return 0;
 }
 
-// A task can widen its affinity, as MPI's launchers do. It cannot leave a cpuset.
+// Also sets the cpuset, if there is one. A task can widen its affinity, as MPI's launchers do.
 static void confine(const struct container *container, const int64_t *numbers, size_t count)
 {
     const struct cgroup *cgroup = container_own_cgroup(container);
@@ -247,7 +247,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
     return 0;
 }
 
-// One that has all processors looks like any other task. It leaves no cpus for a rival.
+// Reads a task's processors. A task that has them all looks unpinned, but leaves no cpus to others.
 static int recover(struct container *container, struct error *err)
 {
     struct processors *p = container->owner->processors;

@@ -132,7 +132,7 @@ static int put_closing_rules(const char *interface, const char *address,
     return 0;
 }
 
-// The rules are for IPv4, and the interface would also have a link-local address of IPv6.
+// Disables IPv6 on the interface. Its link-local address would bypass the IPv4 rules.
 static int disable_ipv6(const char *interface, struct error *err)
 {
     if (access("/proc/sys/net/ipv6", F_OK) < 0 && errno == ENOENT)

@@ -49,7 +49,7 @@ static bool gives_port(const struct port_alias *list, size_t count, uint16_t por
 
 // ---- deciding ----
 
-// For a port that the unit mesos-ports may have bound.
+// Whether the port can be bound, even though the unit mesos-ports may have bound it too.
 static bool can_hold(uint16_t port)
 {
     for (int is_udp = 0; is_udp <= 1; is_udp++) {

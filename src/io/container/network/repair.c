@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container is whole if a rule masquerades its address. A repair adds that rule last.
+// A container's rules are intact if a rule masquerades its address. A repair adds that rule last.
 
 #include "container/network/repair.h"
 
@@ -81,7 +81,7 @@ static const char *find_address(const char *answer, struct arena *arena)
     return info.n_ip_addresses > 0 ? info.ip_addresses[0]->ip_address : NULL;
 }
 
-// Unlike the plugin `bridge`, `portmap` can be called again.
+// Maps the ports again. Unlike the plugin `bridge`, `portmap` can be called twice.
 static int map_ports(const struct repair *repair, const char *id, const char *directory,
                      const char *answer, struct error *err)
 {

@@ -40,7 +40,7 @@ static bool read_entry(struct oci_text *file, struct oci_text fields[FIELD_COUNT
     return false;
 }
 
-// Every number that is too large gives OCI_ID_COUNT.
+// Parses an id. Every number that is too large gives OCI_ID_COUNT.
 static bool read_id(struct oci_text text, uint32_t *ret_id)
 {
     uint32_t id = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Checks what an OCI container asks for, and writes its part of the order. The image's root itself
-// comes from isolators/docker_runtime.c, whose `enter` runs after this one's.
+// comes from isolators/docker_runtime.c, whose `enter` runs after this isolator's.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -108,7 +108,7 @@ static bool runs_as_owner(const struct container *container)
 
 // ---- files that the agent writes ----
 
-// The default executor does not know a task's image, so it finds the health check in the sandbox.
+// Writes the image's health check into the sandbox, where the default executor finds it.
 static int put_health_check(const struct container *container, int sandbox_fd, struct error *err)
 {
     const Meseta__ImageRuntime *runtime = container->image->runtime;
@@ -130,7 +130,7 @@ static int put_health_check(const struct container *container, int sandbox_fd, s
     return 0;
 }
 
-// The container's root may edit these files, unless other containers share them.
+// Gives these files to the container's root, unless other containers share them.
 static int give_names(const struct container *container, struct error *err)
 {
     static const char *const names[] = {"hosts", "hostname", "resolv.conf"};
@@ -165,7 +165,7 @@ static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable
     return false;
 }
 
-// The executor's variables hold its token, with which a program could start one on the host.
+// Whether a variable is only the executor's. With its token, a program could run on the host.
 static bool is_of_host(const char *variable)
 {
     static const char *const starts[] = {"MESOS_", "MESETA_", "LIBPROCESS_", "PATH=", "HOME="};
@@ -211,8 +211,8 @@ static void put_login(const struct container *container, struct buf *order)
     }
 }
 
-// The task's variables are meant for the image. On the host, one such as LD_LIBRARY_PATH could lead
-// to a file that the container has put into the sandbox.
+// Drops the task's variables from the executor's. On the host, a variable such as LD_LIBRARY_PATH
+// could lead to a file that the container has put into the sandbox.
 static void keep_for_executor(struct container_spec *spec)
 {
     size_t kept = 0;
@@ -224,7 +224,7 @@ static void keep_for_executor(struct container_spec *spec)
     spec->environment[kept] = NULL;
 }
 
-// Of two variables with one name, the helper takes the later one.
+// The image's variables come first, since the helper takes the last of two with the same name.
 void oci_put_variables(struct container *container, struct buf *order)
 {
     struct container_spec *spec = container->spec;
@@ -260,7 +260,7 @@ static void put_setting(struct buf *order, enum order_tag tag, const char *own,
         order_put_text(order, tag, text);
 }
 
-// A profile of linux/seccomp takes the place of the built-in one.
+// Adds the built-in seccomp filter, unless linux/seccomp has a profile for the container.
 static int put_filter(struct container *container, uint64_t capabilities, struct buf *order,
                       struct error *err)
 {
@@ -334,8 +334,8 @@ static Meseta__ImageRuntime find_runtime(const struct container *container)
     return runtime;
 }
 
-// The executor completes the command, and runs the health check. It is on the host, so it must
-// never have the image's variables as its own.
+// Passes the image's configuration to the executor, which completes the command and runs the health
+// check. The executor is on the host, so it must never have the image's variables as its own.
 static void tell_executor(struct container *container)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -410,7 +410,7 @@ static int put_namespaces(struct container *container, uint64_t capabilities, st
     return 0;
 }
 
-// It follows ORDER_OCI, and comes before the task's own volumes, which may replace the home.
+// Adds the owner's account. It follows ORDER_OCI, and precedes volumes, which may replace the home.
 static void put_owner(const struct container *container, struct buf *order)
 {
     const struct container_spec *spec = container->spec;

@@ -27,7 +27,7 @@ static const char settings[] = "listen-address=" NAME_SERVER_ADDRESS "\nport=" N
                                "bind-interfaces\nno-hosts\nno-resolv\ndomain-needed\n"
                                "local-ttl=600\ncache-size=0\ndns-forward-max=1024\n";
 
-// dnsmasq reads the names without root, so they cannot be in the container's directory.
+// Returns the names' path. dnsmasq lacks root, so they cannot be in the container's directory.
 static char *make_names_path(const Meseta__NetworkOrder *order)
 {
     return mem_printf("%s/%s", order->names_dir, order->container_id);
@@ -49,7 +49,7 @@ static pid_t find_process(const Meseta__NetworkOrder *order)
     return memmem(arguments, size, option, strlen(option) + 1) != NULL ? pid : 0;
 }
 
-// The container has no IPv6. A node that is itself a container may name this very address.
+// Copies the IPv4 name servers, except our own address, which a node in a container may name.
 static void put_upstream_servers(const char *resolvers, struct buf *out)
 {
     AUTO_FREE char *copy = mem_strdup(resolvers);

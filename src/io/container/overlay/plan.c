@@ -15,15 +15,15 @@ const char *overlay_mac_text(struct arena *arena, const Meseta__Overlay__Endpoin
     return arena_strdup(arena, text.data + 1);
 }
 
-// New connections go to the instances of the lowest rank. A silent node may only lack its agent, so
-// its ready instances are as promising as unready instances elsewhere.
+// Ranks an instance; new connections go to the lowest rank. A silent node may only lack its agent,
+// so its ready instances rank with the unready instances elsewhere.
 static int rank_of(const struct overlay_peer *peer)
 {
     int state = (int)peer->endpoint->state;
     return peer->node->is_silent ? state + OVERLAY_STATE(UNREADY) - OVERLAY_STATE(READY) : state;
 }
 
-// Each container prefers other instances of a large service, and its choice is stable.
+// Gives each container its own stable order of a large service's instances.
 static uint64_t distance_of(const struct overlay_plan *plan, const struct overlay_peer *peer)
 {
     return peer->endpoint->mac ^ plan->view->self->mac;

@@ -41,7 +41,7 @@ static void put_rotation(const struct overlay_service *service, const char *kind
     buf_puts(out, "}\n");
 }
 
-// The oldest instance is the likeliest to listen. UDP, and TCP after all have failed, get any.
+// Tries the oldest instance first, as the likeliest to listen. UDP, and the last TCP try, get any.
 static void put_fallback(const struct overlay_service *service, struct buf *out)
 {
     buf_printf(out, "chain fallback_%s {\n", service->address);
@@ -94,8 +94,8 @@ static void put_output(const struct overlay_plan *plan, struct buf *out)
     buf_puts(out, "}\n");
 }
 
-// The node forwards no packet with a TTL of 1, whatever its own rules are. So the executor still
-// reaches its agent, and mapped ports still respond.
+// Gives outgoing packets a TTL of 1, which no node forwards, whatever its rules are. The executor
+// still reaches its agent, and mapped ports still respond.
 static void put_internal(const struct overlay_plan *plan, struct buf *out)
 {
     WIRE_FOREACH (plan->view->self, groups, group)

@@ -65,8 +65,7 @@ int overlay_run(const Meseta__NetworkOrder *order, const char *const *words, con
 
 // ---- the device ----
 
-// Runs in the node's namespace, where the device's socket stays. The device itself never shows
-// there.
+// Creates the device from the node's namespace, which keeps its socket but never shows the device.
 static int create_device(const struct tunnel *t, const char *ns, struct error *err)
 {
     const Meseta__Overlay__Endpoint *self = t->plan->view->self;
@@ -157,7 +156,7 @@ static int load_rules(const struct tunnel *t, struct error *err)
     return overlay_run(t->order, WORDS("nft", "-f", "-"), rules.data, err);
 }
 
-// A new device comes up behind its rules.
+// Sets a new device up. Its rules are loaded before it comes up.
 static int start_inside(const struct tunnel *t, struct error *err)
 {
     int r = load_rules(t, err);
@@ -166,7 +165,7 @@ static int start_inside(const struct tunnel *t, struct error *err)
     return r < 0 ? r : add_peers(t, err);
 }
 
-// The rules lead to a peer only while that peer can be reached.
+// Updates in this order so that the rules lead to a peer only while that peer can be reached.
 static int update_inside(const struct tunnel *t, struct error *err)
 {
     int r = add_peers(t, err);

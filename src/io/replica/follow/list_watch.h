@@ -38,8 +38,7 @@ struct transport;
 void list_watch_share_leader(struct list_watch *watch, struct tls_trust *trust);
 // In on_leader: takes the connection on which the leader has answered, or returns NULL.
 struct transport *list_watch_take_connection(struct list_watch *watch);
-// The owner has lost its connection. The leader is reported when it answers, even if it is the
-// same.
+// Call it after a lost connection. The leader is reported when it answers, even if unchanged.
 void list_watch_ask_leader(struct list_watch *watch);
 // Call it when the roster of the process has changed, so that new masters are asked.
 void list_watch_review(struct list_watch *watch);

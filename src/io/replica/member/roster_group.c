@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The leader makes one change at a time, and the core refuses any that would leave no majority. But
-// a removed machine's links end too, and the group may need its vote to drop it. So:
+// The leader makes one change at a time, and the core refuses a change that would lose the quorum.
+// But a removed node's links end too, and the group may need its vote to drop it. So:
 //
 //   - A leader that needs such votes keeps those links for GRACE_NS at most, while it drops them.
 //   - If the removed machine led a group of two, the other member goes on alone. It has every
@@ -56,8 +56,7 @@ static size_t count_staying(const struct group_status *status)
     return count;
 }
 
-// A member that the roster lacks, or NULL. One that does not answer goes first, which costs no
-// vote.
+// Returns a member that the roster lacks, or NULL. A silent member goes first, which costs no vote.
 static const char *find_stranger(const struct group_status *status)
 {
     const char *found = NULL;
@@ -181,7 +180,7 @@ static void review(struct timer *timer, struct instant now)
     }
 }
 
-// The daemon has told its address to frameworks and the other members.
+// Restarts the daemon after a move, since frameworks and other members know its former address.
 static void follow_own_address(struct timer *timer, struct instant now)
 {
     (void)now;

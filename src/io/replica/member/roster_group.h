@@ -14,6 +14,6 @@ struct roster_group *roster_group_new(struct env *env, struct member *member, bo
 // Call it after member_stop. NULL is fine; returns NULL.
 struct roster_group *roster_group_free(struct roster_group *group);
 
-// For a service whose group has lost its majority by removals: appends that, with the way out.
-// False: it is not so.
+// Appends that a service's group has lost its quorum by removals, and the way out. Returns false if
+// it has not.
 bool roster_group_put_loss(const struct member *member, struct buf *out);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The place of a process that is the only one: an SQLite file. It takes what no other place does.
+// Keeps the state of a lone process in an SQLite file. This is the place if no other applies.
 
 #include <errno.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The place in a group, whose member keeps the store and decides who leads. With options.zk the
-// leader is also announced in ZooKeeper; replica->own is then the announcer.
+// Keeps the state in a Raft group, whose member also decides who leads. With options.zk the leader
+// is also announced in ZooKeeper; replica->own is then the announcer.
 
 #include <errno.h>
 

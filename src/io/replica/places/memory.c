@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The place that keeps nothing. Several masters may still elect their leader in ZooKeeper.
+// Keeps the state only in memory. Several masters may still elect their leader in ZooKeeper.
 
 #include "base/log.h"
 #include "replica/places/place.h"
