@@ -38,7 +38,7 @@ struct plan {
 
 // ---- a file ----
 
-// It matches TIME_PATTERN.
+// The result matches TIME_PATTERN.
 const char *cli_backup_name_now(struct cli *cli)
 {
     int64_t ms = (int64_t)(cli_now() * 1000);
@@ -49,7 +49,7 @@ const char *cli_backup_name_now(struct cli *cli)
     return arena_printf(cli->arena, "%s.%03dZ", text, (int)(ms % 1000));
 }
 
-// Several services may share a cluster, and each has its own framework.
+// Returns a hash of the framework's id, which tells the services of one cluster apart.
 static uint32_t tell_service(const struct backup *backup)
 {
     const struct store_item *framework = backup_find(backup, "framework");
@@ -69,7 +69,7 @@ const char *cli_backup_tell_loss(const struct backup *former, const struct backu
     return NULL;
 }
 
-// It is a copy, so that a failed save leaves the former file under its name.
+// Keeps a copy of the former backup. After a rename, a failed save would leave no file at its path.
 static int keep_beside(struct cli *cli, const char *path, size_t size, const char *why,
                        struct error *err)
 {
@@ -135,7 +135,7 @@ static const char *name_file(struct cli *cli, const struct plan *plan, const str
                         cli_backup_name_now(cli));
 }
 
-// A file that cannot be read holds nothing.
+// Says what the later backup has lost. A file that cannot be read counts as empty.
 static const char *tell_loss_between(const char *path, const char *next_path)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -291,7 +291,7 @@ static int save_and_tell(struct cli *cli, const struct plan *plan, struct error 
     return r;
 }
 
-// It does not ask the disk, so a folder keeps its name while it is away.
+// Makes a path absolute without asking the disk, so a directory keeps its name while it is away.
 static const char *make_whole(struct cli *cli, const char *path)
 {
     char here[PATH_MAX];

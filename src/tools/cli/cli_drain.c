@@ -41,8 +41,8 @@ static void on_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *t
     }
 }
 
-// Finds a service other than `known` that has tasks on the agents. Its name tells that it is one,
-// or the ids of its tasks. *ret_info is NULL if there is none.
+// Finds a service other than `known` that has tasks on the agents. A service is recognized by its
+// name, or by the ids of its tasks. *ret_info is NULL if there is none.
 static int find_other_service(struct cli *cli, const struct cli_drain *drain, const char *known,
                               const Mesos__V1__FrameworkInfo **ret_info, struct error *err)
 {
@@ -231,7 +231,7 @@ static bool resolves_only_to(const char *host, const struct map *nodes)
     return is_within;
 }
 
-// A balancer can move, but a DNS record does not follow it. Returns NULL if no such name is found.
+// Returns a host name that resolves to these nodes, or NULL. DNS does not follow a balancer's move.
 static const char *find_bound_host(struct cli *cli, const struct cli_drain *drain)
 {
     struct json_tree *json;

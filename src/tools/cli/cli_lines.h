@@ -20,7 +20,6 @@ void cli_lines_put(struct cli_lines *lines, const char *data, size_t size, struc
 // Appends the unfinished line, if there is one, and frees it.
 void cli_lines_end(struct cli_lines *lines, struct buf *out);
 
-// These write to standard output: as such objects with -o json, and otherwise the bytes as they
-// are.
+// These write to standard output: as such objects with -o json, and otherwise unchanged.
 void cli_lines_print(const struct cli *cli, struct cli_lines *lines, const char *data, size_t size);
 void cli_lines_print_end(struct cli_lines *lines);

@@ -12,7 +12,7 @@
 
 enum { TAIL_SIZE = 64 * 1024, TAIL_LINE_SIZE_MAX = 500 };
 
-// A log may be larger than memory, so each piece gets its own arena.
+// Reads a piece into an arena of its own, since a log may be larger than memory.
 static int read_at(struct cli_log *log, uint64_t offset, struct buf *out, uint64_t *ret_next,
                    struct error *err)
 {

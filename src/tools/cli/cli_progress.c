@@ -31,7 +31,7 @@ static unsigned percent_of(const struct cli_meter *meter)
     return (unsigned)((double)meter->done * 100 / (double)meter->total);
 }
 
-// A wait of days must not fill a log, so the gaps grow with it.
+// Returns the pause between two plain lines. It grows, so that a wait of days does not fill a log.
 static double find_gap(const struct cli_meter *meter, bool is_news)
 {
     if (!is_news)
@@ -160,7 +160,7 @@ static ssize_t on_other_text(void *ctx, const char *data, size_t size)
     return (ssize_t)fwrite(data, 1, size, stderr);
 }
 
-// Warnings are written to `stderr` in many places. None of them needs to know of the line.
+// Wraps `stderr`, so that any warning first erases the line, without its writer knowing of that.
 static void guard_line(void)
 {
     if (progress.eraser == NULL) {

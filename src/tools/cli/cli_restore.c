@@ -183,7 +183,7 @@ static bool is_running(struct cli *cli, const struct target *t)
            is_locked(path_in(cli, t, t->log_name, ""));
 }
 
-// A registry without agents is what a start on an empty disk makes, so its id does not count.
+// Finds the directory's cluster. A registry without agents is a fresh start's, and does not count.
 static struct cluster_claim find_own_cluster(struct cli *cli, const struct target *t)
 {
     struct cluster_claim claim = backup_read_note(t->work_dir, t->file_name);
@@ -241,7 +241,7 @@ static int check_target(struct cli *cli, const struct target *t, const struct ba
     return 0;
 }
 
-// The masters that this command knows may be those of another cluster.
+// Whether the configured masters are the backup's cluster. They may be those of another cluster.
 static bool is_own_group(struct cli *cli, const struct target *t, const struct backup *backup)
 {
     const struct store_item *framework = backup_find(backup, "framework");
@@ -288,7 +288,7 @@ static bool group_serves(struct cli *cli, const struct target *t, const struct b
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
-// A group that serves would set the backup aside.
+// Refuses while the other members serve, since their group would ignore the backup.
 static int check_group_stopped(struct cli *cli, const struct target *t, const struct backup *backup,
                                struct error *err)
 {
@@ -359,7 +359,7 @@ int cli_restore_write(const struct backup *backup, const char *work_dir, const c
     return r;
 }
 
-// The new file is on the disk before anything is moved, so a full disk changes nothing.
+// Replaces the state. The new file is written first, so a full disk changes nothing.
 static int replace(struct cli *cli, const struct target *t, const struct backup *backup,
                    const char **folder, struct error *err)
 {
@@ -419,7 +419,7 @@ int cli_group_restore(struct cli *cli, struct error *err)
 
 // ---- resetting ----
 
-// Those are "registry.*" and "group.db*", or the service's. An agent may have its files there too.
+// Matches "registry.*" and "group.db*", or the service's files, but not those of an agent.
 static bool is_state(const struct target *t, const char *name)
 {
     return text_starts_with(name, t->log_name) ||

@@ -60,14 +60,14 @@ const char *cli_tasks_at_stake(struct cli *cli, const char *framework_id,
                         stake.task_count == 1 ? "" : "s");
 }
 
-// An element has at most one task on an agent.
+// Counts a batch job's task. An array task has at most one task on an agent.
 static void count_run(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
 {
     if (text_starts_with(task->task_id->value, "Run."))
         count_task(ctx, list, task);
 }
 
-// It asks no question, because scripts rely on the command.
+// Only warns, and asks no question, because scripts rely on the command.
 void cli_warn_of_runs(struct cli *cli, const char *agent_id)
 {
     enum { PAUSE_S = 5 };

@@ -11,7 +11,7 @@
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
 
-// Both are NULL unless a story is being told as JSON.
+// Both are NULL unless such a command runs with -o json.
 static struct arena *arena;
 static struct json_tree *facts;
 

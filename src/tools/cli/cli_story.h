@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// -o json for a command that tells a story in many steps, such as `cluster init`. Its row has a
-// verb in `done`. All that it and its child processes print then goes to standard error. At its end
-// standard output gets one object, with the facts that it has noted and "done". After a failure
-// the object has no "done", and is left out if it has no facts.
+// -o json for a command with many steps (a *story*), such as `cluster init`. Its row has a verb in
+// `done`. All that it and its child processes print then goes to standard error. At its end
+// standard output gets one object, with the facts that it has noted and "done". After a failure the
+// object has no "done", and is left out if it has no facts.
 
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A command outside a job gets a connection to the job's first node. The node always makes the
-// call, so a job with one node needs no port, and only the job's key proves who is who.
+// Connects a command outside a job to the job's first node. The node always makes the call, so a
+// job with one node needs no port. The two ends authenticate each other by the job's key.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -134,7 +134,7 @@ static int listen_for_job(struct slurm *s, const char **ret_address, struct erro
     return fd;
 }
 
-// Returns true if the one who has connected knows the key.
+// Accepts a connection. Returns true if the peer knows the key.
 static bool take_call(int listener, const char *key, const char *context, struct slurm_link *link)
 {
     const struct slurm_terms terms = {
@@ -182,7 +182,7 @@ static const struct json_tree *find_element(struct slurm *s, const char *id)
     return run != NULL ? json_tree_get(run, "elements")->first : NULL;
 }
 
-// The message says, for example, that the node could not connect to this command.
+// Reports the job's message, which may say that the node could not connect to this command.
 static void explain_failure(const struct waiting *w)
 {
     const struct json_tree *element =
@@ -251,7 +251,7 @@ static int await_job(struct waiting *w, const struct slurm_needs *needs, struct 
     return 0;
 }
 
-// They stay blocked.
+// Blocks the signals that end the command, for good, and returns a signalfd for them.
 static int catch_ending_signals(void)
 {
     sigset_t ending;
@@ -323,7 +323,7 @@ static struct words read_spec(struct arena *arena, const struct json_tree *run)
     return words_unpack(arena, data, size > 0 ? (size_t)size : 0);
 }
 
-// The service shows the key only to those who may change the job.
+// Finds the job and its key, which the service shows only to those who may change the job.
 static int find_target(struct slurm *s, const char *text, struct target *t, struct error *err)
 {
     int64_t index;
@@ -378,7 +378,7 @@ static int ask_for_call(struct slurm *s, const struct target *t, const int32_t v
     return r < 0 ? r : 0;
 }
 
-// A request is lost while the job starts, or if that of another srun meets it on the node.
+// Asks the job to call, repeatedly: a request is lost during its start, or if it meets another.
 static int get_call(struct slurm *s, const char *id, struct target *t, struct slurm_link *link,
                     struct error *err)
 {
@@ -440,7 +440,7 @@ int slurm_join(struct slurm *s, const char *id, struct slurm_link *ret_link,
 
 // ---- a job that has ended ----
 
-// The service hears of the end a moment after the link has closed.
+// Polls for a while, since the service hears of the end a moment after the link has closed.
 void slurm_explain_loss(struct slurm *s, const char *id)
 {
     struct slurm_id job;

@@ -44,7 +44,7 @@ static void complete(struct slurm_node *node, double used_cpus, bool is_busy)
         node->state = node->used_cpus < node->cpus ? "mixed" : "allocated";
 }
 
-// Those of the label keep their order, and come first.
+// Lists a node's partitions. Those of its label keep their order, and come first.
 static struct words read_partitions(const struct words *labelled, const struct json_tree *told)
 {
     struct words names = {.arena = labelled->arena};
@@ -180,7 +180,7 @@ static int compare_nodes(const void *a, const void *b)
     return strverscmp(((const struct slurm_node *)a)->name, ((const struct slurm_node *)b)->name);
 }
 
-// A job could not tell two agents of one machine apart by their common name.
+// Names and sorts the nodes. Two agents of one node get their host names, so jobs can tell them.
 static void name_and_sort(struct slurm_node *nodes, size_t count)
 {
     struct map firsts = MAP_INIT, shared = MAP_INIT;

@@ -257,7 +257,7 @@ static int fetch_from_registry(struct container_build *b, struct error *err)
 
 // ---- from a file ----
 
-// squashfuse would notice an incomplete copy only when a task reads the missing part.
+// Checks the file's size. squashfuse would notice a cut only when a task reads the missing part.
 static int check_file(const struct container_build *b, struct error *err)
 {
     enum { SUPERBLOCK_SIZE = 96, SIZE_OFFSET = 40 };

@@ -81,7 +81,7 @@ static void share(struct root *root, const char *path, unsigned attributes)
         (void)add_mount(root, (struct container_mount){path, path, .attributes = attributes}, NULL);
 }
 
-// Other makers' GPUs need only their devices.
+// Mounts NVIDIA's driver. Other makers' GPUs need only their devices.
 static int add_driver(struct root *root, struct error *err)
 {
     struct arena *arena = root->b->arena;
@@ -243,7 +243,7 @@ static int attach(struct tree *tree, struct error *err)
 
 // ---- the image ----
 
-// Directories are named by their descriptors, which are short and have no separators.
+// Mounts the overlay. It names directories by descriptors, which are short and have no separators.
 static int mount_overlay(const char *lower, int writable)
 {
     (void)mkdirat(writable, "upper", 0755);
@@ -343,7 +343,7 @@ static int separate(struct container_build *b, struct error *err)
     return r;
 }
 
-// The image has the user's own ids, so a second namespace shows them as 0.
+// Enters a second user namespace, which shows the user's own ids as 0.
 static int become_root(struct error *err)
 {
     AUTO_FREE char *uids = mem_printf("0 %u 1", geteuid());

@@ -96,7 +96,7 @@ static int admit(int connection, const struct buf *answer)
     return pidfd;
 }
 
-// Tasks that have ended count before those that connect, so a later step gets its own mounts.
+// Serves tasks until the last has ended. Ends count first, so a later step gets its own mounts.
 static void hold(int listener, const struct buf *answer)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
@@ -123,7 +123,7 @@ static void hold(int listener, const struct buf *answer)
     }
 }
 
-// Its signals are blocked, since the tasks outlive a job's SIGTERM. The job's end kills it.
+// The holder blocks all signals, since the tasks outlive a job's SIGTERM. The job's end kills it.
 static _Noreturn void become_holder(const struct task *t, struct container_build *b, int listener)
 {
     sigset_t all;
@@ -149,7 +149,7 @@ static _Noreturn void become_holder(const struct task *t, struct container_build
 
 // ---- making the container ----
 
-// A later step may have another working directory.
+// Makes an image's path absolute, since a later step may have another working directory.
 static const char *resolve_image(const struct task *t, const char *image)
 {
     struct container_source source;
@@ -192,7 +192,7 @@ static int build(const struct task *t, struct container_build *b, struct error *
     return r < 0 ? error_errno(err, r, "Cannot write in %s", t->path) : 0;
 }
 
-// The holder must not keep open what the task has inherited, such as a pipe to an mpiexec.
+// Closes all other descriptors. The holder must not keep the task's pipe to an mpiexec open.
 static void close_others(int one, int two, int three)
 {
     int last = one > two ? one : two;
@@ -203,7 +203,7 @@ static void close_others(int one, int two, int three)
     (void)syscall(SYS_close_range, last + 1U, ~0U, 0);
 }
 
-// It is in the task's process group, so it ends if the step is cancelled during a pull.
+// The builder stays in the task's process group, so it ends if the step is cancelled in a pull.
 static _Noreturn void become_builder(const struct task *t, int lock, int listener)
 {
     const struct words empty = {.arena = t->arena};
@@ -233,7 +233,7 @@ static _Noreturn void become_builder(const struct task *t, int lock, int listene
     _exit(0);
 }
 
-// A socket's path is limited to 107 bytes.
+// Names the socket through /proc, since a socket's path is limited to 107 bytes.
 static struct sockaddr_un find_socket(const struct task *t)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -190,8 +190,7 @@ static int read_layout(const struct slurm_options *o, struct slurm_needs *n, int
 
 enum { SHARDS_PER_GPU = 8 };
 
-// Takes "0.25" as one GPU with a share, and "2.0" as two GPUs. Returns 0 for any other kind of
-// word.
+// Takes "0.25" as one GPU with a share, and "2.0" as two GPUs. Returns 0 for any other word.
 static int take_decimal(const char *name, const char *word, struct slurm_needs *n,
                         int64_t *ret_count, struct error *err)
 {

@@ -125,7 +125,7 @@ static bool names_memory(const struct slurm_needs *n)
     return n->memory + n->memory_per_cpu + n->memory_per_gpu > 0;
 }
 
-// The default of memory is never more than the nodes have.
+// Whether the job fits the node. Default memory is ignored, since it shrinks to what nodes have.
 static bool fits(const struct fitting *f, const struct slurm_node *node)
 {
     struct slurm_size size = *f->size;
@@ -244,7 +244,7 @@ static bool fit(const struct fitting *f)
 
 // ---- beside apps, which never finish ----
 
-// A job that names no memory rather waits than start with a scrap of it.
+// Returns what apps leave of a node. A job that names no memory waits rather than take a scrap.
 static struct slurm_node without_apps(const struct slurm_needs *n, const struct slurm_node *node,
                                       bool leaves_headroom)
 {

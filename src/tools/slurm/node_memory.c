@@ -28,7 +28,7 @@ struct node_memory node_memory_find(struct arena *arena)
     struct words lines = words_split(arena, text, '\n');
     WORDS_FOREACH (&lines, line) {
         const char *path = strchr(line, '/');
-        // Any other cgroup than the container's would count the kills of other jobs.
+        // Use only the container's own cgroup. Any other would count the kills of other jobs.
         if (path == NULL || strstr(path, basename(sandbox)) == NULL)
             continue;
         if (strstr(line, ":memory:") != NULL) {
@@ -77,7 +77,7 @@ void node_memory_watch(struct node_memory *memory)
         memory->event = (struct pollfd){.fd = TAKE_FD(event), .events = POLLIN};
 }
 
-// The event of version 1 comes before the kill, and also for the limit of an outer cgroup.
+// Checks the counters, since the event of version 1 precedes the kill, and fires for outer cgroups.
 static bool has_reached_limit(const struct node_memory *memory)
 {
     eventfd_t unused;

@@ -124,7 +124,7 @@ void node_make_own_variables(struct node *node)
     words_addf(own, SLURM_DEVICES "%zu=%s", node->rank, words_join(&node->devices, ","));
 }
 
-// The job may have been submitted by another job, whose key would mislead srun.
+// Drops the key of the job that has submitted this job. It would mislead srun.
 static struct words without_keys(const struct words *variables)
 {
     struct words kept = {.arena = variables->arena};

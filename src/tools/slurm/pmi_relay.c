@@ -49,14 +49,14 @@ struct pmi_relay {
     size_t task_count, client_count, next_client;
 };
 
-// The listener has no client.
+// Adds a descriptor to the epoll set. `client` is NULL for the listener.
 static bool watch(const struct pmi_relay *relay, int fd, struct client *client)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = client};
     return epoll_ctl(relay->epoll, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
-// A child that has yet to execute its program shares the socket, so a close alone is not enough.
+// Unwatches and closes. A close alone is not enough: a child before its exec shares the socket.
 static void close_watched(const struct pmi_relay *relay, int *fd)
 {
     if (*fd >= 0)
@@ -212,7 +212,7 @@ static bool authenticate(struct pmi_relay *relay, struct client *client, const c
     return true;
 }
 
-// The client gets no response, so it waits for the end of the step and does not go on alone.
+// Reports a client of PMIx. It gets no response, so it waits for the step's end and never runs.
 static bool report_pmix(struct pmi_relay *relay, struct client *client)
 {
     struct buf *input = &client->input;

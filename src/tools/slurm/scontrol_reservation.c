@@ -239,7 +239,7 @@ static bool adds_names(const struct words *settings, const char *key)
     return text != NULL && text[0] != '\0' && text[0] != '-';
 }
 
-// In Slurm a job has to match both lists, and for the service one of them is enough.
+// Refuses both lists together: in Slurm a job must match both, and for the service either suffices.
 static int check_people(const struct words *settings, const struct json_tree *body,
                         struct error *err)
 {
@@ -269,7 +269,7 @@ static int make_body(struct slurm *s, const struct words *settings, const struct
     return r == 0 ? check_people(settings, body, err) : r;
 }
 
-// As in Slurm: its first user or account, and a number.
+// Makes a name as Slurm does: the first user or account, and a number.
 static const char *make_name(struct arena *arena, const struct json_tree *all,
                              const struct json_tree *body)
 {

@@ -15,7 +15,7 @@ bool slurm_is(const char *word, const char *name)
     return strlen(word) >= KEY_SIZE_MIN && strncasecmp(word, name, strlen(word)) == 0;
 }
 
-// A whole name wins over the first one that begins like it.
+// Finds a key by its whole name, or else the first key that begins with the word.
 static const char *find_key(const struct words *keys, const char *word, size_t size)
 {
     const char *found = NULL;

@@ -63,7 +63,7 @@ int slurm_find_mpi(const struct slurm_step *step, const char *program, struct mp
         return 0;
     if (type != NULL && !text_starts_with(type, "pmix") && strcmp(type, "pmi2") != 0)
         return error_set(err, -EINVAL, "Invalid MPI type '%s': none, pmi2 or pmix", type);
-    // The daemons of both MPIs are no MPI programs, whatever the user has set.
+    // The daemons of both MPIs are not MPI programs, whatever the user has set.
     if (slurm_is_mpi_daemon(program))
         return 0;
     // The program is in the image, so only the option can tell its MPI.

@@ -164,7 +164,7 @@ static int choose_nodes(const struct slurm_step *step, struct choice *c, struct 
     return 0;
 }
 
-// --gpus names those of all nodes together, so it also fixes the number of nodes.
+// Returns the GPUs per node. --gpus counts all nodes together, so it also fixes their number.
 static int64_t share_out_gpus(const struct slurm_step *step, int64_t tasks, struct choice *c)
 {
     const struct slurm_needs *n = &step->needs;

@@ -33,7 +33,7 @@ static void add(struct slurm_measure *m, double amount, double peak, const char 
     m->sum += amount;
 }
 
-// The service measures nodes. They stand for tasks only if each has one.
+// Takes the ranks' usage. The service measures nodes, which equal tasks only with one task each.
 static void take_ranks(struct slurm_job *job, const struct json_tree *ranks)
 {
     struct slurm_measure cpu = {0}, memory = {0};

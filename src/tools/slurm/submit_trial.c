@@ -219,7 +219,7 @@ static int64_t find_start(struct trial *t)
     return fitting >= t->size->nodes ? start : NEVER;
 }
 
-// Nobody knows when a job is released, or its dependency is met.
+// Whether the job is held or has a dependency. Nobody knows when it could start then.
 static bool waits_for_others(const struct slurm_options *o)
 {
     return slurm_has(o, "hold") || slurm_option_list(o, "dependency").count > 0;

@@ -51,7 +51,7 @@ int cli_access_send(struct cli *cli, struct cli_request *request, struct json_tr
     return r;
 }
 
-// A person's own copy, as on a laptop, says nothing of where the machines have theirs.
+// Only root gets a path: a user's own copy, as on a laptop, says nothing about the nodes' copies.
 const char *cli_access_name_program(struct cli *cli)
 {
     AUTO_FREE char *folder = path_own_directory();

@@ -32,7 +32,7 @@ int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolea
 // After a change of the roster, waits some seconds until the masters and services know it. Warns of
 // each that does not.
 void cli_access_await_roster(struct cli *cli);
-// After a master's removal: warns if the services that are left have no majority.
+// After a master's removal: warns if the services that are left have no quorum.
 void cli_access_warn_of_services(struct cli *cli);
 
 // ---- cli_machines.c ----

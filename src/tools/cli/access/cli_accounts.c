@@ -142,7 +142,7 @@ static void warn_if_unknown(const char *user)
             user);
 }
 
-// Agents refuse such work too, since they know their own users.
+// Refuses a user who can read this node's keys. Agents refuse her work too.
 static int check_keys(const char *user, struct error *err)
 {
     const struct passwd *local = getpwnam(user);
@@ -160,7 +160,7 @@ static int check_keys(const char *user, struct error *err)
                      user);
 }
 
-// The next command may need the account. The agents are too many to ask, and get a second.
+// Adds an account, and waits until it has spread. The agents are too many to ask, and get a second.
 static int add_account(struct cli *cli, const Meseta__Access__NewAccount *wish,
                        struct json_tree **ret_account, struct error *err)
 {

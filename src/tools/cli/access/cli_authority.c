@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos cluster authority`: shows and replaces the authority, and sets how long certificates last.
+// `mesos cluster authority`: shows and replaces the CA, and sets how long certificates last.
 
 #include <string.h>
 

@@ -121,7 +121,7 @@ static int find_machine(struct cli *cli, const struct json_tree **ret_machine, s
     return r;
 }
 
-// A leader that is to be removed first hands over, and the next one does the rest.
+// Asks for the removal, with retries: a leader first hands over, and its successor removes it.
 static int ask_removal(struct cli *cli, const char *target, struct json_tree **ret_json,
                        struct error *err)
 {

@@ -16,8 +16,7 @@
 
 // Removes the apps, pods or jobs from the list that CLI_OWNER_FILTERS do not select.
 int cli_filter_by_owner(struct cli *cli, struct json_tree *list, struct error *err);
-// The owner string for --project or $MESOS_PROJECT, or NULL if they name no project. It sends no
-// request.
+// Finds the owner string for --project or $MESOS_PROJECT, or NULL. It sends no request.
 int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err);
 // The same for a command that also has --user.
 int cli_named_owner(struct cli *cli, const char **ret_owner, struct error *err);

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// `mesos project`.
 
 #include <stdio.h>
 #include <string.h>
@@ -102,7 +100,7 @@ static int run_list(struct cli *cli, struct error *err)
 
 // ---- changing ----
 
-// The next command may rely on the change. The agents are too many to ask, and get a second.
+// Sends a change, and waits until it has spread. The agents are too many to ask, and get a second.
 static int send_change(struct cli *cli, const char *target, const ProtobufCMessage *body,
                        const char *verb, struct error *err)
 {

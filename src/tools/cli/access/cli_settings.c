@@ -111,7 +111,7 @@ static void tell_restarts(struct watch *w)
     cli_flush();
 }
 
-// Only the newest response is kept, since a large cluster is asked thousands of times.
+// Polls again, and keeps only the newest response: a large cluster is asked thousands of times.
 static int look_again(struct watch *w, struct error *err)
 {
     struct cli *cli = w->cli;
@@ -129,8 +129,7 @@ static int look_again(struct watch *w, struct error *err)
     return 0;
 }
 
-// The leader restarts too, so it may be absent for a while, and its successor knows no daemon at
-// first.
+// Waits for the rollout. The leader restarts too, and its successor knows no daemon at first.
 static int await_daemons(struct watch *w, struct error *err)
 {
     double progress = cli_now();
@@ -236,7 +235,7 @@ static int make_wish(struct cli *cli, const struct cli_setting *list, size_t cou
     return 0;
 }
 
-// It does no harm to send a change twice.
+// Sends the change, with retries. Sending it twice does no harm.
 static int send_wish(struct cli *cli, const Meseta__Access__Settings *wish,
                      struct json_tree **ret_answer, struct error *err)
 {

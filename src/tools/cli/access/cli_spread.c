@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Waits until the masters and services have the leader's roster. Each gets it through the door of
-// its machine, so one may lag. One that does not answer reads the roster when it starts.
+// Waits until the masters and services have the leader's roster. Each gets it through its node's
+// door, and so may lag. A daemon that does not answer reads the roster when it starts.
 
 #include <stdio.h>
 #include <string.h>

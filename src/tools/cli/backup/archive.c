@@ -127,7 +127,7 @@ static int write_at(int fd, const void *data, size_t size, uint64_t offset)
     return 0;
 }
 
-// -ENODATA: the file ends before.
+// Reads exactly `size` bytes. Returns -ENODATA if the file ends before.
 static int read_at(int fd, void *data, size_t size, uint64_t offset)
 {
     for (size_t done = 0; done < size;) {

@@ -120,7 +120,7 @@ static int read_master(const struct source *s, struct error *err)
     return 0;
 }
 
-// The parts of a directory may be of different times, and by mistake of different clusters.
+// Checks that the parts are of one cluster. Those of a directory may have been mixed up.
 static int check_one_cluster(const struct contents *c, struct error *err)
 {
     bool shares_master = false;

@@ -20,7 +20,7 @@
 
 enum { FILE_SIZE_MAX = 64 << 20 };
 
-// These describe the lost machine, or say where the lost masters were.
+// Whether the setting describes the lost node, or says where the lost masters were.
 static bool is_of_lost_machine(const char *name)
 {
     static const char *const patterns[] = {

@@ -165,7 +165,7 @@ static int check_masters_are_off(const struct restore *a, struct error *err)
     return r;
 }
 
-// With --no-start, no script has looked.
+// With --no-start, the package's script has not checked for an existing state. Check here.
 static int check_work_dirs(const struct restore *a, struct error *err)
 {
     const char *paths[] = {
@@ -205,7 +205,7 @@ static int check_room(const struct restore *a, struct error *err)
     return r != 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Nothing was changed") : 0;
 }
 
-// The backup's local settings may name other directories, so this runs before and after them.
+// Checks the directories. It runs before and after the local settings, which may name others.
 static int check_places(void *ctx, struct error *err)
 {
     struct restore *a = ctx;
@@ -402,7 +402,7 @@ static const char *list_awaited(struct cli *cli)
     return names.size > 0 ? cli_clean(cli->arena, arena_strdup(cli->arena, names.data)) : NULL;
 }
 
-// The service would replace the tasks of a node that is only late.
+// Waits for the nodes before the service starts, which would replace the tasks of a late node.
 static const char *await_nodes(const struct restore *a)
 {
     const char *awaited;

@@ -187,7 +187,7 @@ static int add_files(struct saving *s, struct error *err)
     return r;
 }
 
-// Each master has the tasks that ended while it led. A master that is away must not stop backups.
+// Adds a master's usage: the tasks that ended while it led. An absent master must not stop backups.
 static void add_usage(struct saving *s, const Meseta__Roster__Roster__Master *master)
 {
     struct cli *cli = s->cli;
@@ -272,7 +272,7 @@ static int prepare_replacing(struct cli *cli, const char *path, const struct con
     return 0;
 }
 
-// The new file has no name until it is whole, if the file system can do that.
+// Opens the new file. It has no name until it is complete, if the file system can do that.
 static int open_new(const char *directory, const char *temporary, bool *ret_is_named)
 {
     int fd = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -280,7 +280,7 @@ static int open_new(const char *directory, const char *temporary, bool *ret_is_n
     return fd >= 0 ? fd : open(temporary, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
 }
 
-// What is saved has passed the checks of a restore.
+// Writes the backup, and then reads it back with the checks of a restore.
 static int fill(struct saving *s, const char *path, struct error *err)
 {
     AUTO_CONTENTS struct contents saved = CONTENTS_INIT;
@@ -325,7 +325,7 @@ int save_cluster(struct cli *cli, const struct own_master *own, const char *path
     return r;
 }
 
-// Only a whole and checked backup enters the pipe, so the backup is first made in a nameless file.
+// Makes the backup in a nameless file first, so that only a complete and checked backup is piped.
 static int save_to_output(struct cli *cli, const struct own_master *own, struct error *err)
 {
     if (isatty(STDOUT_FILENO))

@@ -31,7 +31,7 @@ enum {
     ANSWER_MS = 10 * 1000,
 };
 
-// The looks share it.
+// The state that the processes of all looks share.
 struct memory {
     unsigned pause_s;
     unsigned failures;     // in a row
@@ -93,7 +93,7 @@ static double find_age(const struct schedule *s, uint64_t *ret_size)
     return age;
 }
 
-// A file that cannot be read holds nothing.
+// Says what the later backup has lost. A file that cannot be read counts as empty.
 static const char *tell_loss_between(const char *path, const char *next_path)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -106,7 +106,7 @@ static const char *tell_loss_between(const char *path, const char *next_path)
     return save_tell_loss(&former, &next);
 }
 
-// Backups must not fill the disk that a master may need, so a twentieth of it stays free.
+// Saves one backup. It leaves a twentieth of the disk free, since a master may need that disk.
 static int save_round(struct cli *cli, const struct schedule *s, uint64_t last_size,
                       struct error *err)
 {
@@ -144,7 +144,7 @@ static void tell_leader(struct cli *cli, const struct schedule *s, double age, c
     memory->was_on = s->directory != NULL || !is_told;
 }
 
-// These also come of an election, or of a new CA.
+// Whether the error may be temporary, as after an election or a change of the CA.
 static bool may_pass(const struct error *err)
 {
     return err->code == CLI_ERROR_UNREACHABLE || err->code == CLI_ERROR_DENIED ||

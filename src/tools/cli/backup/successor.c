@@ -49,7 +49,7 @@ static int32_t find_port(struct arena *arena, const struct store_item *item)
                        : ((Meseta__Registry__Unreachable *)(void *)message)->port;
 }
 
-// A master is told at its own port, since its agent may be switched off.
+// Lists the nodes to notify. A master is notified at its own port, since its agent may be off.
 void successor_list_nodes(struct arena *arena, const struct contents *c, int64_t now,
                           struct buf *out)
 {

@@ -60,7 +60,7 @@ static bool is_secret(const char *secret, const char *given)
     return secret[0] != '\0' && given != NULL && credential_is_secret(secret, given);
 }
 
-// At 127.0.0.1, two commands share the browser's cookies. So the name has the port.
+// The cookie's name has the port, since two commands at 127.0.0.1 share the browser's cookies.
 static const char *name_cookie(const struct browser_ports *ports, struct http_request *r)
 {
     return arena_printf(http_arena(r), "meseta-%s=", ports->ports[RELAY_MASTER].number);
@@ -72,7 +72,7 @@ static bool has_cookie(const struct browser_ports *ports, struct http_request *r
     return is_secret(ports->cookie, browser_find_cookie(http_arena(r), header, name));
 }
 
-// The servers cannot check this, since the relay leaves these headers behind. Returns a refusal.
+// Refuses a request from a foreign page. The servers cannot, as the relay drops these headers.
 static const char *find_foreign_cause(const struct http_request *r)
 {
     // The two ports link to each other's first page.
@@ -84,7 +84,7 @@ static const char *find_foreign_cause(const struct http_request *r)
 
 // ---- in and out ----
 
-// After a redirect, the next request would still count as caused by the page that had the link.
+// Leads on by a page. After a redirect, the next request would still count as a foreign page's.
 static void lead_to_first_page(struct http_request *r, const char *cookie)
 {
     static const char page[] = "<!doctype html><title>Meseta</title>"
@@ -195,7 +195,7 @@ void browser_ports_on_lost_service(struct browser_ports *ports, const struct add
 
 // ---- listening ----
 
-// A browser tries both addresses, so another user must have neither.
+// Listens at both loopback addresses. A browser tries both, so another user must have neither.
 static int listen_at(struct port *port, uint16_t number, struct error *err)
 {
     static const struct http_options options = {.is_plain = true,

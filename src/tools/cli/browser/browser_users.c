@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks the kernel whose a loopback connection is.
+// Asks the kernel which user owns a loopback connection.
 
 #include "cli/browser/browser_users.h"
 
@@ -21,7 +21,7 @@ static uid_t parse_uid(const char *text)
                                                                                      : 0;
 }
 
-// After sudo or su, the browser or `ssh -L` still runs as the person who has typed that.
+// Also admits the user behind sudo or su, as whom the browser or `ssh -L` still runs.
 struct browser_users browser_users_find(void)
 {
     AUTO_FREE char *login = NULL;

@@ -47,8 +47,7 @@ static void print_link(const struct dashboard *d)
     print_url(d->is_json, link);
 }
 
-// SSH_CONNECTION is "CLIENT PORT SERVER PORT". Behind a gateway, the server is known by another
-// name.
+// Prints a tunnel's command, by SSH_CONNECTION. Behind a gateway, the server has another name.
 static void tell_tunnel(const struct dashboard *d)
 {
     const char *connection = getenv("SSH_CONNECTION");
@@ -160,7 +159,7 @@ static int read_port(const struct cli *cli, uint16_t *ret_port, struct error *er
     return 0;
 }
 
-// A standby leads the browser on, so any master will do.
+// Prints a master's address. Any master will do, since a standby redirects the browser.
 static int print_address(struct cli *cli, struct error *err)
 {
     char name[ADDRESS_TEXT_SIZE];

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The row of `mesos dashboard`, for the table of the commands of one word.
 
 #pragma once
 

@@ -20,7 +20,7 @@ static const char path[] = "/meseta/sessions";
 
 // ---- inviting ----
 
-// A guest with the name of a Unix account would keep that account's user out.
+// Refuses a guest with the name of a Unix account, who would keep that account's user out.
 static int check_name(struct cli *cli, const char *name, struct error *err)
 {
     struct json_tree *json;

@@ -81,8 +81,7 @@ static int read_json(struct arena *arena, const char *text, struct json_tree **r
 
 // ---- either format ----
 
-// A comment of JavaScript or a fence of Markdown also counts, because the JSON reader explains
-// those.
+// A JavaScript comment or a Markdown fence also counts, because the JSON reader explains those.
 static bool begins_like_json(const char *text)
 {
     return strchr("{[/`", text[strspn(text, " \t\r\n")]) != NULL;
@@ -95,7 +94,7 @@ static bool is_yaml(const char *name, const char *text)
     return !text_ends_with(name, ".json") && !begins_like_json(text);
 }
 
-// The API wraps what it shows.
+// Removes the API's wrapper, "app" or "apps".
 static struct json_tree *unwrap(struct json_tree *root)
 {
     struct json_tree *inner = json_tree_find(root, json_tree_has(root, "app") ? "app" : "apps");
@@ -135,7 +134,7 @@ int document_read(struct arena *arena, const char *name, const char *text, enum 
 
 // ---- lines ----
 
-// A key may contain slashes, as a label's does. So the longest one that fits counts.
+// Takes the path's next member. A key may contain slashes, as a label's does, so the longest wins.
 static const struct json_tree *take_member(const struct json_tree *object, const char **path)
 {
     const struct json_tree *found = NULL;

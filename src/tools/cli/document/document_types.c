@@ -64,7 +64,7 @@ static void take_number(struct arena *arena, struct json_tree *value)
     }
 }
 
-// For a field that no shape has.
+// Guesses the types of a field that no shape has.
 static void guess(struct arena *arena, struct json_tree *value)
 {
     take_number(arena, value);

@@ -58,7 +58,7 @@ static const char *find_hint(const struct reader *r)
     return "";
 }
 
-// Such a colon does not end a key. The parser may fail some lines later.
+// Names a colon before a no-break space. It ends no key, and the parser may fail lines later.
 static const char *find_odd_colon(const struct reader *r)
 {
     const char *colon = strstr(r->text, ":\u00a0");
@@ -123,7 +123,7 @@ static int count_value(struct reader *r, const char *text)
     return 0;
 }
 
-// libyaml compares each %TAG with all earlier ones, before it gives the first event.
+// Limits the size, and the number of %TAGs, each of which libyaml compares with all earlier tags.
 static int check_text(const char *text, struct error *err)
 {
     size_t size = strlen(text), count = 0;

@@ -24,7 +24,7 @@
 
 enum { LOCKSMITH_PORT = 5052, ANSWER_MS = 10000, START_S = 20, PAUSE_US = 200 * 1000 };
 
-// Several commands come here, and not all have that flag.
+// Returns a flag's value, or NULL if this command has no such flag.
 static const char *find_flag(const struct cli *cli, const char *name)
 {
     for (size_t i = 0; i < CLI_FLAGS_MAX && cli->command->flags[i].name != NULL; i++)
@@ -87,7 +87,7 @@ const char *in_place_find_waiting(const struct cli *cli)
                                                                                         : NULL;
 }
 
-// Its door may just be starting it.
+// Retries for a while, since the door may just be starting the locksmith.
 int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_request *request,
                            struct cli_answer *ret_answer, struct error *err)
 {
@@ -190,7 +190,7 @@ static int take_masters_name(struct cli *cli, struct member_machine *m, const ch
     return 0;
 }
 
-// A service that the roster lists would be awaited by the others for ever.
+// Leaves the service out unless it runs. Its peers would wait for ever for a listed service.
 static int find_service(struct cli *cli, struct member_machine *m, const char *const *hosts,
                         size_t count, struct error *err)
 {

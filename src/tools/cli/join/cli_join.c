@@ -63,7 +63,7 @@ static void add_host(struct cli *cli, struct join_plan *plan, const char *host)
         plan->request.hosts[plan->request.host_count++] = arena_strdup(cli->arena, host);
 }
 
-// The others get an IP address, since they may be unable to resolve this machine's name.
+// Finds this node's IP addresses, since other nodes may be unable to resolve its name.
 static int find_addresses(struct cli *cli, const char *peers, struct join_plan *plan,
                           struct error *err)
 {
@@ -156,7 +156,7 @@ static bool has_only_ipv6(void)
     return has_ipv6;
 }
 
-// No other machine could join a cluster on 127.0.0.1.
+// Refuses a node with only IPv6. It would get 127.0.0.1, where no other node could join it.
 static int check_ipv4(struct cli *cli, const struct member_machine *m, struct error *err)
 {
     if (m->address_is_given || in_place_is_wanted(cli) || !has_only_ipv6())
@@ -301,7 +301,7 @@ static int read_founding_flags(struct cli *cli, struct founding_options *o, stru
     return r < 0 ? r : read_pem(cli, "authority-key", &o->authority_key, err);
 }
 
-// The daemons have the founding's settings at their first start.
+// Stores the founding's settings, so that the daemons have them at their first start.
 static int seed_settings(const struct join_folder *folder, const char *json, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -399,7 +399,7 @@ static int tell_token(struct cli *cli, enum member_kind kind, const char *purpos
     Meseta__Access__NewToken wish = MESETA__ACCESS__NEW_TOKEN__INIT;
     struct json_tree *made;
     wish.kind = arena_strdup(cli->arena, member_kind_name(kind));
-    // Other users and sudo's log may see it. So it ends when the cluster has three masters.
+    // Other users and sudo's log may see the token. So it ends when the cluster has three masters.
     wish.has_uses = kind == MEMBER_KIND_MASTER;
     wish.uses = FURTHER_MASTERS;
     int r = cli_access_ask(cli, "POST", "/meseta/tokens", &wish.base, &made, err);

@@ -40,7 +40,7 @@ static int check_machine(const char *folder, const struct join_token *token,
     return 0;
 }
 
-// It only keeps a token of another cluster from being used by mistake, so any server will do.
+// Whether the key is revoked. Any server may answer, since this only guards against a mistake.
 static bool has_revoked(struct cli *cli, const struct json_tree *cluster, const char *key)
 {
     struct address master;
@@ -67,7 +67,7 @@ static bool has_revoked(struct cli *cli, const struct json_tree *cluster, const 
     return is_revoked;
 }
 
-// A restore may have changed the authority. Returns 1 if it has also replaced all masters.
+// Checks the token's cluster, whose CA a restore may have changed. 1: all masters are new too.
 static int check_cluster(struct cli *cli, const char *folder, const struct join_token *token,
                          struct error *err)
 {

@@ -23,7 +23,7 @@ enum { ANSWER_S = 5, ROSTER_S = 60, PAUSE_US = 200 * 1000 };
 
 // ---- the other masters: beside one of them, the cluster could get two leaders ----
 
-// It makes no handshake, since the folder may be too old to know that master's key.
+// Only connects, without a handshake, since our roster may be too old to have that master's key.
 static bool takes_connections(struct cli *cli, const char *master)
 {
     const struct timeval patience = {.tv_sec = ANSWER_S};
@@ -178,7 +178,7 @@ static bool is_alone_in_folder(void)
     return is_alone;
 }
 
-// The service takes its first list from the folder.
+// Waits until the door has written the new roster, from which the service takes its first list.
 static int await_roster(const struct cli *cli, struct error *err)
 {
     for (double began = cli_now(); !is_alone_in_folder(); usleep(PAUSE_US)) {

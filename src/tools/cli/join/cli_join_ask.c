@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A newcomer's requests. It knows the cluster only by the fingerprint in its token. So it first
-// asks a server for the authorities, without any check. From then on it talks only to a master of
-// the authority that has the fingerprint.
+// A joining node's requests. It knows the cluster only by the fingerprint in its token. So it first
+// asks a server for the CAs, without any check. From then on it talks only to a master of the CA
+// that has the fingerprint.
 
 #include <errno.h>
 #include <stdio.h>
@@ -20,14 +20,14 @@ enum {
     CLOCKS_APART_MAX_S = 60,
     ANSWER_MS = 20 * 1000,
     ELECTION_S = 30, // how long it waits for a leader
-    RENEWAL_S = 10,  // how long it waits for a master's certificate of a new authority
+    RENEWAL_S = 10,  // how long it waits for a master's certificate of a new CA
     PAUSE_US = 250 * 1000,
 };
 
 // What may come of asking one master, beside success and a final refusal.
 enum { TRY_ANOTHER = 1, TRY_SOON = 2, TRY_LATER = 3 };
 
-// Without `body` it asks for the authorities.
+// Sends one request. Without `body` it asks for the CAs.
 static int exchange(struct cli *cli, const struct address *master,
                     const struct tls_trust_options *whom, const char *body,
                     struct cli_answer *ret_answer, struct error *err)
@@ -63,7 +63,7 @@ static const char *find_authority(const struct json_tree *answer, const char *wa
     return NULL;
 }
 
-// The master has read its clock between `asked_at` and now.
+// Compares the clocks. The master has read its clock between `asked_at` and now.
 static int check_times(struct cli *cli, const struct join_token *token, const char *master,
                        int64_t time, double asked_at, struct error *err)
 {
@@ -110,7 +110,7 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
                   "cluster, or the CA was replaced. Make a new one with %s. If that machine has "
                   "left your cluster, an admin first runs `mesos node remove` for it",
                   name, join_name_token_maker(token->kind == MEMBER_KIND_PERSON));
-        // A standby may lag. The leader cannot, so whoever else has that authority was removed.
+        // A standby may lag. The leader cannot, so whoever else has that CA was removed.
         return json_tree_is_true(answer, "leads") ? CLI_ERROR_DENIED : TRY_ANOTHER;
     }
     int64_t time = json_tree_integer(answer, "time");
@@ -194,7 +194,7 @@ static int ask_one(struct cli *cli, const struct join_token *token, const struct
     return json_tree_read(cli->arena, reply.body, strlen(reply.body), &a->answer, err);
 }
 
-// Of several failures, it reports the one that tells most.
+// Asks all masters. Of several failures, it reports the most telling.
 static int ask_all(struct cli *cli, const struct join_token *token, struct asking *a,
                    struct error *err)
 {

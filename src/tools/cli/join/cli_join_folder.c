@@ -134,7 +134,7 @@ int join_folder_lock(struct join_folder *folder, const char *path, struct error 
     return lock(folder, err);
 }
 
-// A restore that was interrupted before its roster has left these.
+// Removes what a restore has left if it was interrupted before it wrote the roster.
 static int forget_restore(const struct join_folder *folder, struct error *err)
 {
     AUTO_FREE char *former = mem_printf("%s/" RESTORED_FOLDER, folder->path);

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The rows of `mesos cluster init`, `join`, `start` and `leave`, for the table of their group.
 
 #pragma once
 

@@ -30,7 +30,7 @@ enum { VOTE_S = 90, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
 
 // ---- the script ----
 
-// The script writes to the same terminal, so its progress is lines that stay.
+// Waits for the script. Progress is printed as plain lines, since the script shares the terminal.
 static pid_t await_script(const struct cli *cli, pid_t child, const char *step, int *ret_status)
 {
     enum { POLL_US = 10 * 1000, TELL_S = 10 };

@@ -36,7 +36,7 @@ struct leaving {
     enum duty duty;
 };
 
-// A damaged folder must not keep a machine from leaving.
+// Reads the membership. Errors are ignored, since damage must not keep a node from leaving.
 static void read_folder(struct leaving *l)
 {
     struct roster *roster = NULL;
@@ -53,7 +53,7 @@ static void read_folder(struct leaving *l)
     roster_free(roster);
 }
 
-// With --force, a failure only leaves the removal to an admin.
+// Handles a failed removal. With --force, it only leaves the removal to an admin.
 static int bear(struct cli *cli, struct leaving *l, const char *outcome, struct error *err)
 {
     if (!cli_has_flag(cli, "force"))
@@ -64,7 +64,7 @@ static int bear(struct cli *cli, struct leaving *l, const char *outcome, struct 
     return 0;
 }
 
-// The leader would refuse this too, but only after the tasks have ended.
+// Refuses if the quorum would be lost. The leader would too, but only after the tasks have ended.
 static int check_majority(struct cli *cli, const struct member_machine *m, struct error *err)
 {
     struct cli_request request = {.method = "GET", .target = "/members"};
@@ -92,7 +92,7 @@ static int check_majority(struct cli *cli, const struct member_machine *m, struc
                      answering, voters);
 }
 
-// The leader counts the masters, since the roster is old if the door is down.
+// Asks the leader how many masters there are, since the roster is old if the door is down.
 static int ask_cluster(struct cli *cli, struct leaving *l, struct error *err)
 {
     struct json_tree *json = NULL;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos cluster lock`. It keeps nothing itself, so it goes on from wherever the last one ended:
+// `mesos cluster lock`. It stores nothing itself, and resumes wherever the last attempt ended:
 //
 //   check -> pause the offers, and check again -> the locksmith clears `is_locking`
 //         -> its records go to the secure leader -> report
@@ -96,7 +96,7 @@ static int require_no_obstacle(struct lock *l, bool is_closing, struct buf *note
                      "command again");
 }
 
-// What this check finds holds until the lock, since no task can start meanwhile.
+// Checks again while offers are paused. No task can start, so the result holds until the lock.
 static int check_in_pause(struct lock *l, struct error *err)
 {
     AUTO_BUF struct buf notes = BUF_INIT;

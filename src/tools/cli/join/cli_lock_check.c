@@ -150,7 +150,7 @@ static bool on_rules(void *ctx, size_t index, const struct cli_answer *answer)
     return judge(ctx, "The leader", answer, NULL) != NULL;
 }
 
-// After the lock, an agent's principal is its machine.
+// Checks the ACLs for each agent, whose principal will be its node's name after the lock.
 static void check_rules(struct check *c)
 {
     struct cli *cli = c->cli;

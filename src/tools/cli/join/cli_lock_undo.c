@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos cluster lock --undo`. A machine that went back from a locked cluster would be open, and
-// cut off. Its own roster may be old, so it also asks the locksmith and the masters.
+// `mesos cluster lock --undo`. A node that went back from a locked cluster would be open, and cut
+// off. Its own roster may be old, so the command also asks the locksmith and the masters.
 
 #include <unistd.h>
 
@@ -92,7 +92,7 @@ static int require_open(struct undo *u, struct error *err)
 
 // ---- going back ----
 
-// Without its door, this machine fails each later check of `lock`. So what it learns now holds.
+// Stops the door, and checks again. Without its door, this node fails any later check of `lock`.
 static int hold_folder(struct undo *u, int *ret_lock_fd, struct error *err)
 {
     int r = u->has_services ? join_services_run(u->cli, "stop-door", NULL, err) : 0;

@@ -65,7 +65,7 @@ static int remove_folder(struct cli *cli, const char *folder, struct error *err)
     return r;
 }
 
-// The folder may hold the user's own files. Only empty folders go.
+// Removes the new key, and its directories if they are empty. They may hold the user's own files.
 static void remove_new_key(struct cli *cli, const char *folder)
 {
     (void)unlink(path_in(cli, folder, TLS_KIND_PERSON "/" MEMBERSHIP_KEY));
@@ -150,7 +150,7 @@ static int take_admission(struct cli *cli, struct login *login, const struct jso
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Mend this, and type the command again") : 0;
 }
 
-// The folder is locked.
+// Asks a master to admit the laptop. The caller holds the directory's lock.
 static int ask_for_admission(struct cli *cli, struct login *login, struct error *err)
 {
     AUTO_BUF struct buf request = BUF_INIT;

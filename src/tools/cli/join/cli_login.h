@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The rows of `mesos login` and `logout`, for the table of the commands of one word.
 
 #pragma once
 

@@ -263,7 +263,7 @@ static int move_own_master(struct readdress *a, struct error *err)
     return 0;
 }
 
-// To every other machine, loopback means that machine itself.
+// Refuses a move to loopback, where no other node could reach the master.
 static int check_loopback(const struct readdress *a, struct error *err)
 {
     for (const struct found_master *one = a->masters; one < a->masters + a->count; one++)
@@ -280,7 +280,7 @@ static int check_loopback(const struct readdress *a, struct error *err)
 
 // ---- the change ----
 
-// The door may have written a newer roster meanwhile.
+// Applies the moves to a roster that is read anew, since the door may have written a newer one.
 static int write_files(const struct readdress *a, struct error *err)
 {
     struct roster *roster = NULL;

@@ -29,7 +29,7 @@ static bool has_master(const struct access *access, const Meseta__Roster__Roster
            text_is_equal(saved->master->fingerprint, master->key);
 }
 
-// This master could not lead the restored registry, whatever is done with the others.
+// Refuses a backup that this master could not lead, whatever is done with the other masters.
 static int check_own_master(const char *folder, const struct roster *roster,
                             const struct access *access, struct error *err)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes the first authority, certificates and roster of a secure cluster.
+// Makes the first CA, certificates and roster of a secure cluster.
 
 #include "cli/join/founding.h"
 

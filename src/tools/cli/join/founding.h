@@ -21,7 +21,7 @@ struct founding_options {
 };
 
 struct founding {
-    char *json;   // for MEMBERSHIP_FOUNDING; it holds the authority's key
+    char *json;   // for MEMBERSHIP_FOUNDING; it holds the CA's key
     char *roster; // JSON
     char *authority_certificate, *master_certificate, *agent_certificate;
 };

@@ -34,7 +34,7 @@ bool own_host_is_here(const char *host)
     return is_own;
 }
 
-// Behind NAT, another address is right. Only the operator knows that.
+// Asks before it takes an address that the node lacks. Only the operator knows about NAT.
 int own_host_confirm(struct cli *cli, const struct member_machine *m, struct error *err)
 {
     if (!m->address_is_given || own_host_is_here(m->address))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos move` checks the masters' doors. Each new master must keep out whom the former ones kept
-// out, and must show the whole cluster to whoever runs the move.
+// `mesos move` checks the masters' access control. Each new master must keep out whom the former
+// masters kept out, and must show the whole cluster to whoever runs the move.
 
 #include <string.h>
 

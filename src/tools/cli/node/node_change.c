@@ -216,7 +216,7 @@ static bool release(struct cli *cli, const struct node_agent *agent)
     return false;
 }
 
-// A drain first moves the instances at mesos-marathon, and the master knows nothing of it yet.
+// Refuses while a drain moves instances at mesos-marathon, of which the master knows nothing yet.
 static int check_not_moving(struct cli *cli, const struct cli_node *node, struct error *err)
 {
     struct error ignored;

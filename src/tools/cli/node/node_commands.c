@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The table of `mesos node`.
 
 #include "cli/cli_commands.h"
 #include "cli/cli_drain.h"

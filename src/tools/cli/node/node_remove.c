@@ -74,7 +74,7 @@ static int count_masters(struct cli *cli, struct cost *cost, struct error *err)
     return 0;
 }
 
-// Unlike the master, the service remembers the volumes of an absent agent.
+// Asks the service, which unlike the master remembers the volumes of an absent agent.
 static void find_named_volumes(struct cli *cli, struct cost *cost)
 {
     const struct json_tree *rows;
@@ -180,7 +180,7 @@ static void tell_cost(struct cli *cli, const struct cost *cost)
                 cli_clean(cli->arena, cost->own_master));
 }
 
-// A script's --yes was not written for the data that happens to be on this node.
+// Asks for confirmation. --yes is not enough to give up data that happens to be on this node.
 static int confirm(struct cli *cli, const struct cost *cost, struct error *err)
 {
     if (may_have_data(cost) && cli_has_flag(cli, "yes") && !cli_has_flag(cli, "abandon-volumes"))

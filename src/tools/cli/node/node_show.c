@@ -80,7 +80,7 @@ static double sum_for_volumes(const struct json_tree *resources, const char *nam
     return sum;
 }
 
-// With `is_used`, it counts only what tasks have among their resources. No named volume is that.
+// Sums what is reserved for volumes. With `is_used`, only what tasks hold, and so no named volume.
 static double reserved_for_volumes(const struct cli_node *node, const char *name, bool is_used)
 {
     double sum = 0;

@@ -17,7 +17,7 @@
 
 static const char accounts_path[] = "/meseta/accounts";
 
-// An id has no underscore, so no two groups get the same name.
+// Names the account after the group. An id has no underscore, so no two groups get one name.
 static char *name_account(struct cli *cli, const char *group)
 {
     char *name = arena_printf(cli->arena, "package-%s", group + strspn(group, "/"));
@@ -67,7 +67,7 @@ void cli_package_add_secure_defaults(struct cli *cli, const struct package *pack
     }
 }
 
-// A new secret would end the former one, which running work may use.
+// Refuses an account that exists: a new secret would end the former, which running work may use.
 static int check_unused(struct cli *cli, const char *account, const char *option, struct error *err)
 {
     struct json_tree *json;

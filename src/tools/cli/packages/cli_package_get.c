@@ -44,8 +44,8 @@ static int rank_of(const struct app_task *task)
     return (task->is_ready ? 0 : 2) + (task->is_current ? 0 : 1);
 }
 
-// A task may stem from somebody's earlier app of the same id. Its definition then lacks the label,
-// which a member cannot set. Nor can a member make a pod.
+// Whether the task's definition has the package's label, which a member cannot set, nor can she
+// make a pod. The task may stem from somebody's earlier app of the same id.
 static bool is_of_package(struct cli *cli, const struct app_view *view, const struct app_task *task)
 {
     struct json_tree *definition;

@@ -209,7 +209,7 @@ static const char *find_lack_of_hosts(struct cli *cli, const struct json_tree *a
                         name_hosts(cli, agents));
 }
 
-// An autoscaled app may need no agent yet, but a pattern that matches none is a mistake.
+// Checks an autoscaled app. It may need no agent yet, but a pattern that matches none is a mistake.
 static const char *find_later_lack(struct cli *cli, const struct json_tree *app,
                                    package_agent **agents)
 {
@@ -234,7 +234,7 @@ static bool has_volume(const package_agent *agent, const char *prefix)
     return false;
 }
 
-// An instance returns to its volumes, whatever the constraints say.
+// Warns of volumes on other nodes, since an instance returns to them whatever the constraints say.
 static void warn_of_volumes(struct cli *cli, const struct json_tree *app, package_agent **agents)
 {
     const char *path = cli_clean(cli->arena, json_tree_text(app, "path"));

@@ -167,7 +167,7 @@ static void collect(struct cli *cli, struct probe *p)
     }
 }
 
-// Signals wait until the app is deleted again.
+// Runs the probe, with signals blocked until its app is deleted again.
 static int run(struct cli *cli, struct probe *p, struct error *err)
 {
     sigset_t held, former;

@@ -76,7 +76,7 @@ static bool is_in_group(const char *id, const char *group)
 
 static bool needs(const struct part *user, const struct part *used)
 {
-    // Others may use a store without saying so.
+    // Other apps may use a database without declaring that.
     if (used->has_data && used->dependencies->count == 0 && !user->has_data)
         return true;
     JSON_TREE_FOREACH (user->dependencies, one) {

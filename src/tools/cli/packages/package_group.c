@@ -272,7 +272,7 @@ int package_fill(struct arena *arena, const struct package *package, const struc
     return fill(&f, json, ret_json);
 }
 
-// "/one/two" of small letters, digits, hyphens and dots.
+// Accepts "/one/two", of lower-case letters, digits, hyphens and dots.
 static bool is_group_id(const struct json_tree *id)
 {
     const char *text = id->type == JSON_TREE_TEXT ? id->text : "";

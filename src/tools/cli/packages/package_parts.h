@@ -6,8 +6,7 @@
 
 #include "cli/packages/package.h"
 
-// Replaces each ${...} in `json`, which is that of `file`. *ret_json is NULL if a "when" removes
-// it.
+// Replaces each ${...} in `json`, which is from `file`. *ret_json is NULL if a "when" removes it.
 int package_fill(struct arena *arena, const struct package *package, const struct json_tree *given,
                  const char *file, const struct json_tree *json, struct json_tree **ret_json,
                  struct error *err);

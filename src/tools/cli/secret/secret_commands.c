@@ -39,7 +39,7 @@ static int look_up(struct cli *cli, const char **ret_owner, bool *ret_exists, st
 
 // ---- set ----
 
-// No error quotes a word, which may be a value that was typed by mistake.
+// Checks the words. No error quotes a word, which may be a value that was typed by mistake.
 static int check_words(const struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0], *username = cli_flag_value(cli, "username");

@@ -58,7 +58,7 @@ static bool drop_pasted_lines(void)
     return has_more;
 }
 
-// The terminal's own line editor, as getpass uses it, would cut a long token at 4,095 bytes.
+// Reads a hidden line in raw mode. The terminal's editor would cut a long token at 4,095 bytes.
 static int ask(const struct termios *usual, const char *prompt, struct buf *value,
                struct error *err)
 {
@@ -109,7 +109,7 @@ static bool is_one_line(const struct buf *value)
            utf8_is_valid(value->data, value->size);
 }
 
-// `echo` adds a line break that no password has. A key of several lines needs its last line break.
+// Drops the line break that `echo` adds to a single line. A key of several lines keeps its own.
 static void drop_only_line_break(struct buf *value)
 {
     if (value->size == 0 || memchr(value->data, '\n', value->size) != value->data + value->size - 1)
@@ -129,7 +129,7 @@ static void drop_byte_order_mark(struct buf *value)
     memmove(value->data, value->data + size, value->size);
 }
 
-// No command shows a secret, so nobody would find these characters later.
+// Warns of invisible characters. No command shows a secret, so nobody would find them later.
 static void warn_of_invisible(const struct buf *value)
 {
     AUTO_FREE char *text = mem_strndup(value->size > 0 ? value->data : "", value->size);

@@ -105,7 +105,7 @@ static const char *time_of(struct cli *cli, const struct json_tree *json, const 
     return time;
 }
 
-// Of a run that has not ended. One between two tries is ACTIVE too.
+// Whether an unfinished run has a task. The API also says ACTIVE between two tries.
 static bool is_running(const struct json_tree *run)
 {
     const struct json_tree *last = json_tree_get(run, "tasks")->last;

@@ -21,7 +21,7 @@ static int64_t find_port(const struct json_tree *task, const struct json_tree *m
     return 0;
 }
 
-// The node does not report its reason, so this goes by the defaults of a cluster.
+// Guesses why a node refused the port, by a cluster's defaults. The node reports no reason.
 static const char *explain_refusal(long long port)
 {
     if (port == 80 || port == 443)

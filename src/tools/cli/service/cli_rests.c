@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos agent rests` and `mesos agent wake`: the agents that mesos-marathon keeps work away from.
+// Lists and ends quarantines, in which mesos-marathon keeps work away from an agent.
 
 #include <string.h>
 
@@ -69,7 +69,7 @@ int cli_agent_rests(struct cli *cli, struct error *err)
     return 0;
 }
 
-// The agent is looked up among the rests, so that a login at the service is enough.
+// The agent is looked up among the quarantines, so that a login at the service is enough.
 int cli_agent_wake(struct cli *cli, struct error *err)
 {
     const struct json_tree *rests = NULL;
@@ -78,7 +78,7 @@ int cli_agent_wake(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     struct node_search search = {.word = word, .wants_agent = true};
-    struct map seen = MAP_INIT; // an agent may have several rests
+    struct map seen = MAP_INIT; // an agent may have several quarantines
     JSON_TREE_FOREACH (rests, rest) {
         const struct node_names names = {.hostname = json_tree_text(rest, "host"),
                                          .id = json_tree_text(rest, "agentId")};

@@ -23,7 +23,7 @@ static bool needs_success(const struct json_tree *run, int64_t parent)
     return false;
 }
 
-// What a person has cancelled must not start by a pasted command.
+// Names a dependent job. Tasks that a person has cancelled must not start by a pasted command.
 static void put_dependent(struct cli *cli, int64_t number, struct buf *out)
 {
     const char *id = arena_printf(cli->arena, "%lld", (long long)number);

@@ -60,7 +60,7 @@ static const char *find_telling_line(const struct json_tree *lines)
     return lines->last != NULL ? lines->last->text : "";
 }
 
-// Quotations and words with digits often name the element's own input, so they are left out.
+// Makes a line's key, without quotations and words with digits, which often name the task's input.
 static void put_key(const char *line, struct buf *out)
 {
     buf_putc(out, '=');
@@ -134,7 +134,7 @@ static int ask_agent(struct reading *r, const struct json_tree *element, const c
     return code;
 }
 
-// An agent that is away costs its time once. The answers are freed after each read.
+// Reads from a sandbox, and skips an agent that has failed before. Each read has its own arena.
 static int read_sandbox(struct reading *r, const struct json_tree *element, const char *file,
                         struct buf *out, struct error *err)
 {

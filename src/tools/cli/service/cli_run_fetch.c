@@ -143,7 +143,7 @@ static int fetch_copy(struct fetching *f, const char *agent_id, const char *copy
     return error_set(err, CLI_ERROR_FAILED, "The transfer broke off. Try again");
 }
 
-// An earlier fetch may have left a link under that name.
+// Creates a directory, and refuses a link that an earlier fetch may have left under that name.
 static int make_part(const char *path, struct error *err)
 {
     struct stat there;

@@ -179,7 +179,7 @@ static const char *host_of_rank(const struct json_tree *element, int rank)
     return host != NULL ? host->text : NULL;
 }
 
-// No daemon reads users' files outside sandboxes. A job on that node reads with its user's rights.
+// Suggests a job that reads the file on its node. No daemon reads users' files outside sandboxes.
 static int point_to_node(const char *host, const char *path, const char *why, struct error *err)
 {
     AUTO_BUF struct buf command = BUF_INIT;
@@ -399,7 +399,7 @@ static int print_element(struct cli *cli, const struct json_tree *run,
     return cli_task_logs_of(cli, make_task(cli, framework, element), &index, err);
 }
 
-// The reader of a pipe may write to the terminal that has the bar. And progress is no output.
+// Whether output goes to a file of its own. A pipe's reader may write over the progress bar.
 static bool has_file_of_its_own(void)
 {
     struct stat out, errors;
@@ -408,7 +408,7 @@ static bool has_file_of_its_own(void)
     return S_ISREG(out.st_mode) && (out.st_dev != errors.st_dev || out.st_ino != errors.st_ino);
 }
 
-// It never says that the element has not run: a restored service may not know.
+// Explains the missing output. It never says that the task has not run: a restore may hide that.
 static int refuse_without_output(struct cli *cli, const struct json_tree *run,
                                  const struct json_tree *element, struct error *err)
 {
@@ -422,7 +422,7 @@ static int refuse_without_output(struct cli *cli, const struct json_tree *run,
                      cli_run_state(cli, element), why[0] != '\0' ? ", " : "", why, hint);
 }
 
-// An agent also refuses a member her own sandbox, once it has removed that.
+// Whether a 403 is genuine. An agent also refuses a member her own sandbox once that is removed.
 static bool is_closed(struct cli *cli, const struct json_tree *run)
 {
     return !membership_is_used() || cli_run_is_anothers(cli, cli_run_text(cli, run, "number"));

@@ -20,7 +20,7 @@ enum {
 
 // ---- getting it ----
 
-// A service of an earlier release has no summary. Each of the first ten is a cause of its own then.
+// Makes a summary for a service of an earlier release: each of the first ten tasks is a cause.
 static int make_summary(struct cli *cli, const char *id, struct json_tree *run, struct error *err)
 {
     struct json_tree *summary = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL), *troubled;
@@ -64,7 +64,7 @@ int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
 bool cli_run_is_anothers(struct cli *cli, const char *id)
 {
     struct json_tree *run;
-    struct error ignored; // it then counts as one's own
+    struct error ignored; // the job then counts as the caller's own
     if (cli_run_get(cli, id, "embed=definition", &run, &ignored) != 0)
         return false;
     return json_tree_get(run, "definition")->count == 0;
@@ -163,7 +163,7 @@ static bool may_pass(const struct json_tree *cause)
     return strcmp(state, "FAILED") == 0 || strcmp(state, "NODE_FAIL") == 0;
 }
 
-// An element that has hit a limit would hit it again, and a requeue keeps the limits.
+// Advises a new submission for a task that hit a limit, since a requeue keeps the limits.
 static void put_limit_advice(struct cli *cli, const struct json_tree *run,
                              const struct json_tree *cause, struct buf *out)
 {

@@ -321,7 +321,7 @@ static int add_secret(struct order *o, const char *text, struct error *err)
     return 0;
 }
 
-// A volume's relative path is in the sandbox, where a job in the current directory would miss it.
+// Whether a mount has a relative path. That is in the sandbox, and not in the current directory.
 static bool mounts_in_sandbox(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->many_count; i++) {
@@ -376,7 +376,7 @@ static int add_repeated(struct order *o, struct error *err)
 
 // ---- the program, and where it runs ----
 
-// A run without GPUs keeps the shell's choice, which is how users share GPUs that no agent counts.
+// Copies the shell's variables. Only a job without GPUs keeps its choice of uncounted GPUs.
 static void take_variables(const struct order *o)
 {
     bool drops_gpus = json_tree_number(o->run, "gpus") > 0 || getenv(GPUS_VARIABLE) != NULL;
@@ -421,7 +421,7 @@ static bool is_brought(const struct order *o, const char *name)
     return false;
 }
 
-// The user's shell has replaced an unquoted $MESOS_JOB_INDEX by nothing. That leaves traces.
+// Warns of the traces of an unquoted $MESOS_JOB_INDEX, which the user's shell has expanded.
 static void warn_of_lost_index(const struct cli *cli)
 {
     const char *suspect = NULL;
@@ -626,7 +626,7 @@ int cli_run_submit(struct cli *cli, struct error *err)
 
 // ---- changing ----
 
-// Zero could mean no limit, or an end at once.
+// Sets the limit. "0" is refused, since it could mean no limit, or an end at once.
 static int set_new_time_limit(const struct order *o, struct error *err)
 {
     const char *text = cli_flag_value(o->cli, "time");

@@ -48,7 +48,7 @@ const char *cli_run_locate_program(struct cli *cli, const char *directory, const
     return arena_printf(cli->arena, ".%s", file + strlen(top));
 }
 
-// /tmp is often in memory.
+// Packs the directory into a temporary file. It prefers /var/tmp, since /tmp is often in memory.
 static int pack(struct cli *cli, const char *directory, int *ret_fd, struct error *err)
 {
     const char *place = getenv("TMPDIR");

@@ -208,7 +208,7 @@ static void on_interrupt(int number)
     raise(number); // the handler was reset, so this ends the command as usual
 }
 
-// Ctrl-C ends only the waiting, and the user must know that.
+// Waits. At Ctrl-C it tells the user that only the waiting ends, and not the job.
 static int await_or_leave(struct cli *cli, struct awaited *a, struct json_tree **ret_run,
                           struct error *err)
 {

@@ -149,7 +149,7 @@ static const char *tell_reason(struct cli *cli, const struct json_tree *element)
     const char *text = cli_run_reason(cli, element);
     if (strcmp(find_reason(cli, element), "DependencyNeverSatisfied") == 0 &&
         json_tree_has(element, "ended"))
-        text = "its condition could not come true"; // after a requeue of the parent, it can
+        text = "its condition could not come true"; // a requeue of the parent may change that
     if (!json_tree_has(element, "message"))
         return text;
     const char *message = cli_run_text(cli, element, "message");

@@ -133,7 +133,7 @@ static void put_elements(struct cli *cli, const struct json_tree *run)
     cli_table_print_or(table, "It has no such array tasks");
 }
 
-// The API's FAILED is only one kind of failure. In capitals, the word keeps that meaning.
+// Expands "failed" to all kinds of failure. In capitals it stays the API's single state FAILED.
 static const char *name_states(const char *word)
 {
     bool is_any_failure = text_is_equal_nocase(word, "failed") && strcmp(word, "FAILED") != 0;

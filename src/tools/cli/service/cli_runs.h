@@ -93,7 +93,7 @@ int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool
 int cli_run_wait(struct cli *cli, struct error *err);
 
 // ---- cli_run_report.c ----
-// Gets the run with its `summary`, also from a service of an earlier release. `query` is more.
+// Gets the run with its `summary`, also from an earlier release. `query` has further parameters.
 int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
                         struct json_tree **ret_run, struct error *err);
 // Appends each cause with what its programs wrote last, and the commands that lead on.
@@ -109,7 +109,7 @@ const char *cli_run_tell_longest(struct cli *cli, const struct json_tree *run);
 // Appends which of this run and its user's later dependents have elements that a failure has
 // cancelled, and how to bring them back. It appends nothing if the service does not answer.
 void cli_run_put_dependents(struct cli *cli, const struct json_tree *run, struct buf *out);
-// Asks the service whether it hides the run's definition, as it does if one may not change it.
+// Whether the run is another user's: the service then hides its definition.
 bool cli_run_is_anothers(struct cli *cli, const char *id);
 
 // ---- cli_run_endings.c ----

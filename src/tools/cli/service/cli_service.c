@@ -189,7 +189,7 @@ enum {
     PROBE_PAUSE_US = 500000,
 };
 
-// A standby names the lost leader until the election, and then none for a moment.
+// Whether the service names a leader. A standby names the lost leader, and then none for a moment.
 static bool knows_leader(struct cli *cli, const struct address *address)
 {
     struct cli_request request = {

@@ -26,8 +26,7 @@
 #include "cli/ssh/cli_ssh.h"
 #include "net/pki.h"
 
-// JupyterLab with one idle kernel needs nearly this much. Beyond its limit, the whole job is
-// killed.
+// JupyterLab with one idle kernel needs nearly this much. Over its limit, the whole job is killed.
 enum { MEM_MB_MIN = 256 };
 enum { STOP_MS = 15000, OUTPUT_SIZE_MAX = 1 << 20 };
 

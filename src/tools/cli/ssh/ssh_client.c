@@ -85,7 +85,7 @@ static void put_pair(struct buf *out, const char *name, const char *value)
     shell_word_put(out, value);
 }
 
-// An editor has not the variables of this shell, so --config names those that choose the cluster.
+// An editor lacks this shell's variables, so --config names those that choose the cluster.
 static const char *make_proxy_command(struct cli *cli, const struct ssh_job *job, bool is_for_file)
 {
     static const char *const variables[] = {"MESOS_MASTER", "MESOS_MEMBERSHIP", "MESOS_CLI_CONFIG"};

@@ -58,7 +58,7 @@ static int check_user(struct cli *cli, const struct ssh_job *job, struct error *
     return 0;
 }
 
-// A session starts in that directory anyway.
+// Whether the container has a working directory. A session then starts there by itself.
 static bool has_container_directory(struct cli *cli, const char *id)
 {
     struct json_tree *run;
@@ -148,7 +148,7 @@ int ssh_find_job(struct cli *cli, struct ssh_job *ret_job, struct error *err)
     return r;
 }
 
-// An agent refuses a member's question about a container that is gone, which would mislead her.
+// If the agent refuses, checks whether the job has ended, since the refusal alone would mislead.
 int ssh_run_session(struct cli *cli, const struct ssh_job *job, const struct cli_exec *exec,
                     struct error *err)
 {

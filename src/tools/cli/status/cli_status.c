@@ -41,7 +41,7 @@ static bool has(const struct json_tree *item, const char *key, const char *value
     return strcmp(json_tree_text(item, key), value) == 0;
 }
 
-// A severity of a later release counts as a warning.
+// Returns an item's severity. A severity of a later release counts as a warning.
 static enum trouble_severity severity_of(const struct json_tree *item)
 {
     if (has(item, "severity", "critical"))
@@ -64,7 +64,7 @@ static bool is_same(const struct json_tree *a, const struct json_tree *b)
            (is_reported_as(x, y) || is_reported_as(y, x));
 }
 
-// The order is that of a daemon's list. Equal ones stay as they have come.
+// Sorts as a daemon's list does. Equal items keep their order.
 static bool goes_before(const struct json_tree *a, const struct json_tree *b)
 {
     int x = trouble_rank_part(json_tree_text(a, "part"));
@@ -74,7 +74,7 @@ static bool goes_before(const struct json_tree *a, const struct json_tree *b)
     return x != y ? x < y : json_tree_integer(a, "since") < json_tree_integer(b, "since");
 }
 
-// Each service of a group says so itself. What a master passes on may be of another group.
+// Whether a service itself says it has no leader. A master's copy may be of another group.
 static bool is_lack_of_leader(const struct json_tree *item)
 {
     return has(item, "kind", "service_no_leader") &&
@@ -261,8 +261,8 @@ const char *status_fill(struct cli *cli, const char *pattern, const char *word)
     return arena_strdup(cli->arena, command.data);
 }
 
-// The master gives no command where that would need an address from a framework. The service's own
-// copy has one, unless the master lists the same trouble of several services.
+// Copies the command from the service's own list, since the master's has none if it would need a
+// framework's address. It does not if the master lists the same trouble of several services.
 static void lend_command(const struct report *report, const struct json_tree *own)
 {
     struct json_tree *command = NULL;

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What the parts of `mesos status --may-stop` share.
 
 #pragma once
 

@@ -111,7 +111,7 @@ static bool add_host(struct inquiry *q, const char *word)
     return is_host;
 }
 
-// The first host is the machine's address. A further one may be a loopback, which all have.
+// Adds a node's hosts, except for loopback addresses after the first host, which all nodes have.
 static bool add_hosts_of(struct inquiry *q, const struct json_tree *machine)
 {
     const struct json_tree *hosts = json_tree_get(machine, "hosts");
@@ -165,7 +165,7 @@ void inquiry_sort_agents(struct inquiry *q)
     }
 }
 
-// An agent that has lost its power stays active until the master gives it up.
+// Takes silent agents out of `serving`. After a power cut, an agent stays active for a while.
 void inquiry_drop_silent_agents(struct inquiry *q)
 {
     const struct daemon *leader = q->roll->leader;

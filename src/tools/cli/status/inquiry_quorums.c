@@ -17,7 +17,7 @@ static bool has_broken_machine(const struct daemon *daemon, const char *name)
     return false;
 }
 
-// An open connection outlasts its certificate.
+// Checks for expired certificates, which open connections outlast, but a new leader would refuse.
 static void check_certificates(struct inquiry *q)
 {
     if (!inquiry_stops_daemon(q, q->roll->leader))
@@ -43,7 +43,7 @@ static const struct daemon *find_member(const struct inquiry *q, bool is_service
     return NULL;
 }
 
-// The leader hears from everybody. Returns NULL if nobody is in a group.
+// Returns a view of the group, at best the leader's. Returns NULL if nobody is in a group.
 static const struct json_tree *find_view(const struct inquiry *q, bool is_service)
 {
     const struct json_tree *found = NULL;
@@ -99,7 +99,7 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
                      left, voters, what, has_leader_here ? " One of them will take the lead." : "");
 }
 
-// For those that run alone, or elect their leader in ZooKeeper.
+// Checks the standbys of daemons that run alone, or elect their leader in ZooKeeper.
 static void check_standbys(struct inquiry *q, bool is_service)
 {
     const char *what = is_service ? "service" : "master";
@@ -141,7 +141,7 @@ static bool has_master_zk_flag(struct inquiry *q)
     return false;
 }
 
-// Daemons that have peers, but no group, elect their leader there.
+// Whether the daemons elect their leader in ZooKeeper: they then have peers, but no group.
 static bool uses_zookeeper(struct inquiry *q)
 {
     size_t masters = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the stop would cost the service's apps and jobs, by its own word.
+// Asks the service what the stop would cost its apps and jobs.
 
 #include "base/text.h"
 #include "cli/cli_parts.h"
@@ -13,8 +13,8 @@ struct app_stake {
     long long here;               // instances, by all answers
 };
 
-// The service hears of a disconnected agent only after a minute, so the master's word counts. It
-// names only the first agents. The others count if all of those serve.
+// Counts the instances that would stay, by the master's list: the service learns of a disconnect
+// only after a minute. It names only the first agents; the others count if all of those serve.
 static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
 {
     const struct json_tree *named = json_tree_get(app, "readyOn");
@@ -25,7 +25,7 @@ static int64_t count_left(const struct inquiry *q, const struct json_tree *app)
                                             : (int64_t)left;
 }
 
-// Without this, the numbers would contradict `mesos app info`.
+// Explains the instances that were not counted, lest the numbers contradict `mesos app info`.
 static const char *tell_uncounted(const struct inquiry *q, const struct json_tree *app)
 {
     size_t count = 0;

@@ -75,7 +75,7 @@ static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task
     tally->count++;
 }
 
-// The master hides the tasks of others from some readers, but not what they hold.
+// Whether the master hides tasks from this reader. It still shows the resources that they hold.
 static bool hides_some(const agent_record *agent, const struct sight *sight)
 {
     if (agent->n_allocated_resources > 0 && !sight->has_tasks)

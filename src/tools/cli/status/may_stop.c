@@ -38,7 +38,7 @@ void inquiry_find(struct inquiry *q, enum weight weight, const char *kind, const
     q->worst = weight > q->worst ? weight : q->worst;
 }
 
-// An agent chooses its own id.
+// Makes a command with the agent's id. The id is quoted, since an agent chooses it itself.
 const char *inquiry_command(const struct inquiry *q, const char *verb, const char *agent_id)
 {
     bool names_service = strcmp(verb, "drain") == 0 && cli_flag_value(q->cli, "service") != NULL;
@@ -51,7 +51,7 @@ void inquiry_find_loss(struct inquiry *q, const char *kind, const char *agent_id
                        const char *more)
 {
     const agent_record *agent = map_get(&q->stopping, agent_id);
-    // People are not told to do what is done.
+    // Do not advise a drain of an agent that is drained already.
     if (agent != NULL && agent_is_out(agent) && q->cli->output != CLI_JSON)
         inquiry_find(q, WEIGHT_NO, kind, NULL, "%s The agent on %s takes no more, so wait.%s", loss,
                      node_name_of_agent(agent->agent_info), more);

@@ -68,7 +68,7 @@ void roll_call_log_in(const struct roll_call *roll, struct cli_request *request)
         cli_app_log_in(roll->cli, request);
 }
 
-// The caller may set further options.
+// Starts a request. The caller may set further options.
 static struct question *ask(struct asking *a, struct daemon *daemon, const char *target,
                             take_fn *take)
 {
@@ -238,7 +238,7 @@ static bool counts_as_service(const Mesos__V1__FrameworkInfo *info)
     return framework_is_service(info);
 }
 
-// The roster names no framework. If there are several, any one leaves another that was not asked.
+// Picks a framework as the roster's service, which the roster does not name. Others are unasked.
 static const Mesos__V1__FrameworkInfo *find_rosters_service(const struct roll_call *roll)
 {
     const Mesos__V1__FrameworkInfo *found = NULL;
@@ -250,9 +250,9 @@ static const Mesos__V1__FrameworkInfo *find_rosters_service(const struct roll_ca
     return found;
 }
 
-// A framework chooses its own name and address. So only the one to which the other commands go gets
-// the login: the active "marathon". An inactive one is asked without it, since it may say why it is
-// so. Of several active ones, none is asked. Returns the one that is asked, or NULL.
+// Asks the active framework "marathon" with the login, as the other commands do. Any framework
+// chooses its own name and address. So an inactive "marathon" is asked without the login, and of
+// several active ones none is asked. Returns the framework that is asked, or NULL.
 static const Mesos__V1__FrameworkInfo *add_registered_service(struct asking *a)
 {
     const Mesos__V1__Master__Response__GetFrameworks *all = a->roll->frameworks;

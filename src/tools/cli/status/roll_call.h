@@ -49,7 +49,7 @@ int roll_call_take(struct cli *cli, struct roll_call **ret_roll, struct error *e
 // Sets the login for a question to one of its services, which may be none.
 void roll_call_log_in(const struct roll_call *roll, struct cli_request *request);
 
-// Returns the one of `machines` with that name or address, or NULL.
+// Returns the item of `machines` with that name or address, or NULL.
 const struct json_tree *roll_call_find_machine(const struct roll_call *roll, const char *host);
 
 // Iterates over the masters or the services, each process once.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Any framework may be what answers as the service. So the command takes only the facts of its
-// troubles, as the master does, and makes the texts and commands from its own table.
+// Any framework may answer as the service. So the command takes only the facts of its troubles, as
+// the master does, and makes the texts and commands from its own table.
 
 #include <string.h>
 
