@@ -107,16 +107,10 @@ static void tell_master(struct marathon *m)
 
 // ---- a step ----
 
-static void on_timer(struct timer *timer, struct instant now)
-{
-    (void)timer;
-    (void)now; // the step that runs this timer follows the frameworks
-}
-
 static void wake_by(struct marathon *m, int64_t deadline)
 {
     struct timer *timer = &order_of(m)->frameworks.timer;
-    timer->run = on_timer;
+    timer->run = timer_only_wakes; // each step follows the frameworks
     if (!timer_is_set(timer) || deadline < timer->deadline)
         timer_set(&m->timers, timer, deadline);
 }
