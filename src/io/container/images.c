@@ -159,8 +159,10 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     (void)path_make_private_directory(places, NULL);
     images->base = mem_printf("%s/image_base", options->work_dir);
     make_base(images->base, options->sandbox_directory);
-    if (options->has_images)
-        user_stores_offer(options->work_dir, options->docker_registry);
+    struct error err;
+    if (options->has_images &&
+        user_stores_offer(options->work_dir, options->docker_registry, &err) < 0)
+        log_warning("Slurm jobs cannot share pulled images on this node: %s", err.text);
     return images;
 }
 

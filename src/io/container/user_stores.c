@@ -17,14 +17,18 @@
 #include "base/fd.h"
 #include "base/mem.h"
 
-void user_stores_offer(const char *work_dir, const char *registry)
+int user_stores_offer(const char *work_dir, const char *registry, struct error *err)
 {
     AUTO_FREE char *top = mem_printf("%s/" USER_STORES_TOP, work_dir);
     AUTO_FREE char *stores = mem_printf("%s/" USER_STORES, work_dir);
     AUTO_FREE char *file = mem_printf("%s/" USER_STORES_REGISTRY, work_dir);
-    if (path_make_directories(stores, 0755, NULL) == 0 && chmod(top, 0755) == 0 &&
-        chmod(stores, 01733) == 0 && file_write(file, registry, strlen(registry), NULL) == 0)
-        (void)chmod(file, 0644);
+    int r = path_make_directories(stores, 0755, err);
+    if (r == 0 && (chmod(top, 0755) < 0 || chmod(stores, 01733) < 0))
+        r = error_errno(err, -errno, "Failed to set the mode of '%s'", stores);
+    if (r < 0 || (r = file_write(file, registry, strlen(registry), err)) < 0)
+        return r;
+    return chmod(file, 0644) < 0 ? error_errno(err, -errno, "Failed to set the mode of '%s'", file)
+                                 : 0;
 }
 
 static _Noreturn void remove_as_owner(int directory, const struct stat *info)

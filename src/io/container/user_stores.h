@@ -13,7 +13,7 @@
 #define USER_STORES_REGISTRY USER_STORES_TOP "/registry" // the agent's --docker_registry
 #define USER_STORE "store"                               // in a user's directory
 
-// If this fails, each job keeps its images in its sandbox.
-void user_stores_offer(const char *work_dir, const char *registry);
+// Creates these directories. If that fails, each job keeps its images in its sandbox.
+int user_stores_offer(const char *work_dir, const char *registry, struct error *err);
 // Removes each store that is not in use, as its user. It blocks.
 int user_stores_prune(const char *work_dir, struct error *err);

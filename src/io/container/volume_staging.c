@@ -158,12 +158,16 @@ int volume_staging_begin(const struct volume_place *place, struct volume_staging
         return r;
     discard(s);
     struct stat top;
-    if (mkdirat(parent_of(s), name_of(s), 0700) < 0 || (s->staging_fd = open_staging(s)) < 0 ||
-        mkdirat(s->staging_fd, "old", 0700) < 0 || mkdirat(s->staging_fd, "new", 0700) < 0 ||
-        (s->new_fd = openat(s->staging_fd, "new", DIRECTORY)) < 0 || fstat(s->data_fd, &top) < 0 ||
+    if (mkdirat(parent_of(s), name_of(s), 0700) < 0 || (s->staging_fd = open_staging(s)) < 0)
+        return error_errno(err, -errno, "Failed to create '%s' for '%s'", name_of(s), place->path);
+    if (mkdirat(s->staging_fd, "old", 0700) < 0 || mkdirat(s->staging_fd, "new", 0700) < 0 ||
+        (s->new_fd = openat(s->staging_fd, "new", DIRECTORY)) < 0)
+        return error_errno(err, -errno, "Failed to create a directory in '%s' for '%s'", name_of(s),
+                           place->path);
+    if (fstat(s->data_fd, &top) < 0 ||
         (geteuid() == 0 && fchown(s->new_fd, top.st_uid, top.st_gid) < 0) ||
         fchmod(s->new_fd, (top.st_mode & 07777) | 0700) < 0)
-        return error_errno(err, -errno, "Failed to create '%s' for '%s'", name_of(s), place->path);
+        return error_errno(err, -errno, "Failed to copy the owner and mode of '%s'", place->path);
     return 0;
 }
 
