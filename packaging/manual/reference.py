@@ -196,7 +196,7 @@ def list_metrics() -> Iterator[tuple[str, str, list[str], str]]:
             yield f"marathon_{pattern.replace('/', '_')}_{type_.lower()}", type_, [], text
     for _, name, type_, text in read_rows("daemons/agentd/metrics.c", rf"\{{{STRING},{STRING},{kind},{STRING}\}}"):
         yield name, type_, ["framework_id", "executor_id", "container_id"], text
-    for name, text in read_rows("daemons/agentd/fitness/gpus_show.c", rf"\{{{STRING},{STRING}\}}"):
+    for name, text in read_rows("daemons/agentd/health/gpus_show.c", rf"\{{{STRING},{STRING}\}}"):
         yield name, "GAUGE", ["gpu", "model"], text
     for path in "daemons/agentd/metrics.c", "daemons/masterd/views/metrics.c":
         for name, type_, text in read_rows(path, rf"prometheus_put_head\([^,]+,{STRING},{kind},{STRING}\)"):

@@ -2,7 +2,7 @@
 
 #include "agentd/core_ops.h"
 
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "agentd/uploads/uploads.h"
 #include "base/log.h"
 #include "base/mem.h"

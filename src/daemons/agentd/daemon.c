@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "agentd/core_ops.h"
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "agentd/locking.h"
 #include "agentd/name_servers.h"
 #include "agentd/overlay.h"

@@ -109,7 +109,7 @@ struct agent_daemon {
     struct agent_readiness *readiness;
     struct agent_health *health; // NULL: the operator has asked for no check
     struct agent_troubles *troubles;
-    struct agent_gpus *gpus; // fitness/gpus.h; NULL if no GPU is watched
+    struct agent_gpus *gpus; // health/gpus.h; NULL if no GPU is watched
     bool has_run_before;     // it has checkpoints, and is not asked to start as a new agent
     bool detects_gpus;       // gpu/nvidia counts them, since --resources does not
     struct agent_unlimited unlimited;

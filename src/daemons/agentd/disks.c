@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "agentd/daemon.h"
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "agentd/troubles.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -12,8 +12,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "agentd/fitness/gpus.h"
-#include "agentd/fitness/health.h"
+#include "agentd/health/gpus.h"
+#include "agentd/health/health.h"
 #include "agentd/published_ports.h"
 #include "base/buf.h"
 #include "base/check.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "agentd/daemon.h"
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "agentd/troubles.h"
 #include "api/prometheus.h"
 #include "base/check.h"

@@ -3,13 +3,13 @@
 // Finds out whether this agent can start tasks. It cannot while its disk is full; then old
 // sandboxes are removed until it has room. It also cannot when no container starts at all. So after
 // a failed launch the agent starts a probe container that does nothing, and retries with back-off
-// until that works. Nor can it while a check of the operator's fails (fitness/health.h). Meanwhile
+// until that works. Nor can it while a check of the operator's fails (health/health.h). Meanwhile
 // the core tells the master, which stops offering the agent.
 
 #include <string.h>
 
 #include "agentd/daemon.h"
-#include "agentd/fitness/health.h"
+#include "agentd/health/health.h"
 #include "agentd/hold.h"
 #include "agentd/troubles.h"
 #include "api/checkup.h"

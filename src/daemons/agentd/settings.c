@@ -4,7 +4,7 @@
 // carries them.
 
 #include "agentd/daemon.h"
-#include "agentd/fitness/health.h"
+#include "agentd/health/health.h"
 #include "agentd/hold.h"
 #include "base/text.h"
 #include "container/parts.h"

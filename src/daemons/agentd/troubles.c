@@ -6,9 +6,9 @@
 #include "agentd/troubles.h"
 
 #include "agent/shortage.h"
-#include "agentd/fitness/filler.h"
-#include "agentd/fitness/gpus.h"
-#include "agentd/fitness/health.h"
+#include "agentd/health/filler.h"
+#include "agentd/health/gpus.h"
+#include "agentd/health/health.h"
 #include "api/checkup.h"
 #include "base/codes.h"
 #include "base/mem.h"

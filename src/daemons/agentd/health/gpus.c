@@ -12,7 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agentd/fitness/gpus_state.h"
+#include "agentd/health/gpus_state.h"
 #include "agentd/troubles.h"
 #include "base/fd.h"
 #include "base/log.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "agentd/fitness/mounts.h"
+#include "agentd/health/mounts.h"
 
 #include <errno.h>
 #include <fcntl.h>

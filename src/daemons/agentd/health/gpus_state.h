@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "container/isolators/gpus.h"
 #include "model/gpu_report.h"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "agentd/fitness/health.h"
+#include "agentd/health/health.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/wait.h>
 
-#include "agentd/fitness/mounts.h"
+#include "agentd/health/mounts.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"

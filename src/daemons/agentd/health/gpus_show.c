@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "agentd/fitness/filler.h"
-#include "agentd/fitness/gpus_state.h"
+#include "agentd/health/filler.h"
+#include "agentd/health/gpus_state.h"
 #include "api/prometheus.h"
 #include "base/mem.h"
 #include "base/text.h"

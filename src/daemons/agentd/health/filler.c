@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "agentd/fitness/filler.h"
+#include "agentd/health/filler.h"
 
 #include <dirent.h>
 #include <fcntl.h>
