@@ -14,10 +14,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 #include "net/http_ask.h"
 #include "net/http_lasting.h"
-#include "net/membership.h"
-#include "net/membership_client.h"
 #include "swarm/internal.h"
 #include "wire/json_tree.h"
 

@@ -9,7 +9,7 @@
 #include "api/api.h"
 #include "base/flags.h"
 #include "base/log.h"
-#include "net/membership_client.h"
+#include "membership/membership_client.h"
 #include "net/tls.h"
 #include "replica/follow/master_list.h"
 #include "swarm/swarm.h"

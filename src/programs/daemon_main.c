@@ -21,7 +21,7 @@
 #include "env/repeated_keys.h"
 #include "env/service.h"
 #include "first_process.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 #include "net/tls.h"
 #include "replica/replica.h"
 #include "settings/follow.h"

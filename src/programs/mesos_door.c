@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "door/door.h"
 #include "env/become.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "net/tls.h"
 
 enum { NO_GROUP = 65534 };

@@ -27,8 +27,8 @@
 #include "env/task_process.h"
 #include "local_flags.h"
 #include "local_process.h"
+#include "membership/membership.h"
 #include "net/http_ask.h"
-#include "net/membership.h"
 #include "net/tls.h"
 
 #define POLL_INTERVAL_NS (50 * NS_PER_MS)

@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "door/caller.h"
+#include "membership/membership.h"
 #include "net/browser_request.h"
-#include "net/membership.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

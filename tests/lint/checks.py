@@ -27,10 +27,10 @@ import sentences  # noqa: E402
 import tidy  # noqa: E402
 from runner import audit, changes  # noqa: E402
 
-# A room may include only rooms that stand before it here, and itself.
+# A directory may include only directories that stand before it here, and itself.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/rollout", "core/access", "core/allocator", "core/master",
          "core/agent", "core/marathon", "core/group",
-         "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
+         "io/env", "io/net", "io/membership", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/settings", "daemons/api", "daemons/account",
          "daemons/agentd", "daemons/masterd", "daemons/door", "daemons/dashboard", "tools/client", "daemons/marathond",
          "tools/executor", "tools/cli", "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]

@@ -18,7 +18,7 @@
 #include "env/become.h"
 #include "env/env.h"
 #include "env/machine.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 #include "parent.h"
 #include "replica/replica.h"
 #include "settings/own.h"

@@ -25,7 +25,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/own_address.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/follow/master_list.h"
 #include "replica/zookeeper/zk.h"
 

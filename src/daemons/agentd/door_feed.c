@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells the node's door who leads, and passes the leader's roster on (net/roster_feed.h). The door
-// then needs no connection to a master. A thread connects, since the directory's disk may hang.
+// Tells the node's door who leads, and passes the leader's roster on (membership/roster_feed.h).
+// The door then needs no connection to a master. A thread connects, since the directory's disk may
+// hang.
 
 #include <string.h>
 #include <sys/socket.h>
@@ -9,10 +10,10 @@
 #include "agentd/daemon.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "net/door_pass.h"
+#include "membership/door_pass.h"
+#include "membership/membership.h"
+#include "membership/roster_feed.h"
 #include "net/link.h"
-#include "net/membership.h"
-#include "net/roster_feed.h"
 #include "net/transport.h"
 
 #define RETRY_NS NS_PER_S

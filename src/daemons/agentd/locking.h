@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's part in locking a cluster in place (net/locking.h).
+// The agent's part in locking a cluster in place (membership/locking.h).
 
 #pragma once
 

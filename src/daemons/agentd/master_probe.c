@@ -4,9 +4,9 @@
 
 #include "auth/roster_address.h"
 #include "base/mem.h"
+#include "membership/membership.h"
 #include "net/address.h"
 #include "net/http_ask.h"
-#include "net/membership.h"
 
 #define ANSWER_NS (2 * NS_PER_S)
 

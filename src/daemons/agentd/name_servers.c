@@ -10,8 +10,8 @@
 #include "container/features/features.h"
 #include "container/features/resolver.h"
 #include "env/env.h"
+#include "membership/membership.h"
 #include "net/address.h"
-#include "net/membership.h"
 
 #define RENEW_NS (30 * NS_PER_S) // a master's name may get another address
 

@@ -14,11 +14,11 @@
 #include "container/network/port_aliases.h"
 #include "container/network/port_set.h"
 #include "container/network/repair.h"
+#include "membership/membership.h"
 #include "model/published_port.h"
 #include "model/value.h"
 #include "model/volume_labels.h"
 #include "net/address.h"
-#include "net/membership.h"
 #include "wire/shape.h"
 
 #define RETRY_NS NS_PER_S

@@ -21,7 +21,7 @@
 #include "base/text.h"
 #include "container/parts.h"
 #include "env/thread.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 

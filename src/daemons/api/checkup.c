@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/repeated_keys.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "net/tls_dates.h"
 
 #define LOOK_NS NS_PER_S

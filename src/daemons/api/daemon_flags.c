@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/variables.h"
 #include "env/machine.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct daemon_flags, member, #member, NULL, type, text, options, help)

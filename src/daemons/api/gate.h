@@ -72,7 +72,7 @@ const char *api_router_secret(const struct api_router *router, const char *princ
 // Lives as long as the router. NULL: everybody may do everything.
 const struct acls *api_router_acls(const struct api_router *router);
 // The newest roster of a daemon with --membership, else NULL. The pointer stays the same while the
-// content changes. net/membership.h tells of changes, and takes the leading master's roster.
+// content changes. membership/membership.h tells of changes, and takes the leading master's roster.
 const struct roster *api_router_roster(const struct api_router *router);
 
 // A master or service that asks another daemon for a client shows its own certificate, and names

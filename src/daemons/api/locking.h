@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the daemons share while they wait for `mesos cluster lock` (net/locking.h).
+// What the daemons share while they wait for `mesos cluster lock` (membership/locking.h).
 
 #pragma once
 
 #include "api/api.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 // If this daemon waits, it gives it that part and the route LOCKING_READY_PATH.
 void api_locking_add(struct api_router *router, const struct locking_part *part);

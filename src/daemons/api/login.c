@@ -26,8 +26,8 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "env/repeated_keys.h"
+#include "membership/membership.h"
 #include "net/http_origin.h"
-#include "net/membership.h"
 
 #define FAILURE_NS NS_PER_S
 

@@ -7,10 +7,10 @@
 #include "api/api.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/door_pass.h"
+#include "membership/door_pass.h"
+#include "membership/membership.h"
+#include "membership/restored.h"
 #include "net/http_origin.h"
-#include "net/membership.h"
-#include "net/restored.h"
 
 // A thread passes the body on, since the directory's disk may hang.
 struct passing {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The route at which an agent or master learns the masters of a restored cluster (net/restored.h).
+// The route at which an agent or master learns the masters of a restored cluster
+// (membership/restored.h).
 
 #pragma once
 

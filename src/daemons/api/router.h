@@ -10,7 +10,7 @@
 #include "api/login.h"
 #include "api/origin.h"
 #include "base/map.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #define ROUTER_MAGIC UINT32_C(0x41524f55)
 

@@ -21,7 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/views/sight.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #define TICK_NS (NS_PER_S / 2)
 #define TICK_MAX_NS (10 * NS_PER_S)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Takes the leader and the roster from the node's agent (net/roster_feed.h). Meanwhile the door has
-// no connection to a master. It asks the masters by itself whenever the agent is absent or silent,
-// says that it cannot help, or has a roster that the door does not take.
+// Takes the leader and the roster from the node's agent (membership/roster_feed.h). Meanwhile the
+// door has no connection to a master. It asks the masters by itself whenever the agent is absent or
+// silent, says that it cannot help, or has a roster that the door does not take.
 //
 // The agent's word may be stale. So the door takes only a newer roster from it, and only from a
 // leader that the door's own roster lists.
@@ -13,8 +13,8 @@
 
 #include "base/arena.h"
 #include "door/internal.h"
+#include "membership/roster_feed.h"
 #include "net/link.h"
-#include "net/roster_feed.h"
 #include "wire/json_tree.h"
 #include "wire/wire.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Both ends of net/restored.h. On a restored master, the door tells the nodes of the backup who the
-// masters are now. On each of those nodes, the door takes that news.
+// Both ends of membership/restored.h. On a restored master, the door tells the nodes of the backup
+// who the masters are now. On each of those nodes, the door takes that news.
 //
 // The news holds no secret, and the machines' certificates may be of any former CA. So the door
 // does not check who answers.
@@ -16,8 +16,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
+#include "membership/restored.h"
 #include "net/http_ask.h"
-#include "net/restored.h"
 #include "wire/wire.h"
 
 // Lost masters that return must be told before they can elect a leader, and launch tasks.

@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
+#include "membership/roster_feed.h"
 #include "net/http_ask.h"
-#include "net/roster_feed.h"
 #include "wire/wire.h"
 
 #define ANSWER_NS (40 * NS_PER_S) // a master holds the request for 30 s

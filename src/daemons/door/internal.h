@@ -9,8 +9,8 @@
 #include "base/map.h"
 #include "door/door.h"
 #include "env/jitter.h"
+#include "membership/membership.h"
 #include "net/address.h"
-#include "net/membership.h"
 #include "net/tls_trust.h"
 
 // The folder is the working directory. So a door never writes into another one of the same name.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // On the first machine of a cluster that is locked in place, the door runs the locksmith
-// (net/locking.h) as its child. It does so until the real registry has the locksmith's records.
+// (membership/locking.h) as its child. It does so until the real registry has the locksmith's
+// records.
 
 #include "door/locksmith.h"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "env/env.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 // NULL: the member's folder, which is the working directory, has no locksmith's state.
 struct locksmith *locksmith_new(struct env *env, const struct address *address);

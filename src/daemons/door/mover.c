@@ -23,8 +23,8 @@
 #include "base/text.h"
 #include "door/card.h"
 #include "env/own_address.h"
+#include "membership/roster_feed.h"
 #include "net/http_ask.h"
-#include "net/roster_feed.h"
 #include "wire/json_tree.h"
 
 #define ANSWER_NS (3 * NS_PER_S)

@@ -16,8 +16,8 @@
 #include "door/internal.h"
 #include "door/mover.h"
 #include "env/own_address.h"
+#include "membership/membership.h"
 #include "model/sentences.h"
-#include "net/membership.h"
 #include "wire/json_tree.h"
 
 #define LOOK_NS NS_PER_S

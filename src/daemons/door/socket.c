@@ -13,12 +13,12 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "door/internal.h"
+#include "membership/membership.h"
+#include "membership/restored.h"
 #include "model/job_access.h"
 #include "net/http_origin.h"
 #include "net/link.h"
 #include "net/member_relay.h"
-#include "net/membership.h"
-#include "net/restored.h"
 #include "wire/json.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)

@@ -14,12 +14,12 @@
 #include "marathon/state/owner_limits.h"
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
+#include "membership/locking.h"
 #include "model/cluster_id.h"
 #include "model/compatibility.h"
 #include "model/job_access.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
-#include "net/locking.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct marathon_flags, member, #member, NULL, type, text, options, help)

@@ -14,11 +14,11 @@
 #include "marathon/adopt.h"
 #include "marathon/principal.h"
 #include "marathond/internal.h"
+#include "membership/membership.h"
 #include "model/contact.h"
 #include "model/framework.h"
 #include "model/sentences.h"
 #include "model/site_label.h"
-#include "net/membership.h"
 #include "settings/compare.h"
 #include "wire/wire.h"
 

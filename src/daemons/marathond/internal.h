@@ -17,7 +17,7 @@
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #define MARATHON_SERVER_MAGIC UINT32_C(0x4d524453)
 #define MARATHON_VERSION "1.11.24" // clients compare it

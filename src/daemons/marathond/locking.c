@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The service's part in locking a cluster in place (net/locking.h).
+// The service's part in locking a cluster in place (membership/locking.h).
 
 #include "api/locking.h"
 

@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "marathond/flags.h"
 #include "marathond/internal.h"
+#include "membership/membership.h"
 #include "model/project.h"
-#include "net/membership.h"
 #include "net/tls.h"
 #include "wire/json_tree.h"
 

@@ -13,8 +13,8 @@
 #include "base/text.h"
 #include "masterd/identity.h"
 #include "masterd/troubles/troubles.h"
-#include "net/membership.h"
-#include "net/roster_feed.h"
+#include "membership/membership.h"
+#include "membership/roster_feed.h"
 #include "replica/follow/master_list.h"
 
 #define CHECK_NS NS_PER_S // how often the masters are listed, and old requests answered

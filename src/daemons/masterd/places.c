@@ -9,7 +9,7 @@
 #include "auth/roster_address.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 #include "replica/registry_id.h"
 
 static int check_durable(const struct master_flags *f, const struct replica_options *o,

@@ -25,7 +25,7 @@
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
 #include "masterd/views/answers.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 enum {

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/jitter.h"
+#include "membership/membership.h"
 #include "net/address.h"
 #include "net/http_ask.h"
-#include "net/membership.h"
 #include "rollout/stored.h"
 
 #define ANSWER_NS (40 * NS_PER_S)

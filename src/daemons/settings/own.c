@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/variables.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "wire/wire.h"
 
 #define CRASH_TEXT "It has crashed or was killed during its start. See its log"

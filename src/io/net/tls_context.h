@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The OpenSSL state of tls.c, for the other files of this folder.
+// The OpenSSL state of tls.c, for the other files of this folder and for membership/.
 
 #pragma once
 

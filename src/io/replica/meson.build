@@ -12,8 +12,8 @@ zk_lib = static_library('meseta-zk', files('zookeeper/zk.c', 'zookeeper/zk_audit
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 
 election_lib = static_library('meseta-election', files('zookeeper/election.c', 'zookeeper/find.c', 'follow/agent_link.c', 'follow/foreign_master.c', 'follow/list_watch.c', 'follow/master_list.c', 'zookeeper/list.c', 'zookeeper/peers.c', 'follow/leader_watch.c'), include_directories: inc,
-  dependencies: [model_dep, net_dep, wire_dep, zk_dep])
-election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [model_dep, net_dep, wire_dep, zk_dep])
+  dependencies: [model_dep, membership_dep, wire_dep, zk_dep])
+election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [model_dep, membership_dep, wire_dep, zk_dep])
 
 # A daemon's own login, which agents need too.
 login_lib = static_library('meseta-own-login', files('own_login.c'), include_directories: inc, dependencies: [env_dep, auth_dep])

@@ -20,7 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/backup.h"
 #include "store/backend.h"
 

@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "cli/cli_race.h"
 #include "env/machine.h"
-#include "net/membership.h"
-#include "net/membership_client.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 #include "replica/follow/master_list.h"
 
 static bool has_login;

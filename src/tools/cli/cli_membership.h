@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The commands on a member machine or laptop of a secure cluster (net/membership_client.h). Errors
-// are CLI_ERROR_...
+// The commands on a member machine or laptop of a secure cluster (membership/membership_client.h).
+// Errors are CLI_ERROR_...
 
 #pragma once
 

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/cli_parts.h"
-#include "net/membership_client.h"
+#include "membership/membership_client.h"
 #include "wire/json.h"
 
 enum { PIECE_SIZE = 64 * 1024, CHARACTER_MAX = 4 };

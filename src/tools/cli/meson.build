@@ -22,7 +22,7 @@ compose_dep = declare_dependency(link_with: compose_lib, include_directories: in
 notes_lib = static_library('meseta-notes', files('cli_notes.c'), include_directories: inc, dependencies: [base_dep])
 notes_dep = declare_dependency(link_with: notes_lib, include_directories: inc, dependencies: [base_dep])
 # So is what reads the backup of a cluster.
-contents_deps = [backup_dep, access_dep, net_dep, dependency('libcrypto')]
+contents_deps = [backup_dep, access_dep, membership_dep, dependency('libcrypto')]
 contents_lib = static_library('meseta-contents', files('backup/archive.c', 'backup/contents.c'), include_directories: inc, dependencies: contents_deps)
 contents_dep = declare_dependency(link_with: contents_lib, include_directories: inc, dependencies: contents_deps)
 command_deps = [contents_dep, compose_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]

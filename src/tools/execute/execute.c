@@ -24,9 +24,9 @@
 #include "client/calls.h"
 #include "env/repeated_keys.h"
 #include "execute/execute_offers.h"
+#include "membership/membership_client.h"
 #include "model/resources.h"
 #include "model/task_state.h"
-#include "net/membership_client.h"
 
 #define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the response to the last call
 #define ASK_MIN_NS (5 * NS_PER_S)      // first delay before reconciling; most agents return sooner

@@ -18,9 +18,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "execute/execute.h"
+#include "membership/membership_client.h"
 #include "model/resources.h"
 #include "mpirun/job.h"
-#include "net/membership_client.h"
 #include "wire/wire.h"
 
 #define SCRIPT_NAME "mesos-mpirun.sh" // in the sandbox

@@ -9,8 +9,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership_client.h"
 #include "mpirun/mpirun.h"
-#include "net/membership_client.h"
 #include <unistd.h>
 
 enum { NAME_SIZE_MAX = 64, RANKS_MAX = 1000000 };

@@ -18,11 +18,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "execute/execute.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 #include "model/causes.h"
 #include "model/task_state.h"
 #include "mpirun/job.h"
-#include "net/membership.h"
-#include "net/membership_client.h"
 
 // Offers are held briefly in case more arrive, and longer if earlier offers showed enough room. The
 // times are random, so that of two jobs that block each other, one gives way first.

@@ -22,9 +22,9 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "env/own_address.h"
+#include "membership/membership_client.h"
 #include "model/sentences.h"
 #include "net/launch_ports.h"
-#include "net/membership_client.h"
 #include "replica/follow/master_list.h"
 #include "slurm/submit.h"
 

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/program.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "slurm/container.h"
 
 #define INSIDE "/.meseta"

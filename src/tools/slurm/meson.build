@@ -7,7 +7,7 @@ slurm_node_lib = static_library('meseta-slurm-node',
   include_directories: inc, dependencies: slurm_node_deps)
 slurm_node_dep = declare_dependency(link_with: slurm_node_lib, include_directories: inc, dependencies: slurm_node_deps)
 
-slurm_container_deps = [slurm_node_dep, order_dep, wire_dep]
+slurm_container_deps = [slurm_node_dep, membership_dep, order_dep, wire_dep]
 slurm_container_lib = static_library('meseta-slurm-container',
   files('container_commands.c', 'container_image.c', 'container_root.c', 'container_task.c', 'container_texts.c'),
   include_directories: inc, dependencies: slurm_container_deps)

@@ -13,8 +13,8 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/membership.h"
-#include "net/membership_client.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 #include "slurm/container.h"
 #include "slurm/submit.h"
 

@@ -18,9 +18,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/process.h"
+#include "membership/membership.h"
 #include "model/contact.h"
 #include "net/http_origin.h"
-#include "net/membership.h"
 #include "net/tls_identity.h"
 
 enum { PROGRAM_SIZE_MAX = 256 << 20 };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether this master yields to a restored cluster (net/restored.h), which removes it for
-// good. A lost master knew no leader at the time of the restore, and a live cluster's master did.
-// So a file keeps the last time at which this master knew a leader, and the master yields only if
+// Decides whether this master yields to a restored cluster (membership/restored.h), which removes
+// it for good. A lost master knew no leader at the time of the restore, and a live cluster's master
+// did. So a file keeps the last time at which this master knew a leader, and the master yields only
+// if
 //
 //   - it has known no leader since the restore, or
 //   - it was down during the restore, and has known a leader for less than RETURN_S since. Lost

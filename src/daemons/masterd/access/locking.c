@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A master's three parts in locking a cluster in place (net/locking.h): as a master that waits, as
-// the locksmith, and as the first secure leader, which takes the locksmith's records over.
+// A master's three parts in locking a cluster in place (membership/locking.h): as a master that
+// waits, as the locksmith, and as the first secure leader, which takes the locksmith's records
+// over.
 
 #include "api/locking.h"
 

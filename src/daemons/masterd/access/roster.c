@@ -5,7 +5,7 @@
 
 #include "auth/roster_address.h"
 #include "masterd/access/shell.h"
-#include "net/roster_feed.h"
+#include "membership/roster_feed.h"
 
 #define WAIT_NS (30 * NS_PER_S)
 #define LEADERLESS_WAIT_NS (3 * NS_PER_S) // then the door asks again, and may find a leader
@@ -181,7 +181,7 @@ static void put_masters(struct json_writer *w, const Meseta__Roster__Roster *ros
     json_array_close(w);
 }
 
-// A laptop reads this as a roster without accounts (net/laptop.c).
+// A laptop reads this as a roster without accounts (membership/laptop.c).
 static void serve_authorities(void *ctx, struct http_request *r)
 {
     const struct master_access *s = ctx;

@@ -29,7 +29,7 @@ bool master_require_admin(struct http_request *r);
 // registry does not list under that name.
 bool master_require_listed_agent(struct master_server *server, struct http_request *r);
 
-// An agent link that gets each new roster (net/roster_feed.h).
+// An agent link that gets each new roster (membership/roster_feed.h).
 struct roster_subscriber {
     struct list link; // Call list_init first, and list_remove to unsubscribe.
     void (*send)(struct roster_subscriber *subscriber, const char *text, size_t size);

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/access/secure.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 #include "net/pki.h"
 #include "rollout/rollout.h"
 #include "wire/wire.h"

@@ -11,7 +11,7 @@
 #include "masterd/flags.h"
 #include "masterd/identity.h"
 #include "masterd/troubles/shell.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/member/member.h"
 
 #define PAUSE_NS NS_PER_S

@@ -48,7 +48,7 @@ void agent_link_stop(struct agent_link *link);
 
 size_t agent_link_queued(const struct agent_link *link); // bytes that are not sent yet
 
-// ---- in a secure cluster (net/roster_feed.h) ----
+// ---- in a secure cluster (membership/roster_feed.h) ----
 
 // A process that has many nodes calls this right after agent_link_new, in place of a membership.
 // Both arguments must outlive the link.

@@ -7,8 +7,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
 #include "net/link.h"
-#include "net/membership.h"
 #include "replica/follow/foreign_master.h"
 #include "replica/follow/list_watch.h"
 #include "replica/zookeeper/election.h"

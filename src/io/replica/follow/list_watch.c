@@ -22,9 +22,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
+#include "membership/roster_feed.h"
 #include "net/http_lasting.h"
-#include "net/membership.h"
-#include "net/roster_feed.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)
 #define RETRY_MAX_NS (1 * NS_PER_S)

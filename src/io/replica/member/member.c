@@ -19,7 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
 #include "replica/member/member_seat.h"

@@ -16,9 +16,9 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
 #include "net/http_origin.h"
 #include "net/link.h"
-#include "net/membership.h"
 #include "replica/member/member_names.h"
 #include "replica/own_login.h"
 

@@ -8,7 +8,7 @@
 #include "auth/roster_address.h"
 #include "base/text.h"
 #include "env/own_address.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/member/member.h"
 
 struct roster_address member_locate(const char *name)

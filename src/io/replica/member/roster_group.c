@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #define REVIEW_NS (500 * NS_PER_MS)
 #define GRACE_NS (10 * NS_PER_S)

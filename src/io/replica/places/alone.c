@@ -8,7 +8,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "replica/places/place.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"

@@ -20,8 +20,8 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "env/users.h"
+#include "membership/membership.h"
 #include "model/project.h"
-#include "net/membership.h"
 #include "proto/access.pb-c.h"
 
 static const char path[] = "/meseta/accounts";

@@ -13,8 +13,8 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
 #include "model/project.h"
-#include "net/membership.h"
 
 static void put_token(const struct json_tree *account, const struct roster *roster, struct buf *out)
 {

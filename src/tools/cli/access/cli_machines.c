@@ -13,9 +13,9 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 #include "model/node_name.h"
-#include "net/membership.h"
-#include "net/membership_client.h"
 #include "proto/access.pb-c.h"
 
 enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };

@@ -12,7 +12,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "wire/json_tree.h"
 
 #define STATE_SIZE_MAX (UINT64_C(2) << 30)

@@ -28,7 +28,7 @@
 #include "cli/cli_story.h"
 #include "cli/join/own_host.h"
 #include "env/env.h"
-#include "net/restored.h"
+#include "membership/restored.h"
 #include "settings/folder.h"
 #include "store/ended.h"
 

@@ -25,7 +25,7 @@
 #include "base/text.h"
 #include "cli/backup/cli_cluster_backup.h"
 #include "cli/cli_backup.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 #define KEYS_TEXT "holds the cluster's keys: whoever has it can take the cluster over"
 

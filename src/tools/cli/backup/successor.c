@@ -15,7 +15,7 @@
 #include "cli/backup/cli_cluster_backup.h"
 #include "cli/join/founding.h"
 #include "master/agent_owners.h"
-#include "net/restored.h"
+#include "membership/restored.h"
 #include "proto/registry.pb-c.h"
 #include "wire/raw.h"
 

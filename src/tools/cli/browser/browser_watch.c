@@ -10,8 +10,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/browser/browser.h"
+#include "membership/membership_client.h"
 #include "net/http_ask.h"
-#include "net/membership_client.h"
 #include "net/service_probe.h"
 #include "replica/follow/list_watch.h"
 

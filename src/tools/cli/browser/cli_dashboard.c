@@ -17,7 +17,7 @@
 #include "cli/access/cli_access.h"
 #include "cli/browser/browser.h"
 #include "cli/cli_membership.h"
-#include "net/membership_client.h"
+#include "membership/membership_client.h"
 #include "net/tls.h"
 
 struct dashboard {

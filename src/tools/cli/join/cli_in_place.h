@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locking a running cluster in place (net/locking.h): what `init --in-place` and `join --in-place`
-// do otherwise, and `mesos cluster lock`.
+// Locking a running cluster in place (membership/locking.h): what `init --in-place` and `join
+// --in-place` do otherwise, and `mesos cluster lock`.
 
 #pragma once
 
 #include "base/map.h"
 #include "cli/join/cli_join.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 // ---- a machine joins (cli_in_place.c) ----
 

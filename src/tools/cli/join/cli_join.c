@@ -29,7 +29,7 @@
 #include "cli/join/founding.h"
 #include "cli/join/own_host.h"
 #include "env/own_address.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "proto/access.pb-c.h"
 #include "settings/folder.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/map.h"
 #include "cli/cli.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "wire/json_tree.h"
 
 // ---- the folder (cli_join_folder.c) ----

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_join.h"
-#include "net/door_pass.h"
+#include "membership/door_pass.h"
 
 enum { ANSWER_MS = 5000 };
 

@@ -17,8 +17,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/join/cli_join.h"
-#include "net/locking.h"
-#include "net/restored.h"
+#include "membership/locking.h"
+#include "membership/restored.h"
 
 const char *join_folder_find(const struct cli *cli)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos login` and `logout`, which make and end the membership of a laptop (net/laptop.h).
+// `mesos login` and `logout`, which make and end the membership of a laptop (membership/laptop.h).
 
 #include <errno.h>
 #include <limits.h>
@@ -19,8 +19,8 @@
 #include "cli/cli_story.h"
 #include "cli/join/cli_join.h"
 #include "cli/join/cli_login.h"
-#include "net/laptop.h"
-#include "net/membership.h"
+#include "membership/laptop.h"
+#include "membership/membership.h"
 
 // ---- the folder ----
 

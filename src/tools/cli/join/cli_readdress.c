@@ -22,7 +22,7 @@
 #include "cli/join/cli_join_rows.h"
 #include "cli/join/own_host.h"
 #include "env/own_address.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 // A master restarts a moment after this command has run on its machine.
 enum { ANSWER_MS = 4000, RESTART_S = 4, PAUSE_US = 250 * 1000 };

@@ -7,7 +7,7 @@
 #include <netinet/in.h>
 
 #include "cli/cli.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 
 bool own_host_is_valid(const char *text); // an IP address or a host name
 bool own_host_is_here(const char *host);  // it leads to this machine

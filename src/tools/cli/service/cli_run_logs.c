@@ -21,8 +21,8 @@
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
+#include "membership/membership_client.h"
 #include "model/trouble.h"
-#include "net/membership_client.h"
 
 enum {
     TROUBLES_SHOWN = 10,

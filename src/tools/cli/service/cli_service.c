@@ -17,8 +17,8 @@
 #include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_features.h"
+#include "membership/membership_client.h"
 #include "model/sentences.h"
-#include "net/membership_client.h"
 #include "net/tls.h"
 
 enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };

@@ -15,8 +15,8 @@
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 #include "cli/ssh/cli_ssh.h"
+#include "membership/membership_client.h"
 #include "model/upload.h"
-#include "net/membership_client.h"
 
 #define START_PATIENCE_S 30.0 // for the container of a job that counts as running
 

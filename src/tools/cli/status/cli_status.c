@@ -11,8 +11,8 @@
 #include "base/text.h"
 #include "cli/cli_parts.h"
 #include "cli/status/roll_call.h"
+#include "membership/membership_client.h"
 #include "model/trouble.h"
-#include "net/membership_client.h"
 #include "net/tls.h"
 
 #define STANDBY_KIND "master_stands_by" // it sends the reader to this command

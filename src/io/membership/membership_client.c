@@ -4,7 +4,7 @@
 // tells a laptop of changes, so it keeps its trust only for seconds. A loop never waits here: the
 // transport asks for the trust on the thread of a handshake.
 
-#include "net/membership_client.h"
+#include "membership/membership_client.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -16,9 +16,9 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/door_pass.h"
-#include "net/laptop.h"
-#include "net/membership.h"
+#include "membership/door_pass.h"
+#include "membership/laptop.h"
+#include "membership/membership.h"
 #include "net/tls_context.h"
 
 enum { LAPTOP_KEPT_S = 5, ELECTION_S = 15, ELECTION_PAUSE_US = 250 * 1000 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "net/roster_feed.h"
+#include "membership/roster_feed.h"
 
 #include "base/mem.h"
 #include "wire/wire.h"

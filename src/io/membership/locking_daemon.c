@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "env/env.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 
 #define LOOK_NS (200 * NS_PER_MS)
 

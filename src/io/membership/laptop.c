@@ -8,7 +8,7 @@
 //
 // The master's clock judges the pass, so the laptop's own may be wrong.
 
-#include "net/laptop.h"
+#include "membership/laptop.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,8 +19,8 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/masters_ask.h"
-#include "net/membership.h"
+#include "membership/masters_ask.h"
+#include "membership/membership.h"
 #include "wire/json_tree.h"
 
 enum { LOCK_PAUSE_US = 20 * 1000, LOCK_TRIES = 300 };

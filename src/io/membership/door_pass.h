@@ -18,8 +18,8 @@ struct door_pass {
 int door_pass_ask(const char *folder, struct door_pass *ret_pass, struct error *err);
 void door_pass_free(struct door_pass *pass);
 
-// Passes the news of a restore to the door (net/restored.h). It blocks, and needs the agent's key.
-// -EINVAL: the text is no roster.
+// Passes the news of a restore to the door (membership/restored.h). It blocks, and needs the
+// agent's key. -EINVAL: the text is no roster.
 int door_tell_masters(const char *folder, const char *roster, struct error *err);
 
 // Connects a Unix domain socket to the folder's door.sock. It blocks, and returns 0 or -errno.

@@ -11,8 +11,8 @@
 
 #pragma once
 
+#include "membership/membership.h"
 #include "net/address.h"
-#include "net/membership.h"
 
 // In the member's folder. It has the locksmith's address, and stays after the lock.
 #define LOCKING_FILE "locksmith"

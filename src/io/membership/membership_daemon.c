@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/env.h"
-#include "net/membership.h"
+#include "membership/membership.h"
 #include "net/tls_context.h"
 
 #define LOOK_NS (500 * NS_PER_MS)

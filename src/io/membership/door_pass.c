@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "net/door_pass.h"
+#include "membership/door_pass.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,10 +12,10 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/membership.h"
+#include "membership/restored.h"
+#include "membership/roster_feed.h"
 #include "net/answer.h"
-#include "net/membership.h"
-#include "net/restored.h"
-#include "net/roster_feed.h"
 #include "wire/json_tree.h"
 
 #define REQUEST_HEAD " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"

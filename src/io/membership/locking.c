@@ -2,7 +2,7 @@
 //
 // Reads from the membership directory whether the cluster is being locked in place.
 
-#include "net/locking.h"
+#include "membership/locking.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 //
 // Each master gets a socket that does not block:  connect -> handshake -> request -> response.
 
-#include "net/masters_ask.h"
+#include "membership/masters_ask.h"
 
 #include <errno.h>
 #include <poll.h>

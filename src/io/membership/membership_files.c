@@ -2,7 +2,7 @@
 //
 // Writes the folder of a member.
 
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #include <errno.h>
 #include <fcntl.h>

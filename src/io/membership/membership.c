@@ -2,7 +2,7 @@
 //
 // Finds and reads the folder of a member.
 
-#include "net/membership.h"
+#include "membership/membership.h"
 
 #include <errno.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "net/locking.h"
+#include "membership/locking.h"
 #include "net/tls_session.h"
 
 enum { PEM_SIZE_MAX = 1 << 20 };
