@@ -26,12 +26,12 @@ ROOMS = {
     "state": (BASE[:1], ALL),
     "instances": (BASE[:2], "amounts.h app.h digests.h health.h holding.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h "
                             "node_table.h shared_gpus.h"),
-    "agents": (BASE[:3], "blame.h closing.h moved.h node_list.h nodes.h partitions.h presence.h room.h"),
+    "agents": (BASE[:3], "closing.h moved.h node_list.h nodes.h partitions.h presence.h quarantine.h room.h"),
     "volumes": (BASE[:4], "reservation.h volume.h"),
     "recovery": (BASE[:5], "inherit.h loss.h stamp.h verdict.h"),
     "scheduler": (BASE[:6], "launch.h member.h secret_use.h silent.h status.h task.h task_size.h"),
-    "placement": (BASE[:7], "blame_place.h eligible.h headroom.h holds.h offers.h pack.h packer.h placing.h quotas.h spread.h sticky.h "
-                            "vacancy.h yield.h"),
+    "placement": (BASE[:7], "eligible.h headroom.h holds.h offers.h pack.h packer.h placing.h quarantine_place.h quotas.h spread.h "
+                            "sticky.h vacancy.h yield.h"),
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),
     "apps": (BASE + ["ingress", "names"], "apps.h"),
@@ -43,7 +43,7 @@ ROOMS = {
 }
 # Headers that only the rooms of BASE and the top may include.
 BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "instances/lingering.h",
-                "agents/blame_parts.h", "volumes/reservation_parts.h"]
+                "agents/quarantine_parts.h", "volumes/reservation_parts.h"]
 # The most files that may call each other in a cycle.
 CYCLE_MAX = 15
 # The core's interface to its shell. Each room defines its own part of it.

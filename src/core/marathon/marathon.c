@@ -9,12 +9,12 @@
 
 #include "auth/roster.h"
 #include "base/check.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
 #include "marathon/agents/moved.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
 #include "marathon/agents/presence.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/agents/room.h"
 #include "marathon/apps/apps.h"
 #include "marathon/batch/api/runs_api.h"
@@ -119,7 +119,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     presence_begin(m);
     nodes_begin(m);
     partitions_begin(m);
-    blame_begin(m);
+    quarantine_begin(m);
     reservations_begin(m);
     volumes_begin(m);
     inherit_init(m);
@@ -161,7 +161,7 @@ struct marathon *marathon_free(struct marathon *m)
     epochs_free(m);
     volumes_free(m);
     reservations_free(m);
-    blame_free(m);
+    quarantine_free(m);
     partitions_free(m);
     nodes_free(m);
     presence_free(m);
@@ -316,7 +316,7 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
     case MESOS__V1__SCHEDULER__EVENT__TYPE__FAILURE:
         if (event->failure != NULL && event->failure->agent_id != NULL &&
             event->failure->executor_id == NULL) {
-            blame_forget_agent(m, event->failure->agent_id->value);
+            quarantine_forget_agent(m, event->failure->agent_id->value);
             nodes_note_loss(m, event->failure->agent_id->value);
         }
         break;

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
 #include "marathon/agents/partitions.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/apps/apps.h"
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/batch/jobs/runs.h"

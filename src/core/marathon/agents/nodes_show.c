@@ -2,10 +2,10 @@
 //
 // GET /v1/queue/nodes. All ranks see everything, as at the master, except a quarantine's cause.
 
-#include "marathon/agents/blame.h"
 #include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/definition/doc.h"
 #include "marathon/instances/fleet.h"
 #include "model/value.h"
@@ -141,7 +141,7 @@ void rest_nodes(struct rest_call *c)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct map rests = MAP_INIT;
     const char **partitions = partitions_list(m, arena);
-    blame_describe_rests(c, arena, &rests);
+    quarantine_describe(c, arena, &rests);
     rest_open_object(c, &w);
     JSON_KEY_BOOL(&w, "complete", nodes_are_current(m));
     DOC_OPEN_ARRAY(&w, "nodes");

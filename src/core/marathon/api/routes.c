@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/api/stakes.h"
 #include "marathon/apps/apps.h"
 #include "marathon/batch/api/runs_api.h"

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/deployment.h"
 #include "marathon/apps/former.h"
@@ -272,8 +272,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     // An inactive one has been replaced, and would now be one too many.
     if (i->state == INSTANCE_INACTIVE && app_count_alive(i->app) >= i->app->current.spec.instances)
         instance_remove(m, i);
-    else if (blame_suspects(i, status))
-        blame_start_elsewhere(i);
+    else if (quarantine_suspects(i, status))
+        quarantine_start_elsewhere(i);
     else
         instance_start_again(i);
 }

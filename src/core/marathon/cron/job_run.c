@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "marathon/agents/blame.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/cron/job.h"
 #include "marathon/cron/jobs.h"
 #include "marathon/instances/holding.h"
@@ -251,7 +251,7 @@ static bool may_try_again(const struct job_run *run)
         return false;
     if (restart->has_retries)
         return run->failures <= restart->retries;
-    return seconds > 0 || run->failed_starts < BLAME_ENDLESS_STARTS_MAX;
+    return seconds > 0 || run->failed_starts < QUARANTINE_ENDLESS_STARTS_MAX;
 }
 
 static void note_task(struct job_run *run, const struct instance *i, const char *task_id,
@@ -276,7 +276,7 @@ static void note_task(struct job_run *run, const struct instance *i, const char 
 static void try_again(struct job_run *run, struct instance *i, bool avoids_agent)
 {
     if (avoids_agent)
-        blame_start_elsewhere(i);
+        quarantine_start_elsewhere(i);
     else
         instance_start_again(i);
     job_run_keep(run);
@@ -287,7 +287,7 @@ static void try_again(struct job_run *run, struct instance *i, bool avoids_agent
 static bool is_free(struct job_run *run, const struct instance *i, const struct outcome *outcome)
 {
     if (outcome->is_unstartable)
-        return !blame_is_hopeless(i, ++run->failed_starts);
+        return !quarantine_is_hopeless(i, ++run->failed_starts);
     if (outcome->kind == OUTCOME_LATE || outcome->kind == OUTCOME_NEVER_RAN)
         return true;
     run->failed_starts = 0;
@@ -347,7 +347,7 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     if (!run->is_stopping && is_free(run, i, &outcome)) {
         if (outcome.kind != OUTCOME_LATE)
             app_delay(i->app);
-        try_again(run, i, blame_suspects(i, status));
+        try_again(run, i, quarantine_suspects(i, status));
         return;
     }
     note_task(run, i, status->task_id->value, status->state);

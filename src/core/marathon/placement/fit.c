@@ -7,11 +7,11 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/lingering.h"
 #include "marathon/instances/owner.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/offer_parts.h"
 #include "marathon/placement/pack.h"
 #include "marathon/placement/placing.h"
 #include "marathon/placement/published.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/placement/spread.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
@@ -176,8 +176,8 @@ static struct offer *choose_for_app(struct placing *p)
 struct offer *placing_choose(struct placing *p)
 {
     struct offer *best = NULL;
-    if (blame_has_doubts(p))
-        return blame_choose(p);
+    if (quarantine_has_doubts(p))
+        return quarantine_choose(p);
     if (!p->app->owner->is_planned)
         return choose_for_app(p);
     if (p->filling != NULL && placing_may_take(p, p->filling) &&

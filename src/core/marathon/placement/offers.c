@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
@@ -174,7 +174,7 @@ void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *
         o->left = find_plain(o);
         resources_unallocate(o->left);
         find_ports(o);
-        blame_note_offer(m, o->offer, o->left);
+        quarantine_note_offer(m, o->offer, o->left);
         o->has_gpus = nodes_note_offer(m, o->offer, o->left);
         list_append(&m->offers->next, &o->link);
     }

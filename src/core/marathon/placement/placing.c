@@ -8,10 +8,10 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/offer_parts.h"
 #include "marathon/placement/pack.h"
 #include "marathon/placement/published.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/placement/spread.h"
 #include "marathon/placement/sticky.h"
 #include "marathon/recovery/inherit.h"
@@ -155,7 +155,7 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
 {
     struct marathon *m = p->marathon;
     const struct launch launch = {.instance = i, .version = p->version};
-    blame_note_launch(p, o); // the task depends on it
+    quarantine_note_launch(p, o); // the task depends on it
     if (p->version->spec.is_pod) {
         Mesos__V1__Offer__Operation *operation =
             pod_make_launch(&launch, o->offer->agent_id, found, o->arena);

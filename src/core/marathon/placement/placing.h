@@ -31,7 +31,7 @@ struct placing {
     bool is_refused;       // a launch was too large, and the next would be too
     size_t looks;          // offers that were examined
     struct offer *filling; // the last choice for a run, if it stays the best while it fits; or NULL
-    // For blame_place.c. The owner may set the first six.
+    // For quarantine_place.c. The owner may set the first six.
     const char *failed_on; // the agent that has just failed the next instance; NULL: none
     int64_t failed_at;     // ms
     bool may_wait;         // for a better agent than those on offer
@@ -39,9 +39,10 @@ struct placing {
     size_t agents_needed;  // by those instances
     // Returns whether the agent could take an instance once it has room. NULL: only offers tell.
     bool (*may_use)(const struct placing *p, const char *agent_id);
-    bool has_met_rest; // it has refused an agent that is quarantined, or cannot start the work
-    bool has_refused;  // an offer that fits was left, in order to wait
-    bool has_looked;   // for other agents
+    bool
+        has_met_quarantine; // it has refused an agent that is quarantined, or cannot start the work
+    bool has_refused;       // an offer that fits was left, in order to wait
+    bool has_looked;        // for other agents
 };
 
 // ---- fit.c ----

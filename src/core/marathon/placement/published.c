@@ -4,8 +4,8 @@
 
 #include "marathon/definition/maker.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/offer_parts.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "model/published_port.h"
 
@@ -183,8 +183,8 @@ struct offer *published_choose(struct placing *p)
     while (port->host_port <= 0 && port->alias == 0)
         port++;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
-        if (!o->is_claimed && published_is_offered(p, o, port->host_port) && !blame_doubts(p, o) &&
-            placing_look(p, o) == WHY_NOT)
+        if (!o->is_claimed && published_is_offered(p, o, port->host_port) &&
+            !quarantine_doubts(p, o) && placing_look(p, o) == WHY_NOT)
             return o;
     return NULL;
 }

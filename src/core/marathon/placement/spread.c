@@ -4,7 +4,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/owner.h"
-#include "marathon/placement/blame_place.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/placement/vacancy.h"
 
 #define WAIT_NS (2 * NS_PER_S)
@@ -18,7 +18,7 @@ static size_t count_room(const struct placing *p, const struct node *node, size_
 {
     const struct marathon *m = p->marathon;
     const struct spec *spec = &p->version->spec;
-    if (!node_takes_tasks(m, node) || blame_rests(p, node->id) ||
+    if (!node_takes_tasks(m, node) || quarantine_applies(p, node->id) ||
         node_eligible(&p->applicant, node) != WHY_NOT)
         return 0;
     return vacancy_count(node, spec, most);

@@ -10,7 +10,7 @@
 #include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
-#include "marathon/placement/blame_place.h"
+#include "marathon/placement/quarantine_place.h"
 
 // ---- the end of a task ----
 
@@ -139,7 +139,7 @@ struct offer *sticky_choose(struct placing *p, struct instance *i)
 {
     if (!has_wish(i))
         return NULL;
-    if (blame_rests(p, i->wish->agent_id)) {
+    if (quarantine_applies(p, i->wish->agent_id)) {
         end_wait(i, "that agent is quarantined");
         return NULL;
     }

@@ -6,8 +6,8 @@
 #include "marathon/scheduler/status.h"
 
 #include "base/log.h"
-#include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
@@ -125,7 +125,7 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     i->marathon->fleet->ended++;
-    blame_note_end(i, status);
+    quarantine_note_end(i, status);
     event_instance_changed(i->marathon, i, end_condition(status->state));
 }
 
@@ -197,7 +197,7 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
 {
     if (i->state >= INSTANCE_UNREACHABLE)
         return;
-    blame_forget_agent(m, i->agent_id); // no retry should wait for it
+    quarantine_forget_agent(m, i->agent_id); // no retry should wait for it
     i->unreachable_at = status->unreachable_time != NULL
                             ? status->unreachable_time->nanoseconds / NS_PER_MS
                             : marathon_now_ms(m);
@@ -234,7 +234,7 @@ static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__T
     bool is_overdue =
         m->now.mono - i->unknown_since >= patience_ns || status_tells_of_removal(status);
     if (is_overdue)
-        blame_forget_agent(m, i->agent_id); // no work should wait for it
+        quarantine_forget_agent(m, i->agent_id); // no work should wait for it
     if (is_overdue || (i->state == INSTANCE_PROVISIONED && !i->app->owner->is_planned))
         i->app->owner->take_end(i, status);
     else

@@ -49,7 +49,7 @@ struct marathon {
     struct reservations *reservations; // volumes/reservation*.c
     struct volumes *volumes;           // volumes/volume*.c
     struct inheritance *inheritance;   // recovery/inherit.c; NULL: no framework was taken over
-    struct blame *blame;               // agents/blame*.c
+    struct quarantine *quarantine;     // agents/quarantine*.c
     struct unlisted *unlisted;         // recovery/inherit.c
     struct epochs *epochs;             // recovery/stamp.c
     struct listing *listing;           // state/listing.c

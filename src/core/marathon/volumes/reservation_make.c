@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/uuid.h"
-#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
@@ -283,7 +283,7 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
     if (status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED) {
         log_warning("The agent %s could not make the volumes of '%s', which reserves anew: %s",
                     r->agent_id, r->app->id, message);
-        blame_note_refusal(r->app, r->agent_id, r->id, message);
+        quarantine_note_refusal(r->app, r->agent_id, r->id, message);
     }
     // Agents of older releases refuse operations that ask for feedback.
     m->reservations->asks_no_feedback =

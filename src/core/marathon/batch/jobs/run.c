@@ -7,7 +7,7 @@
 #include <math.h>
 
 #include "base/codes.h"
-#include "marathon/agents/blame.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/batch/jobs/run_mail.h"
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/placement/yield.h"
@@ -369,7 +369,7 @@ static void finish(struct run *run)
 {
     struct marathon *m = run->marathon;
     AUTO_FREE char *app_id = run_app_id(run);
-    blame_forget_work(m, app_id);
+    quarantine_forget_work(m, app_id);
     deactivate(run);
     for (uint32_t at = 0; at < run_page_count(run); at++) {
         uint32_t end = (at + 1) * PAGE_ELEMENTS;

@@ -162,11 +162,11 @@ struct run {
     struct page **pages;
     struct page *shared_page; // the last one that run_fold_page has made; or NULL
     uint32_t counts[ELEMENT_STATES], begun_count;
-    bool meets_rest;     // at the last try, only a quarantined agent had room for it
-    bool cannot_start;   // an element could start nowhere, and no task has started since
-    bool has_doubts;     // an element may have ELEMENT_IS_DOUBTED; not stored
-    uint32_t note_count; // messages that it has added
-    uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
+    bool meets_quarantine; // at the last try, only a quarantined agent had room for it
+    bool cannot_start;     // an element could start nowhere, and no task has started since
+    bool has_doubts;       // an element may have ELEMENT_IS_DOUBTED; not stored
+    uint32_t note_count;   // messages that it has added
+    uint64_t *ready;       // a bit for each element that may start; NULL once the run has ended
     uint32_t ready_count, ready_from;
     uint64_t *let_down; // likewise, for each pending one whose parent's element has failed it
     uint32_t let_down_count;

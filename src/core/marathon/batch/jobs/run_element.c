@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/batch/jobs/run_fate.h"
 #include "marathon/batch/jobs/run_preempt.h"
 #include "marathon/scheduler/status.h"
@@ -210,7 +210,7 @@ static bool may_retry(const struct run *run, const struct element *e, int64_t fa
         return false;
     if (restart->has_retries)
         return failures <= restart->retries;
-    return e->failed_starts < BLAME_ENDLESS_STARTS_MAX;
+    return e->failed_starts < QUARANTINE_ENDLESS_STARTS_MAX;
 }
 
 // Returns whether an element that has a fate starts again once its tasks have ended.
@@ -271,7 +271,7 @@ static bool is_hopeless(struct instance *i)
     e->failed_starts += e->failed_starts < INT8_MAX;
     if (run->cannot_start)
         return true; // or each task of a large job array would repeat the same failures
-    if (!blame_is_hopeless(i, e->failed_starts))
+    if (!quarantine_is_hopeless(i, e->failed_starts))
         return false;
     run->cannot_start = run->counts[ELEMENT_COMPLETED] == 0 && app_count(i->app).running == 0;
     return true;
@@ -683,7 +683,7 @@ bool run_requeue(struct run *run, uint32_t position, enum hold hold)
     e->attempt += e->launches > 0;
     e->failures = e->failed_starts = 0;
     AUTO_FREE char *app_id = run_app_id(run);
-    blame_note_requeue(run->marathon, app_id, run->cannot_start);
+    quarantine_note_requeue(run->marathon, app_id, run->cannot_start);
     run->cannot_start = false;
     run_set_note(run, &e->message, NULL);
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (hold != HOLD_NONE ? ELEMENT_IS_HELD : 0);

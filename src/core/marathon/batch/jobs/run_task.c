@@ -8,8 +8,8 @@
 
 #include "base/ascii.h"
 #include "base/utf8.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/batch/jobs/run.h"
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/definition/runtime.h"
@@ -373,7 +373,7 @@ static const char *find_label(const struct run *run, const char *key)
 static const char *find_slurm_directory(const struct making *t)
 {
     bool is_of_sbatch = is_of_slurm(t->run) && find_label(t->run, SBATCH_LABEL) != NULL;
-    if (!is_of_sbatch || !blame_is_alone(t->instance))
+    if (!is_of_sbatch || !quarantine_is_alone(t->instance))
         return NULL;
     return find_label(t->run, "slurm.chdir");
 }

@@ -13,8 +13,8 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/headroom.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/placement/sticky.h"
 #include "marathon/placement/vacancy.h"
 #include "marathon/recovery/inherit.h"
@@ -103,8 +103,10 @@ static void consider(struct search *s, const struct node *node, bool was_held)
         s->capacity = 2 * s->capacity + 8;
         s->candidates = mem_realloc_array(s->candidates, s->capacity, sizeof(*s->candidates));
     }
-    s->candidates[s->count++] = (struct candidate){
-        .lot = lot, .was_held = was_held, .is_quarantined = blame_rests(&s->placing, node->id)};
+    s->candidates[s->count++] =
+        (struct candidate){.lot = lot,
+                           .was_held = was_held,
+                           .is_quarantined = quarantine_applies(&s->placing, node->id)};
 }
 
 // The nodes of its holds and of this round's offers are always looked at. Of a large cluster, the

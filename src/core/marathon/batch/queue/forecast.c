@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "base/codes.h"
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/batch/queue/accounts.h"
 #include "marathon/batch/queue/round.h"
 #include "marathon/volumes/volume.h"
@@ -539,7 +539,7 @@ void forecast_show(const struct run *run, uint32_t position, struct json_writer 
     }
     JSON_KEY_U64(w, "place", entry->place);
     // The simulation ignores quarantines and limits.
-    if (entry->start != NO_END && !run->meets_rest && !waits_for_limit(run))
+    if (entry->start != NO_END && !run->meets_quarantine && !waits_for_limit(run))
         JSON_KEY_I64(w, "expectedStart", entry->start);
 }
 
@@ -603,7 +603,7 @@ static bool is_next(const struct forecast *f, const struct run *run)
 static const char *find_failed_node(const struct run *run)
 {
     AUTO_FREE char *app_id = run_app_id(run);
-    return blame_find_failed_node(run->marathon, app_id);
+    return quarantine_find_failed_node(run->marathon, app_id);
 }
 
 static const char *find_queued_reason(const struct run *run)
@@ -622,7 +622,7 @@ static const char *find_queued_reason(const struct run *run)
         return "UserLimit";
     if (fit == FIT_CLOSED)
         return "Maintenance";
-    if (run->meets_rest)
+    if (run->meets_quarantine)
         return find_failed_node(run) != NULL ? "NodeCannotStart" : "NodeResting";
     if (fit == FIT_NOT_NOW)
         return "Resources";

@@ -11,8 +11,8 @@
 #include "marathon/batch/queue/round.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/queue.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/placing.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/scheduler/status.h"
 
@@ -173,13 +173,13 @@ static size_t gather(struct round *r, struct placing *p, struct run *run, struct
     AUTO_FREE struct choice *choices = mem_alloc((r->spot_count + 1) * sizeof(*choices));
     size_t choice_count = list_choices(r, p, choices);
     // The second pass also takes agents on which this work has failed.
-    for (int pass = 0; pass < (blame_has_doubts(p) ? 2 : 1); pass++) {
+    for (int pass = 0; pass < (quarantine_has_doubts(p) ? 2 : 1); pass++) {
         for (size_t i = 0; i < choice_count && count < run->nodes; i++) {
             const struct spot *at = choices[i].spot;
             struct offer *o = at->offer;
             if (placing_look(p, o) != WHY_NOT)
                 continue;
-            if (pass == 0 ? blame_doubts(p, o) : blame_refuses(p, o, run->nodes))
+            if (pass == 0 ? quarantine_doubts(p, o) : quarantine_refuses(p, o, run->nodes))
                 continue;
             if (map_has(&agents, o->offer->agent_id->value))
                 continue;
@@ -205,11 +205,12 @@ static bool place_on_several(struct round *r, struct run *run, bool *ret_has_ref
     p.is_of_several = true;
     note_failure(&p, run_element(run, position), arena);
     if (p.failed_on != NULL)
-        p.failed_on = ""; // the element knows only its first rank's agent, and blame.h the culprit
+        p.failed_on =
+            ""; // the element knows only its first rank's agent, and quarantine.h the culprit
     size_t count = gather(r, &p, run, offers);
     bool is_placed = count == run->nodes && launch(&p, run, position, offers);
     *ret_has_refused = p.has_refused;
-    run->meets_rest = p.has_met_rest && !is_placed;
+    run->meets_quarantine = p.has_met_quarantine && !is_placed;
     if (is_placed)
         round_note_launch(r, run, offers);
     if (is_placed && !m->options.keeps_arrival_order)
@@ -243,7 +244,7 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
         return 0;
     }
     begin_placing(&p, run);
-    run->meets_rest = false;
+    run->meets_quarantine = false;
     if (!placing_has_volumes(&p)) {
         placing_end(&p);
         *ret_has_refused = true;
@@ -261,7 +262,7 @@ size_t run_place(struct round *r, struct run *run, size_t most, bool *ret_has_re
     if (count > 0)
         packer_note_launch(offers_packer(run->marathon));
     *ret_has_refused = p.has_refused;
-    run->meets_rest |= p.has_met_rest && p.has_refused;
+    run->meets_quarantine |= p.has_met_quarantine && p.has_refused;
     placing_end(&p);
     return count;
 }

@@ -12,8 +12,8 @@
 
 #include "marathon/batch/queue/round.h"
 #include "marathon/instances/shared_gpus.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/pack.h"
+#include "marathon/placement/quarantine_place.h"
 #include "model/gpu_share.h"
 
 #define TOGETHER_MS 500    // tasks that were launched together report their starts within this time
@@ -66,7 +66,7 @@ static void find_candidates(struct draft *d, bool by_offers)
         struct candidate c = {.site = entry->value};
         if (c.site->is_contested || find_opening(d, c.site, s->now) == NO_END)
             continue;
-        if (blame_shuns(line_head(d->line)->app, c.site->node->id))
+        if (quarantine_shuns(line_head(d->line)->app, c.site->node->id))
             continue;
         const struct amounts need = site_need(c.site, d->line);
         c.room = site_room(s, c.site, d->role, by_offers);

@@ -9,7 +9,7 @@
 
 #include "marathon/batch/queue/reclaim.h"
 #include "marathon/instances/digests.h"
-#include "marathon/placement/blame_place.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/volumes/volume.h"
 
 // ---- claiming ----
@@ -50,8 +50,8 @@ static bool find_bids(struct round *r, struct run *run, const struct need *need,
         const struct node *node = at->site->node;
         if (at->offer->is_claimed || !amounts_hold(&at->left, &need->size))
             continue;
-        if (!picker_suits(&picker, node) || blame_rests(&p, node->id) ||
-            blame_shuns(run->app, node->id))
+        if (!picker_suits(&picker, node) || quarantine_applies(&p, node->id) ||
+            quarantine_shuns(run->app, node->id))
             continue;
         bids[count] = (struct bid){.lot = ledger_lot(l, node->id), .spot = at};
         if (!ledger_price(l, bids[count].lot, need, &bids[count].price))

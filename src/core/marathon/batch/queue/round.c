@@ -13,8 +13,8 @@
 #include "marathon/batch/queue/round.h"
 #include "marathon/batch/queue/accounts.h"
 #include "marathon/instances/queue.h"
-#include "marathon/placement/blame_place.h"
 #include "marathon/placement/pack.h"
+#include "marathon/placement/quarantine_place.h"
 #include "model/gpu_share.h"
 
 enum {
@@ -429,7 +429,7 @@ static struct line *serve(struct walk *w, struct line *line)
     bool has_room = round_has_room(r, &want.size), has_refused = false;
     if (has_room && may_start(r, line) && try_line(r, line, find_batch(w), &has_refused) > 0)
         return share_seek(share, &want);
-    if (has_refused && !blame_awaits_others(line_head(line)->app))
+    if (has_refused && !quarantine_awaits_others(line_head(line)->app))
         return line_at(line->in_share.next);
     bool wants_plan = may_get_plan(r, line);
     if (has_room && !has_refused && fits_gap(r, line, wants_plan)) {

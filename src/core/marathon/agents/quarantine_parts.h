@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "marathon/agents/blame.h"
+#include "marathon/agents/quarantine.h"
 #include "model/resources.h"
 
 // Tasks that failed in a row on one agent, and the quarantine that may follow from them.
@@ -17,7 +17,7 @@ struct streak {
     char *user;              // likewise; NULL: not known
     int64_t pause_ns;        // between two tasks that may try the agent again
     int64_t try_at;          // of the next such task; 0: too few failures for a quarantine
-    int64_t rests_since_ms;  // when the quarantine began; 0: there is none
+    int64_t quarantined_ms;  // when the quarantine began; 0: there is none
 };
 
 struct known_agent {
@@ -70,33 +70,34 @@ struct paces {
     size_t count;
 };
 
-struct blame {
+struct quarantine {
     struct marathon *marathon;
-    struct map agents;    // id -> struct known_agent
-    struct map works;     // app id -> struct work; the one that failed last is the last
-    struct map paces;     // user -> struct paces
-    size_t resting_count; // agents that are quarantined for all work
-    int64_t failed_at;    // the last failure
-    int64_t proven_at;    // the latest launch that went well on an agent without a streak
+    struct map agents;        // id -> struct known_agent
+    struct map works;         // app id -> struct work; the one that failed last is the last
+    struct map paces;         // user -> struct paces
+    size_t quarantined_count; // agents that are quarantined for all work
+    int64_t failed_at;        // the last failure
+    int64_t proven_at;        // the latest launch that went well on an agent without a streak
     uint64_t looks;
     struct timer review_timer, offer_timer;
 };
 
-// ---- blame.c ----
-void blame_keep(struct blame *all);   // marks the quarantines to be stored
-void blame_resume(struct blame *all); // call when instances and quarantines are loaded
-struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host);
+// ---- quarantine.c ----
+void quarantine_keep(struct quarantine *all);   // marks the quarantines to be stored
+void quarantine_resume(struct quarantine *all); // call when instances and quarantines are loaded
+struct known_agent *quarantine_see_agent(struct quarantine *all, const char *id, const char *host);
 // Return whether the agent's quarantine for all work applies to every user, or to the app's user.
-bool blame_holds_for_all(const struct known_agent *agent);
-bool blame_holds_for(const struct known_agent *agent, const struct app *app);
-void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
-                      const struct resources *plain);
-void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+bool quarantine_holds_for_all(const struct known_agent *agent);
+bool quarantine_holds_for(const struct known_agent *agent, const struct app *app);
+void quarantine_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                           const struct resources *plain);
+void quarantine_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Counts a failure without a task, such as that of a volume's creation.
-void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message);
-struct work *blame_find_work(const struct app *app, int64_t configured_at); // or NULL
-struct work *blame_add_work(struct blame *all, const char *id, int64_t configured_at,
-                            bool has_attempts);
+void quarantine_note_refusal(struct app *app, const char *agent_id, const char *id,
+                             const char *message);
+struct work *quarantine_find_work(const struct app *app, int64_t configured_at); // or NULL
+struct work *quarantine_add_work(struct quarantine *all, const char *id, int64_t configured_at,
+                                 bool has_attempts);
 struct score *work_open_score(struct work *work, const char *agent_id);
 // Returns the id of a trusted agent on which the work has lately finished, or NULL.
 const char *work_find_finisher(const struct work *work, int64_t now);
@@ -105,13 +106,14 @@ bool score_is_bad(const struct score *score);        // enough for a quarantine;
 // Returns whether the work runs, or has lately finished, on an agent that does not fail it.
 bool work_has_witness(const struct work *work, const struct app *app);
 // Forgets the agent's failures. Returns whether it was quarantined.
-bool blame_pardon(struct marathon *m, const char *agent_id);
+bool quarantine_lift(struct marathon *m, const char *agent_id);
 
-const char *blame_user_of(const struct app *app); // the account that its tasks have
+const char *quarantine_user_of(const struct app *app); // the account that its tasks have
 
-// ---- blame_pace.c ----
-void pace_note_failure(struct blame *all, const struct known_agent *agent, const struct app *app);
-void pace_forget_agent(struct blame *all, const struct known_agent *agent);
+// ---- quarantine_pace.c ----
+void pace_note_failure(struct quarantine *all, const struct known_agent *agent,
+                       const struct app *app);
+void pace_forget_agent(struct quarantine *all, const struct known_agent *agent);
 // Returns the pace of the app's user if it slows her jobs on that agent, and NULL otherwise.
 // Without `agent_id`, any agent counts.
 struct pace *pace_find(const struct app *app, const char *agent_id);

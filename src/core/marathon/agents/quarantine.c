@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "base/utf8.h"
-#include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/outcome.h"
@@ -75,34 +75,35 @@ static void streak_clear(struct streak *s)
     *s = (struct streak){0};
 }
 
-static const char *host_of(const struct blame *all, const char *agent_id)
+static const char *host_of(const struct quarantine *all, const char *agent_id)
 {
     const struct known_agent *agent = map_get(&all->agents, agent_id);
     return agent != NULL ? agent->host : agent_id;
 }
 
-void blame_keep(struct blame *all)
+void quarantine_keep(struct quarantine *all)
 {
     marathon_keep(all->marathon, &stored_rests, "");
 }
 
 // `what` is an app's id, or "all work".
-static void begin_rest(struct blame *all, struct streak *s, const char *agent_id, const char *what)
+static void begin_quarantine(struct quarantine *all, struct streak *s, const char *agent_id,
+                             const char *what)
 {
-    s->rests_since_ms = marathon_now_ms(all->marathon);
-    blame_keep(all);
+    s->quarantined_ms = marathon_now_ms(all->marathon);
+    quarantine_keep(all);
     log_warning("The agent %s (%s) is quarantined for %s: %u tasks in a row have failed there. The "
                 "last was %s: %s",
                 host_of(all, agent_id), agent_id, what, s->count, s->task_id, s->message);
 }
 
-static void end_rest(struct blame *all, struct streak *s, const char *agent_id, const char *what,
-                     const char *why)
+static void end_quarantine(struct quarantine *all, struct streak *s, const char *agent_id,
+                           const char *what, const char *why)
 {
-    if (s->rests_since_ms == 0)
+    if (s->quarantined_ms == 0)
         return;
-    s->rests_since_ms = 0;
-    blame_keep(all);
+    s->quarantined_ms = 0;
+    quarantine_keep(all);
     log_info("The agent %s (%s) is no longer quarantined for %s: %s", host_of(all, agent_id),
              agent_id, what, why);
     queue_want_offers(all->marathon);
@@ -110,19 +111,19 @@ static void end_rest(struct blame *all, struct streak *s, const char *agent_id, 
 
 // ---- agents ----
 
-static void clear_agent(struct blame *all, struct known_agent *agent, const char *why)
+static void clear_agent(struct quarantine *all, struct known_agent *agent, const char *why)
 {
-    all->resting_count -= agent->streak.rests_since_ms != 0;
-    end_rest(all, &agent->streak, agent->id, "all work", why);
+    all->quarantined_count -= agent->streak.quarantined_ms != 0;
+    end_quarantine(all, &agent->streak, agent->id, "all work", why);
     streak_clear(&agent->streak);
     map_clear(&agent->programs);
     map_clear(&agent->users);
     pace_forget_agent(all, agent);
 }
 
-static void free_agent(struct blame *all, struct known_agent *agent)
+static void free_agent(struct quarantine *all, struct known_agent *agent)
 {
-    all->resting_count -= agent->streak.rests_since_ms != 0;
+    all->quarantined_count -= agent->streak.quarantined_ms != 0;
     map_remove(&all->agents, agent->id);
     pace_forget_agent(all, agent);
     streak_clear(&agent->streak);
@@ -133,7 +134,7 @@ static void free_agent(struct blame *all, struct known_agent *agent)
     mem_free(agent);
 }
 
-struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host)
+struct known_agent *quarantine_see_agent(struct quarantine *all, const char *id, const char *host)
 {
     struct known_agent *agent = map_get(&all->agents, id);
     if (agent == NULL) {
@@ -146,7 +147,7 @@ struct known_agent *blame_see_agent(struct blame *all, const char *id, const cha
     return agent;
 }
 
-const char *blame_user_of(const struct app *app)
+const char *quarantine_user_of(const struct app *app)
 {
     const char *user = doc_filled(app->current.definition->user);
     if (user == NULL)
@@ -154,14 +155,14 @@ const char *blame_user_of(const struct app *app)
     return user != NULL ? user : "";
 }
 
-bool blame_holds_for_all(const struct known_agent *agent)
+bool quarantine_holds_for_all(const struct known_agent *agent)
 {
     return agent->users.count >= USERS_MIN;
 }
 
-bool blame_holds_for(const struct known_agent *agent, const struct app *app)
+bool quarantine_holds_for(const struct known_agent *agent, const struct app *app)
 {
-    return blame_holds_for_all(agent) || map_has(&agent->users, blame_user_of(app));
+    return quarantine_holds_for_all(agent) || map_has(&agent->users, quarantine_user_of(app));
 }
 
 static void raise_to(int64_t *most, int64_t value)
@@ -169,20 +170,20 @@ static void raise_to(int64_t *most, int64_t value)
     *most = value > *most ? value : *most;
 }
 
-void blame_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
-                      const struct resources *plain)
+void quarantine_note_offer(struct marathon *m, const Mesos__V1__Offer *offer,
+                           const struct resources *plain)
 {
     struct known_agent *agent =
-        blame_see_agent(m->blame, offer->agent_id->value, node_name_of_offer(offer));
+        quarantine_see_agent(m->quarantine, offer->agent_id->value, node_name_of_offer(offer));
     raise_to(&agent->cpus, resources_scalar_of(plain, "cpus", false));
     raise_to(&agent->mem, resources_scalar_of(plain, "mem", false));
     raise_to(&agent->gpus, resources_scalar_of(plain, "gpus", false));
 }
 
 // Learns an agent from its task. A full agent makes no offer, so a new leader has no other source.
-static struct known_agent *see_task(struct blame *all, const struct instance *i)
+static struct known_agent *see_task(struct quarantine *all, const struct instance *i)
 {
-    struct known_agent *agent = blame_see_agent(all, i->agent_id, instance_node_name(i));
+    struct known_agent *agent = quarantine_see_agent(all, i->agent_id, instance_node_name(i));
     const struct spec *spec = &i->app->current.spec;
     if (instance_is_outdated(i))
         return agent;
@@ -201,7 +202,7 @@ static void free_score(struct score *score)
     mem_free(score);
 }
 
-static void free_work(struct blame *all, struct work *work)
+static void free_work(struct quarantine *all, struct work *work)
 {
     MAP_FOREACH (&work->scores, entry)
         free_score(entry->value);
@@ -211,27 +212,27 @@ static void free_work(struct blame *all, struct work *work)
     mem_free(work);
 }
 
-static void end_rests(struct blame *all, struct work *work, const char *why)
+static void end_quarantines(struct quarantine *all, struct work *work, const char *why)
 {
     MAP_FOREACH (&work->scores, entry)
-        end_rest(all, &((struct score *)entry->value)->streak, entry->key, work->id, why);
+        end_quarantine(all, &((struct score *)entry->value)->streak, entry->key, work->id, why);
 }
 
-static void drop_work(struct blame *all, struct work *work, const char *why)
+static void drop_work(struct quarantine *all, struct work *work, const char *why)
 {
-    end_rests(all, work, why);
+    end_quarantines(all, work, why);
     free_work(all, work);
 }
 
-struct work *blame_find_work(const struct app *app, int64_t configured_at)
+struct work *quarantine_find_work(const struct app *app, int64_t configured_at)
 {
-    const struct map *works = &app->marathon->blame->works;
+    const struct map *works = &app->marathon->quarantine->works;
     struct work *work = works->count > 0 ? map_get(works, app->id) : NULL;
     return work != NULL && work->configured_at == configured_at ? work : NULL;
 }
 
-struct work *blame_add_work(struct blame *all, const char *id, int64_t configured_at,
-                            bool has_attempts)
+struct work *quarantine_add_work(struct quarantine *all, const char *id, int64_t configured_at,
+                                 bool has_attempts)
 {
     struct work *work = mem_zalloc(sizeof(*work));
     work->id = mem_strdup(id);
@@ -242,7 +243,7 @@ struct work *blame_add_work(struct blame *all, const char *id, int64_t configure
 }
 
 // Returns NULL for a configuration that is older than the one on record.
-static struct work *open_work(struct blame *all, const struct app *app, int64_t configured_at)
+static struct work *open_work(struct quarantine *all, const struct app *app, int64_t configured_at)
 {
     struct work *work = map_get(&all->works, app->id);
     if (work != NULL && work->configured_at != configured_at) {
@@ -253,7 +254,7 @@ static struct work *open_work(struct blame *all, const struct app *app, int64_t 
     if (work == NULL && all->works.count == WORKS_MAX)
         drop_work(all, map_next(&all->works, &(size_t){0})->value, "it has not failed lately");
     if (work == NULL)
-        return blame_add_work(all, app->id, configured_at, app->owner->name_program != NULL);
+        return quarantine_add_work(all, app->id, configured_at, app->owner->name_program != NULL);
     map_remove(&all->works, work->id);
     map_put(&all->works, work->id, work);
     return work;
@@ -334,19 +335,19 @@ static int64_t life_of(const struct instance *i)
     return time_from_ns(age_ms > 0 ? (double)age_ms * NS_PER_MS : 0);
 }
 
-static void add_success(struct blame *all, struct work *work, const char *agent_id)
+static void add_success(struct quarantine *all, struct work *work, const char *agent_id)
 {
     struct score *score = work_open_score(work, agent_id);
-    end_rest(all, &score->streak, agent_id, work->id, "a task has gone well there");
+    end_quarantine(all, &score->streak, agent_id, work->id, "a task has gone well there");
     streak_clear(&score->streak);
     score->has_failed_start = false;
     score->successes++;
     work->was_given_up = false;
 }
 
-static void note_finish(struct blame *all, const struct instance *i)
+static void note_finish(struct quarantine *all, const struct instance *i)
 {
-    struct work *work = blame_find_work(i->app, i->configured_at);
+    struct work *work = quarantine_find_work(i->app, i->configured_at);
     struct known_agent *agent = map_get(&all->agents, i->agent_id);
     if (agent != NULL && agent->streak.count > 0)
         clear_agent(all, agent, "a task has gone well there");
@@ -375,7 +376,7 @@ static bool disproves(const struct instance *i, const struct streak *s)
 }
 
 // Counts a task that has run long enough as a success. No event reports that, so reviews poll.
-static void review_task(struct blame *all, const struct instance *i)
+static void review_task(struct quarantine *all, const struct instance *i)
 {
     struct known_agent *agent = see_task(all, i);
     if (!instance_is_ready(i))
@@ -384,7 +385,7 @@ static void review_task(struct blame *all, const struct instance *i)
         clear_agent(all, agent, "a task has gone well there");
     if (agent->streak.count == 0 && outlives(i, PROOF_NS))
         raise_to(&all->proven_at, launch_time(i));
-    struct work *work = blame_find_work(i->app, i->configured_at);
+    struct work *work = quarantine_find_work(i->app, i->configured_at);
     if (work == NULL)
         return;
     const struct score *score = map_get(&work->scores, i->agent_id);
@@ -402,7 +403,7 @@ static bool is_proven(const struct work *work, const struct streak *s)
     return work->has_attempts || work->proven_at >= s->first_at - LONG_LIFE_NS;
 }
 
-static void review_work(struct blame *all, struct work *work)
+static void review_work(struct quarantine *all, struct work *work)
 {
     int64_t now = all->marathon->now.mono;
     if (now - work->failed_at >= MEMORY_NS) {
@@ -417,25 +418,26 @@ static void review_work(struct blame *all, struct work *work)
         struct streak *s = &score->streak;
         bool is_avoided = score->has_failed_start && work->awaits_others;
         if (!score_is_bad(score) || !(has_finished || is_avoided || is_proven(work, s)))
-            end_rest(all, s, entry->key, work->id, "that work does not go well elsewhere now");
-        else if (s->rests_since_ms == 0)
-            begin_rest(all, s, entry->key, work->id);
+            end_quarantine(all, s, entry->key, work->id,
+                           "that work does not go well elsewhere now");
+        else if (s->quarantined_ms == 0)
+            begin_quarantine(all, s, entry->key, work->id);
     }
 }
 
-static void review_agent(struct blame *all, struct known_agent *agent)
+static void review_agent(struct quarantine *all, struct known_agent *agent)
 {
     int64_t now = all->marathon->now.mono;
     struct streak *s = &agent->streak;
     if (s->count > 0 && now - s->last_at >= MEMORY_NS)
         clear_agent(all, agent, "nothing has failed there lately");
-    if (s->rests_since_ms != 0 && agent->programs.count < PROGRAMS_MIN)
+    if (s->quarantined_ms != 0 && agent->programs.count < PROGRAMS_MIN)
         clear_agent(all, agent, "the same programs fail elsewhere");
-    if (s->rests_since_ms == 0 && agent->programs.count >= PROGRAMS_MIN &&
+    if (s->quarantined_ms == 0 && agent->programs.count >= PROGRAMS_MIN &&
         all->proven_at >= s->first_at) {
-        all->resting_count++;
+        all->quarantined_count++;
         streak_pause(s, now);
-        begin_rest(all, s, agent->id, "all work");
+        begin_quarantine(all, s, agent->id, "all work");
     }
     if (now - agent->seen_at >= UNSEEN_NS)
         free_agent(all, agent);
@@ -443,7 +445,7 @@ static void review_agent(struct blame *all, struct known_agent *agent)
 
 static void on_review(struct timer *timer, struct instant now)
 {
-    struct blame *all = CONTAINER_OF(timer, struct blame, review_timer);
+    struct quarantine *all = CONTAINER_OF(timer, struct quarantine, review_timer);
     struct marathon *m = all->marathon;
     m->now = now;
     MAP_FOREACH (&all->works, entry)
@@ -462,7 +464,7 @@ static void on_review(struct timer *timer, struct instant now)
                   now.mono + pause_ns + (int64_t)m->fleet->instances.count * REVIEW_COST_NS);
 }
 
-static void review_soon(struct blame *all)
+static void review_soon(struct quarantine *all)
 {
     struct marathon *m = all->marathon;
     bool was_quiet = m->now.mono - all->failed_at >= LONG_LIFE_NS;
@@ -471,7 +473,7 @@ static void review_soon(struct blame *all)
     all->failed_at = m->now.mono;
 }
 
-void blame_resume(struct blame *all)
+void quarantine_resume(struct quarantine *all)
 {
     struct marathon *m = all->marathon;
     MAP_FOREACH (&m->fleet->instances, entry)
@@ -493,8 +495,8 @@ struct failure {
 
 // Only a program that is free to run elsewhere, and has failed nowhere else, counts against all of
 // an agent's work.
-static void count_program(struct blame *all, struct known_agent *agent, const struct work *work,
-                          const struct app *app)
+static void count_program(struct quarantine *all, struct known_agent *agent,
+                          const struct work *work, const struct app *app)
 {
     const struct spec *spec = &app->current.spec;
     AUTO_FREE char *name =
@@ -514,7 +516,7 @@ static void count_program(struct blame *all, struct known_agent *agent, const st
         map_put(&agent->programs, name, agent);
 }
 
-static void add_failure(struct blame *all, struct known_agent *agent, const struct failure *f)
+static void add_failure(struct quarantine *all, struct known_agent *agent, const struct failure *f)
 {
     int64_t now = all->marathon->now.mono;
     struct work *work = open_work(all, f->app, f->configured_at);
@@ -529,19 +531,19 @@ static void add_failure(struct blame *all, struct known_agent *agent, const stru
     score->has_failed_start = score->has_failed_start || f->is_start;
     streak_add(&score->streak, now, f->life_ns, f->task_id, f->message);
     streak_add(&agent->streak, now, f->life_ns, f->task_id, f->message);
-    streak_set_user(&score->streak, blame_user_of(f->app));
-    streak_set_user(&agent->streak, blame_user_of(f->app));
+    streak_set_user(&score->streak, quarantine_user_of(f->app));
+    streak_set_user(&agent->streak, quarantine_user_of(f->app));
     if (score_is_bad(score))
         streak_pause(&score->streak, now);
     if (work->has_attempts && !f->is_start) // what never started has lost nothing
         pace_note_failure(all, agent, f->app);
-    if (!blame_holds_for_all(agent))
-        map_put(&agent->users, blame_user_of(f->app), agent);
-    if (score->streak.rests_since_ms != 0 || agent->streak.rests_since_ms != 0)
-        blame_keep(all);
+    if (!quarantine_holds_for_all(agent))
+        map_put(&agent->users, quarantine_user_of(f->app), agent);
+    if (score->streak.quarantined_ms != 0 || agent->streak.quarantined_ms != 0)
+        quarantine_keep(all);
 }
 
-bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *status)
+bool quarantine_suspects(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     const struct marathon *m = i->marathon;
     struct outcome outcome = outcome_of(i, status);
@@ -556,9 +558,9 @@ bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *statu
     return life_of(i) < LONG_LIFE_NS;
 }
 
-void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+void quarantine_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    struct blame *all = i->marathon->blame;
+    struct quarantine *all = i->marathon->quarantine;
     struct outcome outcome = outcome_of(i, status);
     // An app is not meant to finish.
     if (outcome.kind == OUTCOME_FINISHED && i->app->owner->name_program != NULL)
@@ -567,7 +569,7 @@ void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *statu
         return;
     if (status->state == TASK(FAILED))
         review_soon(all); // its retry needs to know the other agents
-    if (!blame_suspects(i, status))
+    if (!quarantine_suspects(i, status))
         return;
     const struct failure f = {
         .app = i->app,
@@ -581,9 +583,10 @@ void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *statu
     add_failure(all, see_task(all, i), &f);
 }
 
-void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message)
+void quarantine_note_refusal(struct app *app, const char *agent_id, const char *id,
+                             const char *message)
 {
-    struct blame *all = app->marathon->blame;
+    struct quarantine *all = app->marathon->quarantine;
     const struct failure f = {
         .app = app,
         .configured_at = app->current.configured_at,
@@ -592,7 +595,7 @@ void blame_note_refusal(struct app *app, const char *agent_id, const char *id, c
         .is_start = true,
     };
     review_soon(all);
-    add_failure(all, blame_see_agent(all, agent_id, NULL), &f);
+    add_failure(all, quarantine_see_agent(all, agent_id, NULL), &f);
 }
 
 static bool has_succeeded(const struct work *work)
@@ -603,9 +606,9 @@ static bool has_succeeded(const struct work *work)
     return false;
 }
 
-bool blame_is_hopeless(const struct instance *i, unsigned count)
+bool quarantine_is_hopeless(const struct instance *i, unsigned count)
 {
-    struct work *work = blame_find_work(i->app, i->configured_at);
+    struct work *work = quarantine_find_work(i->app, i->configured_at);
     if (work == NULL)
         return count >= STARTS_MIN;
     // Give up at once, or each task of a large job array would repeat the same failed starts.
@@ -619,9 +622,9 @@ bool blame_is_hopeless(const struct instance *i, unsigned count)
     return is_hopeless;
 }
 
-bool blame_is_alone(const struct instance *i)
+bool quarantine_is_alone(const struct instance *i)
 {
-    const struct work *work = blame_find_work(i->app, i->app->current.configured_at);
+    const struct work *work = quarantine_find_work(i->app, i->app->current.configured_at);
     if (work == NULL)
         return true;
     const struct score *score = map_get(&work->scores, i->agent_id);
@@ -629,9 +632,9 @@ bool blame_is_alone(const struct instance *i)
     return !work->is_cornered && work_count_refusers(work) == own;
 }
 
-const char *blame_find_failed_node(const struct marathon *m, const char *app_id)
+const char *quarantine_find_failed_node(const struct marathon *m, const char *app_id)
 {
-    const struct work *work = map_get(&m->blame->works, app_id);
+    const struct work *work = map_get(&m->quarantine->works, app_id);
     if (work != NULL)
         MAP_FOREACH (&work->scores, entry) {
             const struct node *node = nodes_find(m, entry->key);
@@ -641,7 +644,7 @@ const char *blame_find_failed_node(const struct marathon *m, const char *app_id)
     return NULL;
 }
 
-void blame_start_elsewhere(struct instance *i)
+void quarantine_start_elsewhere(struct instance *i)
 {
     mem_free(i->failed_on);
     i->failed_on = mem_strdup(i->agent_id);
@@ -651,28 +654,28 @@ void blame_start_elsewhere(struct instance *i)
 
 // ---- forgetting ----
 
-static void drop_scores(struct blame *all, const char *agent_id, const char *why)
+static void drop_scores(struct quarantine *all, const char *agent_id, const char *why)
 {
     MAP_FOREACH (&all->works, entry) {
         struct work *work = entry->value;
         struct score *score = map_remove(&work->scores, agent_id);
         if (score != NULL)
-            end_rest(all, &score->streak, agent_id, work->id, why);
+            end_quarantine(all, &score->streak, agent_id, work->id, why);
         free_score(score);
     }
 }
 
-bool blame_pardon(struct marathon *m, const char *agent_id)
+bool quarantine_lift(struct marathon *m, const char *agent_id)
 {
-    static const char why[] = "a user has ended that rest";
-    struct blame *all = m->blame;
+    static const char why[] = "a user has ended the quarantine";
+    struct quarantine *all = m->quarantine;
     struct known_agent *agent = map_get(&all->agents, agent_id);
-    bool was_resting = agent != NULL && agent->streak.rests_since_ms != 0;
+    bool was_quarantined = agent != NULL && agent->streak.quarantined_ms != 0;
     MAP_FOREACH (&all->works, entry) {
         const struct score *score = map_get(&((struct work *)entry->value)->scores, agent_id);
-        was_resting = was_resting || (score != NULL && score->streak.rests_since_ms != 0);
+        was_quarantined = was_quarantined || (score != NULL && score->streak.quarantined_ms != 0);
     }
-    if (!was_resting)
+    if (!was_quarantined)
         return false;
     if (agent != NULL)
         clear_agent(all, agent, why);
@@ -680,33 +683,33 @@ bool blame_pardon(struct marathon *m, const char *agent_id)
     return true;
 }
 
-void blame_forget_agent(struct marathon *m, const char *agent_id)
+void quarantine_forget_agent(struct marathon *m, const char *agent_id)
 {
     static const char why[] = "the master has lost it";
-    struct known_agent *agent = map_get(&m->blame->agents, agent_id);
+    struct known_agent *agent = map_get(&m->quarantine->agents, agent_id);
     if (agent == NULL)
         return;
-    clear_agent(m->blame, agent, why);
-    drop_scores(m->blame, agent_id, why);
-    free_agent(m->blame, agent);
+    clear_agent(m->quarantine, agent, why);
+    drop_scores(m->quarantine, agent_id, why);
+    free_agent(m->quarantine, agent);
 }
 
 // Ends the work's quarantines. The scores stay, because a job is often requeued after its end.
-void blame_forget_work(struct marathon *m, const char *app_id)
+void quarantine_forget_work(struct marathon *m, const char *app_id)
 {
-    struct work *work = map_get(&m->blame->works, app_id);
+    struct work *work = map_get(&m->quarantine->works, app_id);
     if (work == NULL)
         return;
     work->has_ended = true;
-    end_rests(m->blame, work, "that work has ended");
+    end_quarantines(m->quarantine, work, "that work has ended");
 }
 
 // Drops the scores of work that could start nowhere: they cannot tell good agents from bad agents.
-void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_start)
+void quarantine_note_requeue(struct marathon *m, const char *app_id, bool cannot_start)
 {
-    struct work *work = map_get(&m->blame->works, app_id);
+    struct work *work = map_get(&m->quarantine->works, app_id);
     if (work != NULL && (work->was_given_up || cannot_start))
-        drop_work(m->blame, work, "that work was requeued");
+        drop_work(m->quarantine, work, "that work was requeued");
 }
 
 // ---- life cycle ----
@@ -714,13 +717,13 @@ void blame_note_requeue(struct marathon *m, const char *app_id, bool cannot_star
 static void on_offers_due(struct timer *timer, struct instant now)
 {
     (void)now;
-    queue_want_offers(CONTAINER_OF(timer, struct blame, offer_timer)->marathon);
+    queue_want_offers(CONTAINER_OF(timer, struct quarantine, offer_timer)->marathon);
 }
 
-void blame_begin(struct marathon *m)
+void quarantine_begin(struct marathon *m)
 {
-    m->blame = arena_zalloc(m->arena, sizeof(*m->blame));
-    *m->blame = (struct blame){
+    m->quarantine = arena_zalloc(m->arena, sizeof(*m->quarantine));
+    *m->quarantine = (struct quarantine){
         .marathon = m,
         .proven_at = INT64_MIN,
         .review_timer.run = on_review,
@@ -728,9 +731,9 @@ void blame_begin(struct marathon *m)
     };
 }
 
-void blame_free(struct marathon *m)
+void quarantine_free(struct marathon *m)
 {
-    struct blame *all = m->blame;
+    struct quarantine *all = m->quarantine;
     MAP_FOREACH (&all->works, entry)
         free_work(all, entry->value);
     MAP_FOREACH (&all->agents, entry)

@@ -4,8 +4,8 @@
 // and never wait: they have unlimited attempts, and a service that is down is worse than one more
 // failure. Jobs have few attempts, so they wait for a better agent if there is one.
 
-#include "marathon/placement/blame_place.h"
-#include "marathon/agents/blame_parts.h"
+#include "marathon/placement/quarantine_place.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/queue.h"
 #include "model/value.h"
@@ -25,7 +25,7 @@ enum suspicion {
 
 static struct work *work_of(const struct placing *p)
 {
-    return blame_find_work(p->app, p->version->configured_at);
+    return quarantine_find_work(p->app, p->version->configured_at);
 }
 
 static struct score *score_of(const struct placing *p, const char *agent_id)
@@ -35,19 +35,19 @@ static struct score *score_of(const struct placing *p, const char *agent_id)
 }
 
 // Returns the agent's streak if it is quarantined for all work of that user, or else NULL.
-static struct streak *find_full_rest(const struct placing *p, const char *agent_id)
+static struct streak *find_full_quarantine(const struct placing *p, const char *agent_id)
 {
-    const struct blame *all = p->marathon->blame;
-    struct known_agent *agent = all->resting_count > 0 ? map_get(&all->agents, agent_id) : NULL;
-    if (agent == NULL || agent->streak.rests_since_ms == 0)
+    const struct quarantine *all = p->marathon->quarantine;
+    struct known_agent *agent = all->quarantined_count > 0 ? map_get(&all->agents, agent_id) : NULL;
+    if (agent == NULL || agent->streak.quarantined_ms == 0)
         return NULL;
-    return blame_holds_for(agent, p->app) ? &agent->streak : NULL;
+    return quarantine_holds_for(agent, p->app) ? &agent->streak : NULL;
 }
 
 static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 {
     const struct score *score = score_of(p, agent_id);
-    if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
+    if (score_is_bad(score) || find_full_quarantine(p, agent_id) != NULL)
         return DOUBT_BAD;
     if (pace_find(p->app, agent_id) != NULL)
         return DOUBT_BAD;
@@ -60,30 +60,30 @@ static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
     return DOUBT_NONE;
 }
 
-bool blame_has_doubts(const struct placing *p)
+bool quarantine_has_doubts(const struct placing *p)
 {
-    return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL ||
-           pace_find(p->app, NULL) != NULL;
+    return p->failed_on != NULL || p->marathon->quarantine->quarantined_count > 0 ||
+           work_of(p) != NULL || pace_find(p->app, NULL) != NULL;
 }
 
-bool blame_doubts(const struct placing *p, const struct offer *o)
+bool quarantine_doubts(const struct placing *p, const struct offer *o)
 {
     return find_doubt(p, o->offer->agent_id->value) != DOUBT_NONE;
 }
 
-bool blame_rests(const struct placing *p, const char *agent_id)
+bool quarantine_applies(const struct placing *p, const char *agent_id)
 {
     const struct score *score = score_of(p, agent_id);
-    if (score != NULL && score->streak.rests_since_ms != 0)
+    if (score != NULL && score->streak.quarantined_ms != 0)
         return true;
-    return find_full_rest(p, agent_id) != NULL;
+    return find_full_quarantine(p, agent_id) != NULL;
 }
 
 // ---- is there another agent ----
 
 static void look_at_offers(struct placing *p)
 {
-    struct blame *all = p->marathon->blame;
+    struct quarantine *all = p->marathon->quarantine;
     all->looks++;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
         struct known_agent *agent = map_get(&all->agents, o->offer->agent_id->value);
@@ -111,14 +111,14 @@ static bool may_take(const struct placing *p, const struct known_agent *agent)
         return false;
     if (agent->gpus < scalar_from_double(spec->gpus))
         return false;
-    if (agent->look == p->marathon->blame->looks)
+    if (agent->look == p->marathon->quarantine->looks)
         return agent->may_fit;
     return spec->constraint_count == 0; // only an offer would tell its attributes
 }
 
 static bool may_take_by_owner(const struct placing *p, const struct known_agent *agent)
 {
-    if (agent->look == p->marathon->blame->looks && !agent->may_fit)
+    if (agent->look == p->marathon->quarantine->looks && !agent->may_fit)
         return false;
     return p->may_use(p, agent->id);
 }
@@ -132,7 +132,7 @@ static bool has_others(struct placing *p, size_t needed)
     const struct work *work = work_of(p);
     bool has_refusers = work != NULL && work_count_refusers(work) > 0;
     bool asks_owner = p->may_use != NULL && (has_refusers || pace_find(p->app, NULL) != NULL);
-    MAP_FOREACH (&p->marathon->blame->agents, entry) {
+    MAP_FOREACH (&p->marathon->quarantine->agents, entry) {
         bool may = asks_owner ? may_take_by_owner(p, entry->value) : may_take(p, entry->value);
         if (may && find_doubt(p, entry->key) == DOUBT_NONE && --needed == 0)
             return true;
@@ -144,7 +144,7 @@ static bool has_others(struct placing *p, size_t needed)
 static bool is_outvoted(const struct placing *p, const struct work *work)
 {
     size_t count = work_count_refusers(work);
-    if (count < REFUSERS_MIN || 2 * count <= p->marathon->blame->agents.count)
+    if (count < REFUSERS_MIN || 2 * count <= p->marathon->quarantine->agents.count)
         return false;
     return !work_has_witness(work, p->app);
 }
@@ -161,15 +161,16 @@ static bool avoids_refuser(struct placing *p, const struct score *score, size_t 
     return work->awaits_others && p->marathon->now.mono < score->streak.try_at;
 }
 
-bool blame_awaits_others(const struct app *app)
+bool quarantine_awaits_others(const struct app *app)
 {
-    const struct work *work = app != NULL ? blame_find_work(app, app->current.configured_at) : NULL;
+    const struct work *work =
+        app != NULL ? quarantine_find_work(app, app->current.configured_at) : NULL;
     return work != NULL && work->awaits_others;
 }
 
-bool blame_shuns(struct app *app, const char *agent_id)
+bool quarantine_shuns(struct app *app, const char *agent_id)
 {
-    if (!blame_awaits_others(app))
+    if (!quarantine_awaits_others(app))
         return false;
     const struct placing p = {.marathon = app->marathon, .app = app, .version = &app->current};
     return find_doubt(&p, agent_id) != DOUBT_NONE;
@@ -178,7 +179,7 @@ bool blame_shuns(struct app *app, const char *agent_id)
 static bool is_patient(const struct placing *p)
 {
     int64_t age_ms = marathon_now_ms(p->marathon) - p->failed_at;
-    return p->failed_on != NULL && age_ms >= 0 && age_ms < BLAME_PATIENCE_MS;
+    return p->failed_on != NULL && age_ms >= 0 && age_ms < QUARANTINE_PATIENCE_MS;
 }
 
 // Whether the user's job must wait here. Work that keeps failing waits longer, so others get turns.
@@ -196,7 +197,7 @@ static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
 {
     int64_t now = p->marathon->now.mono;
     const struct score *score = score_of(p, agent_id);
-    const struct streak *full = find_full_rest(p, agent_id);
+    const struct streak *full = find_full_quarantine(p, agent_id);
     if (!p->may_wait || find_doubt(p, agent_id) == DOUBT_NONE)
         return false;
     if (avoids_refuser(p, score, needed))
@@ -211,7 +212,7 @@ static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
     return is_patient(p) && has_others(p, needed);
 }
 
-bool blame_refuses(struct placing *p, const struct offer *o, size_t needed)
+bool quarantine_refuses(struct placing *p, const struct offer *o, size_t needed)
 {
     struct marathon *m = p->marathon;
     struct work *work = work_of(p);
@@ -221,15 +222,15 @@ bool blame_refuses(struct placing *p, const struct offer *o, size_t needed)
         return false;
     p->has_refused = true;
     const struct score *score = score_of(p, o->offer->agent_id->value);
-    p->has_met_rest |= find_doubt(p, o->offer->agent_id->value) == DOUBT_BAD;
-    p->has_met_rest |= score != NULL && score->has_failed_start;
+    p->has_met_quarantine |= find_doubt(p, o->offer->agent_id->value) == DOUBT_BAD;
+    p->has_met_quarantine |= score != NULL && score->has_failed_start;
     // The better agent's offer may have been declined before the failure.
     if (work != NULL && work->has_news)
         queue_want_offers(m);
     if (work != NULL)
         work->has_news = false;
-    if (!timer_is_set(&m->blame->offer_timer))
-        timer_set(&m->timers, &m->blame->offer_timer, m->now.mono + ASK_AGAIN_NS);
+    if (!timer_is_set(&m->quarantine->offer_timer))
+        timer_set(&m->timers, &m->quarantine->offer_timer, m->now.mono + ASK_AGAIN_NS);
     return true;
 }
 
@@ -255,35 +256,35 @@ static bool is_better(const struct placing *p, struct offer *a, struct offer *b)
     return order != 0 ? order < 0 : last_failure(p, a) < last_failure(p, b);
 }
 
-struct offer *blame_choose(struct placing *p)
+struct offer *quarantine_choose(struct placing *p)
 {
     struct offer *best = NULL;
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
         if (placing_may_take(p, o) && (best == NULL || is_better(p, o, best)) &&
             placing_look(p, o) == WHY_NOT)
             best = o;
-    return best == NULL || blame_refuses(p, best, 1) ? NULL : best;
+    return best == NULL || quarantine_refuses(p, best, 1) ? NULL : best;
 }
 
 // Counts the launch as the one try of a quarantined agent, and doubles the pause before the next.
-static void use_try(struct blame *all, struct streak *s)
+static void use_try(struct quarantine *all, struct streak *s)
 {
     int64_t now = all->marathon->now.mono;
     if (s == NULL || s->try_at == 0 || now < s->try_at)
         return;
     s->pause_ns = 2 * s->pause_ns < PAUSE_MAX_NS ? 2 * s->pause_ns : PAUSE_MAX_NS;
     s->try_at = now + s->pause_ns;
-    if (s->rests_since_ms != 0)
-        blame_keep(all);
+    if (s->quarantined_ms != 0)
+        quarantine_keep(all);
 }
 
-void blame_note_launch(struct placing *p, const struct offer *o)
+void quarantine_note_launch(struct placing *p, const struct offer *o)
 {
     const char *agent_id = o->offer->agent_id->value;
     struct work *work = work_of(p);
     struct score *score = score_of(p, agent_id);
-    use_try(p->marathon->blame, find_full_rest(p, agent_id));
-    use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
+    use_try(p->marathon->quarantine, find_full_quarantine(p, agent_id));
+    use_try(p->marathon->quarantine, score != NULL ? &score->streak : NULL);
     struct pace *pace = pace_find(p->app, agent_id);
     if (pace != NULL)
         pace->last_at = p->marathon->now.mono;
@@ -291,7 +292,7 @@ void blame_note_launch(struct placing *p, const struct offer *o)
         return;
     work->has_ended = false;
     work->knows_others = p->may_use != NULL;
-    if (blame_doubts(p, o))
+    if (quarantine_doubts(p, o))
         work->is_cornered =
             !has_others(p, p->is_of_several ? p->agents_needed : 1) || is_outvoted(p, work);
     else if (!p->is_of_several)

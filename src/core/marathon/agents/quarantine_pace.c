@@ -6,7 +6,7 @@
 // on further agents, or when anybody's task succeeds on such an agent.
 
 #include "base/log.h"
-#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/owner.h"
 
 #define PACE_MAX_NS (24 * 3600 * NS_PER_S) // the other agents may be full for ever
@@ -21,9 +21,10 @@ static struct pace *find(struct paces *paces, const char *agent_id)
     return NULL;
 }
 
-void pace_note_failure(struct blame *all, const struct known_agent *agent, const struct app *app)
+void pace_note_failure(struct quarantine *all, const struct known_agent *agent,
+                       const struct app *app)
 {
-    const char *user = blame_user_of(app);
+    const char *user = quarantine_user_of(app);
     int64_t now = all->marathon->now.mono;
     struct paces *paces = map_get(&all->paces, user);
     if (paces == NULL && all->paces.count == USERS_MAX)
@@ -46,7 +47,7 @@ void pace_note_failure(struct blame *all, const struct known_agent *agent, const
                     FAILURES_MIN, user, agent->host, agent->id);
 }
 
-void pace_forget_agent(struct blame *all, const struct known_agent *agent)
+void pace_forget_agent(struct quarantine *all, const struct known_agent *agent)
 {
     MAP_FOREACH (&all->paces, entry) {
         struct paces *paces = entry->value;
@@ -61,9 +62,9 @@ void pace_forget_agent(struct blame *all, const struct known_agent *agent)
 struct pace *pace_find(const struct app *app, const char *agent_id)
 {
     const struct marathon *m = app->marathon;
-    if (m->blame->paces.count == 0 || app->owner->name_program == NULL)
+    if (m->quarantine->paces.count == 0 || app->owner->name_program == NULL)
         return NULL;
-    struct paces *paces = map_get(&m->blame->paces, blame_user_of(app));
+    struct paces *paces = map_get(&m->quarantine->paces, quarantine_user_of(app));
     for (size_t i = 0; paces != NULL && i < paces->count; i++) {
         struct pace *pace = &paces->of[i];
         if (pace->count >= FAILURES_MIN && m->now.mono - pace->first_at < PACE_MAX_NS &&

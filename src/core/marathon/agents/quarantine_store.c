@@ -3,7 +3,7 @@
 // The stored form of the quarantines: {"agents": [...], "works": [...]}. It is written when a
 // quarantine begins or ends, or its agent is tried. Other failures are not stored.
 
-#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/definition/doc.h"
 #include "marathon/instances/instances.h"
 
@@ -38,7 +38,7 @@ static int64_t read_time(const struct marathon *m, const struct json_tree *json,
 
 static void put_streak(const struct marathon *m, const struct streak *s, struct json_writer *w)
 {
-    JSON_KEY_I64(w, "since", s->rests_since_ms);
+    JSON_KEY_I64(w, "since", s->quarantined_ms);
     JSON_KEY_U64(w, "count", s->count);
     JSON_KEY_I64(w, "first", to_wall_ms(m, s->first_at));
     JSON_KEY_I64(w, "last", to_wall_ms(m, s->last_at));
@@ -73,7 +73,7 @@ static void put_agent(const struct marathon *m, const struct known_agent *agent,
 static void put_work(const struct marathon *m, const struct work *work, const char *agent_id,
                      const struct score *score, struct json_writer *w)
 {
-    const struct known_agent *agent = map_get(&m->blame->agents, agent_id);
+    const struct known_agent *agent = map_get(&m->quarantine->agents, agent_id);
     const char *witness_id = work_find_finisher(work, m->now.mono);
     json_object_open(w);
     JSON_KEY_STRING(w, "work", work->id);
@@ -98,18 +98,18 @@ static char *write_rests(const struct marathon *m, const char *id)
     size_t agent_count = 0, work_count = 0;
     doc_begin(&w, &out);
     DOC_OPEN_ARRAY(&w, "agents");
-    MAP_FOREACH (&m->blame->agents, entry) {
+    MAP_FOREACH (&m->quarantine->agents, entry) {
         const struct known_agent *agent = entry->value;
-        if (agent->streak.rests_since_ms != 0 && agent_count++ < STORED_MAX)
+        if (agent->streak.quarantined_ms != 0 && agent_count++ < STORED_MAX)
             put_agent(m, agent, &w);
     }
     json_array_close(&w);
     DOC_OPEN_ARRAY(&w, "works");
-    MAP_FOREACH (&m->blame->works, entry) {
+    MAP_FOREACH (&m->quarantine->works, entry) {
         const struct work *work = entry->value;
         MAP_FOREACH (&work->scores, one) {
             const struct score *score = one->value;
-            if (score->streak.rests_since_ms != 0 && work_count++ < STORED_MAX)
+            if (score->streak.quarantined_ms != 0 && work_count++ < STORED_MAX)
                 put_work(m, work, one->key, score, &w);
         }
     }
@@ -135,7 +135,7 @@ static void read_streak(const struct marathon *m, const struct json_tree *json, 
         .message = mem_strdup(json_tree_text(json, "message")),
         .pause_ns = pause_ns,
         .try_at = read_time(m, json, "try", pause_ns),
-        .rests_since_ms = json_tree_integer(json, "since"),
+        .quarantined_ms = json_tree_integer(json, "since"),
     };
 }
 
@@ -146,29 +146,29 @@ static void read_names(const struct json_tree *list, struct map *names)
             map_put(names, one->text, names);
 }
 
-static struct known_agent *open_agent(struct blame *all, const struct json_tree *json)
+static struct known_agent *open_agent(struct quarantine *all, const struct json_tree *json)
 {
-    return blame_see_agent(all, json_tree_text(json, "agent"), json_tree_text(json, "host"));
+    return quarantine_see_agent(all, json_tree_text(json, "agent"), json_tree_text(json, "host"));
 }
 
-static void read_agent(struct blame *all, const struct json_tree *json)
+static void read_agent(struct quarantine *all, const struct json_tree *json)
 {
     struct known_agent *agent = open_agent(all, json);
-    if (agent->streak.rests_since_ms != 0 || json_tree_integer(json, "since") == 0)
+    if (agent->streak.quarantined_ms != 0 || json_tree_integer(json, "since") == 0)
         return;
     read_streak(all->marathon, json, &agent->streak);
     read_names(json_tree_get(json, "programs"), &agent->programs);
     read_names(json_tree_get(json, "users"), &agent->users);
-    all->resting_count++;
+    all->quarantined_count++;
 }
 
-static void read_work(struct blame *all, const struct json_tree *json)
+static void read_work(struct quarantine *all, const struct json_tree *json)
 {
     const char *id = json_tree_text(json, "work");
     struct work *work = map_get(&all->works, id);
     if (work == NULL)
-        work = blame_add_work(all, id, json_tree_integer(json, "configured"),
-                              json_tree_is_true(json, "attempts"));
+        work = quarantine_add_work(all, id, json_tree_integer(json, "configured"),
+                                   json_tree_is_true(json, "attempts"));
     struct score *score = work_open_score(work, open_agent(all, json)->id);
     read_streak(all->marathon, json, &score->streak);
     score->failures = score->streak.count;
@@ -187,10 +187,10 @@ static int read_rests(struct marathon *m, const struct stored_record *record, st
 {
     (void)err;
     JSON_TREE_FOREACH (json_tree_get(record->json, "agents"), one)
-        read_agent(m->blame, one);
+        read_agent(m->quarantine, one);
     JSON_TREE_FOREACH (json_tree_get(record->json, "works"), one)
-        read_work(m->blame, one);
-    blame_resume(m->blame);
+        read_work(m->quarantine, one);
+    quarantine_resume(m->quarantine);
     return 0;
 }
 
