@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "agentd/core_ops.h"
-#include "agentd/fitness/gpus.h"
+#include "agentd/health/gpus.h"
 #include "agentd/locking.h"
 #include "agentd/name_servers.h"
 #include "agentd/overlay.h"
@@ -33,8 +33,8 @@
 #include "container/isolators/gpus.h"
 #include "env/machine.h"
 #include "env/program.h"
-#include "net/locking.h"
-#include "net/membership.h"
+#include "membership/locking.h"
+#include "membership/membership.h"
 #include "replica/own_login.h"
 #include "settings/follow.h"
 #include "wire/wire.h"

@@ -6,12 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/recovery/inherit_parts.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "wire/wire.h"
-
-#define HEX "0123456789abcdef"
 
 struct epoch {
     uint64_t launched; // its last serial number
@@ -110,7 +109,7 @@ void stamp_task(const struct instance *i, const struct version *version, Mesos__
     task->labels = labels;
 }
 
-// The step follows from the random epoch, since the same backup may have been restored before.
+// The step comes from the random epoch, so that two restores of one backup skip differently.
 uint32_t stamp_skip_ids(struct marathon *m, uint32_t incarnation)
 {
     enum { STEP_MIN = 10000, STEP_RANGE = 990000, SKIPPED_MAX = 2000000000 };
@@ -130,7 +129,7 @@ bool stamp_parse(const char *text, struct arena *arena, struct stamp *ret_stamp)
     struct stamp stamp = {.hash = strtoull(fields[2], NULL, 16),
                           .reservation = doc_filled(fields[3]),
                           .user = doc_filled(fields[4])};
-    if (strlen(fields[0]) != EPOCH_TEXT_SIZE - 1 || strspn(fields[0], HEX) != EPOCH_TEXT_SIZE - 1 ||
+    if (!ascii_is_hex(fields[0], EPOCH_TEXT_SIZE - 1) ||
         text_parse_u64(fields[1], &stamp.serial, NULL) < 0 || stamp.serial == 0)
         return false;
     memcpy(stamp.epoch, fields[0], EPOCH_TEXT_SIZE);

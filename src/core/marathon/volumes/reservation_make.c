@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/uuid.h"
-#include "marathon/agents/blame_parts.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
@@ -260,8 +260,8 @@ static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *st
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE_OPERATION_STATUS);
 }
 
-// The master offers a volume before its agent has made it. So a task may have been launched on a
-// reservation whose operation then fails. That task cannot start, and there is no data to keep.
+// Whether the reservation never existed, and so has no data. A task may still have been launched on
+// it, since the master offers a volume before its agent has made it.
 static bool was_never_made(const struct reservation *r, const Mesos__V1__OperationStatus *status)
 {
     if (r->holder != NULL && r->holder->started_at != 0)
@@ -283,7 +283,7 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
     if (status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED) {
         log_warning("The agent %s could not make the volumes of '%s', which reserves anew: %s",
                     r->agent_id, r->app->id, message);
-        blame_note_refusal(r->app, r->agent_id, r->id, message);
+        quarantine_note_refusal(r->app, r->agent_id, r->id, message);
     }
     // Agents of older releases refuse operations that ask for feedback.
     m->reservations->asks_no_feedback =

@@ -8,16 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "cli/access/cli_access.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 #include "cli/ssh/cli_ssh.h"
+#include "membership/membership_client.h"
 #include "model/upload.h"
-#include "net/membership_client.h"
 
-#define USER_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@"
 #define START_PATIENCE_S 30.0 // for the container of a job that counts as running
 
 enum { PAUSE_US = 300000 };
@@ -48,7 +48,7 @@ static int check_user(struct cli *cli, const struct ssh_job *job, struct error *
                          "Job %s runs as root, and sshd is never started as root. Submit it as "
                          "another user, or use `mesos task exec`",
                          job->id);
-    if (user[0] == '\0' || user[0] == '-' || user[strspn(user, USER_LETTERS)] != '\0')
+    if (user[0] == '-' || !ascii_is_word(user, ASCII_ALNUM "._-@", SIZE_MAX))
         return error_set(err, CLI_ERROR_FAILED,
                          "For ssh, the name of a job's user may have only letters, digits and "
                          "._-@. Use `mesos task exec`");
@@ -58,7 +58,7 @@ static int check_user(struct cli *cli, const struct ssh_job *job, struct error *
     return 0;
 }
 
-// A session starts in that directory anyway.
+// Whether the container has a working directory. A session then starts there by itself.
 static bool has_container_directory(struct cli *cli, const char *id)
 {
     struct json_tree *run;
@@ -148,7 +148,7 @@ int ssh_find_job(struct cli *cli, struct ssh_job *ret_job, struct error *err)
     return r;
 }
 
-// An agent refuses a member's question about a container that is gone, which would mislead her.
+// If the agent refuses, checks whether the job has ended, since the refusal alone would mislead.
 int ssh_run_session(struct cli *cli, const struct ssh_job *job, const struct cli_exec *exec,
                     struct error *err)
 {
