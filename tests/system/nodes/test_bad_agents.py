@@ -27,7 +27,7 @@ def test_an_array_gets_through_and_the_agent_is_named(cluster):
     assert (rest["host"], rest["work"]) == ("bad", "/Run/%d" % number)
     cli = Cli(cluster, master)
     assert "Command exited with status 127" in cli("agent rests")
-    cli.fails("agent wake good", NOT_FOUND, "No agent 'good' rests")
+    cli.fails("agent wake good", NOT_FOUND, "No agent 'good' is quarantined")
     assert cli.json("agent wake bad") == {"agent_id": rest["agentId"], "done": "wake"}
     assert service.get("/v2/rests") == {"rests": []}
     os.mkdir(go)

@@ -101,7 +101,7 @@ def test_arrays_limits_and_other_members(secure):
     assert "in the way" in lab.fails("job", "fetch", job + "_3", "work")  # another task's result stays
     assert "limit of 1 GB" in lab.fails("job", "submit", "--copy=large", "true")
     assert "only one directory" in lab.fails("job", "submit", "--copy=work", "--copy=all", "true")
-    assert "no run 99" in lab.fails("job", "submit", "--copy=work", "--after=99", "true")
+    assert "no job 99" in lab.fails("job", "submit", "--copy=work", "--after=99", "true")
     wait_for(lambda: not lab.uploads(), 60, "the removal of the uploads")
 
     # More fetches than the node serves at once wait for their turn.

@@ -27,6 +27,19 @@ bool instance_is_abandoned(const struct instance *i)
            i->configured_at > former->version.configured_at;
 }
 
+int64_t instance_proof_left_ms(const struct instance *i)
+{
+    const struct version *current = &i->app->current;
+    if (!definition_is_of_stack(current->definition) || i->app->owner != i->marathon->apps->owner)
+        return 0;
+    const struct mishaps *all = &deployed(i->app)->watch.mishaps;
+    int64_t age = marathon_now_ms(i->marathon) - i->started_at;
+    if (all->configured_at != i->configured_at || app_runs_once(i->app) || age < 0 ||
+        version_trial_ms(i->marathon, current) == 0)
+        return 0;
+    return age < 2 * all->longest_ms ? 2 * all->longest_ms - age : 0;
+}
+
 int64_t instance_trial_left_ms(const struct instance *i, const struct version *version)
 {
     const struct marathon *m = i->marathon;
@@ -40,8 +53,8 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
     int64_t trial = version_trial_ms(m, version);
     if (age < trial)
         return trial - age;
-    if (watch_proof_left_ms(i) > 0)
-        return watch_proof_left_ms(i);
+    if (instance_proof_left_ms(i) > 0)
+        return instance_proof_left_ms(i);
     // It may have crashed while the master could not tell.
     return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
 }

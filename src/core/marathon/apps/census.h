@@ -27,3 +27,6 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);
 bool instance_is_leaving(const struct instance *i); // its agent is closed; it may be ending already
+// After tasks of a stack's service have crashed, the next must run twice as long to count as ready.
+// Returns what it lacks of that time.
+int64_t instance_proof_left_ms(const struct instance *i);

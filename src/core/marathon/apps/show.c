@@ -9,6 +9,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/apps/autoscale.h"
+#include "marathon/apps/census.h"
 #include "marathon/apps/steps.h"
 #include "marathon/apps/watch.h"
 #include "marathon/ingress/ingress.h"
@@ -67,7 +68,7 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     DOC_KEY_OPTIONAL(w, "pull", i->pull);
     if (i->awaits_port)
         JSON_KEY_BOOL(w, "awaitsPort", true);
-    if (i->state == INSTANCE_RUNNING && watch_proof_left_ms(i) > 0)
+    if (i->state == INSTANCE_RUNNING && instance_proof_left_ms(i) > 0)
         JSON_KEY_BOOL(w, "awaitsProof", true);
     if (i->has_image_check)
         JSON_KEY_BOOL(w, "imageHealthCheck", true);

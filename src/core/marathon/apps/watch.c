@@ -106,19 +106,6 @@ static int64_t proof_ms(const struct mishaps *all)
     return 2 * all->longest_ms > PROOF_MIN_MS ? 2 * all->longest_ms : PROOF_MIN_MS;
 }
 
-int64_t watch_proof_left_ms(const struct instance *i)
-{
-    const struct version *current = &i->app->current;
-    if (!definition_is_of_stack(current->definition) || i->app->owner != i->marathon->apps->owner)
-        return 0;
-    const struct mishaps *all = &watch_of(i->app)->mishaps;
-    int64_t age = marathon_now_ms(i->marathon) - i->started_at;
-    if (all->configured_at != i->configured_at || app_runs_once(i->app) || age < 0 ||
-        version_trial_ms(i->marathon, current) == 0)
-        return 0;
-    return age < 2 * all->longest_ms ? 2 * all->longest_ms - age : 0;
-}
-
 // ---- one look at the instances ----
 
 struct look {

@@ -38,8 +38,5 @@ struct watch {
 
 // Call for an end that counts against the app, before its back-off grows.
 void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status);
-// After tasks of a stack's service have crashed, the next must run twice as long to count as ready.
-// Returns what it lacks of that time.
-int64_t watch_proof_left_ms(const struct instance *i);
 // Returns why the app waits in the queue, or NULL if the counts of its declined offers must tell.
 const char *watch_tell_wait(const struct app *app);

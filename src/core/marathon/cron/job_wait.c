@@ -113,7 +113,7 @@ void job_warn_of_run(struct rest_call *c, struct job_run *run)
     const char *misfit = nodes_are_current(c->marathon) ? job_run_misfit(run) : NULL;
     if (misfit != NULL)
         rest_warn(c,
-                  "The run cannot start: %s. It waits until such agents join, for at most %lld s",
+                  "The job cannot start: %s. It waits until such agents join, for at most %lld s",
                   misfit, (long long)run->job->definition->run->max_launch_delay);
 }
 
