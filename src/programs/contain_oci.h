@@ -86,6 +86,8 @@ int contain_map_store(const char *store, int place);
 void contain_shift_owners(const char *path, const char *image);
 // Lets the container's root and its user write in the sandbox.
 void contain_share_sandbox(const char *sandbox);
+// `pid` is the result of a fork. Returns only if the child has succeeded.
+void contain_await_child(pid_t pid, const char *failure, const char *path);
 // As contain_place, with only the rights of the container's root.
 int contain_oci_place(int root, const char *path, bool is_directory);
 // Mounts the image's VOLUMEs, and then makes the root read-only if the order says so. Call it in
@@ -98,7 +100,8 @@ void contain_fill_volume(int root, const char *path, int tree);
 
 // ---- contain_oci_mounts.c: further kinds of mounts ----
 
-// Takes ORDER_SECRET_MODE, ORDER_MOUNT_SUB_PATH and ORDER_TMPFS. Returns false for other records.
+// Takes ORDER_SECRET_MODE, ORDER_MOUNT_SUB_PATH, ORDER_TMPFS and ORDER_UPLOAD. Returns false for
+// other records.
 bool contain_oci_take_mount(struct contain_mount *next, const struct order_record *record);
 // Returns a writable tree in memory with the bundle's files. `name` is for error messages.
 int contain_unpack_bundle(const char *data, size_t size, const char *name);
@@ -106,6 +109,13 @@ int contain_unpack_bundle(const char *data, size_t size, const char *name);
 int contain_narrow_tree(int tree, const char *sub_path);
 // Makes the mount at `path` read-only, but not the mounts below it.
 void contain_protect_mount(const char *path);
+
+// ---- contain_oci_upload.c: an uploaded directory that the container may write ----
+
+// Notes an ORDER_UPLOAD for the volume that was added at `target` (contain_volumes.c).
+void contain_add_upload(const char *target, const struct order_record *upload);
+// Brings the upload's files into the directory `sub_path` of the volume `tree`.
+void contain_copy_upload(int tree, const char *sub_path, const struct order_record *upload);
 
 // ---- contain_executor.c: a command task, whose executor stays outside (oci/request.h) ----
 

@@ -115,8 +115,7 @@ void contain_share_sandbox(const char *sandbox)
 
 // ---- children with the rights of the container's root ----
 
-// `pid` is the result of the fork. Returns only if the child has succeeded.
-static void await_child(pid_t pid, const char *failure, const char *path)
+void contain_await_child(pid_t pid, const char *failure, const char *path)
 {
     int status;
     errno = pid < 0 ? errno : 0;
@@ -140,7 +139,7 @@ int contain_oci_place(int root, const char *path, bool is_directory)
         close(found);
         _exit(0);
     }
-    await_child(pid, failure, path);
+    contain_await_child(pid, failure, path);
     return fd;
 }
 
@@ -265,7 +264,7 @@ void contain_fill_volume(int root, const char *path, int tree)
             fill(source, volume, path);
             _exit(0);
         }
-        await_child(pid, "Failed to fill the volume", path);
+        contain_await_child(pid, "Failed to fill the volume", path);
     }
     close(source);
     close(volume);

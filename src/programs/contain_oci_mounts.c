@@ -38,6 +38,8 @@ bool contain_oci_take_mount(struct contain_mount *next, const struct order_recor
     int64_t size, mode;
     if (record->tag == ORDER_MOUNT_SUB_PATH) {
         next->sub_path = record->data;
+    } else if (record->tag == ORDER_UPLOAD) {
+        contain_add_upload(next->target, record);
     } else if (record->tag == ORDER_SECRET_MODE && order_number(record, 0, &mode) == 0) {
         next->mode = (mode_t)mode;
     } else if (record->tag == ORDER_TMPFS && order_number(record, 0, &size) == 0 &&

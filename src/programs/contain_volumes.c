@@ -36,6 +36,7 @@ struct volume {
     const struct volume *outer; // the nearest volume at or above `path`; or NULL
     bool is_early;              // mounted in step 2
     bool is_replaced;           // by a later one at the same path
+    struct order_record upload; // ORDER_UPLOAD; `data` is NULL without one
 };
 
 static struct {
@@ -88,6 +89,18 @@ void contain_add_volume(const struct contain_mount *mount, int tree)
     struct volume *volume = add(mount, false);
     if (tree >= 0 || strcmp(mount->base, mount->sandbox) != 0)
         take_tree(volume, tree);
+}
+
+void contain_add_upload(const char *target, const struct order_record *upload)
+{
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        if (volume->mount.sub_path != NULL && strcmp(volume->mount.target, target) == 0) {
+            volume->upload = *upload;
+            return;
+        }
+    }
+    errno = 0;
+    contain_refuse("The copied secret at", target, " needs a volume with a sub-path there");
 }
 
 void contain_add_name(const char *target, int tree)
@@ -227,6 +240,10 @@ static void check_seen(const struct volume *volume)
 // All sub-paths are taken before any volume is mounted in the root.
 static void narrow(struct volume *volume)
 {
+    if (volume->upload.data != NULL) {
+        contain_copy_upload(volume->tree, volume->mount.sub_path, &volume->upload);
+        volume->mount.is_filled = false;
+    }
     int part = contain_narrow_tree(volume->tree, volume->mount.sub_path);
     volume->mount.sub_path = NULL;
     take_tree(volume, part);

@@ -123,6 +123,21 @@ static Mesos__V1__TaskStatus *make_message(struct agent *agent, const struct own
     return s;
 }
 
+static void add_label(Mesos__V1__TaskStatus *s, const char *key, const char *value,
+                      struct arena *arena)
+{
+    if (s->labels == NULL)
+        s->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    Mesos__V1__Label **all = arena_calloc(arena, s->labels->n_labels + 1, sizeof(*all));
+    for (size_t i = 0; i < s->labels->n_labels; i++)
+        all[i] = s->labels->labels[i];
+    Mesos__V1__Label *label = all[s->labels->n_labels++] =
+        WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    label->key = arena_strdup(arena, key);
+    label->value = arena_strdup(arena, value);
+    s->labels->labels = all;
+}
+
 void agent_status_make_own(struct agent *agent, const struct own_update *update, struct instant now)
 {
     struct agent_status *status = status_new(512);
@@ -134,6 +149,10 @@ void agent_status_make_own(struct agent *agent, const struct own_update *update,
         agent_drain_mark_status(framework, status->message);
     struct agent_task *task =
         framework != NULL ? map_get(&framework->tasks, update->task_id) : NULL;
+    // A launch that has failed for want of volumes names them.
+    if (task != NULL && task->executor != NULL && task->executor->image_volumes != NULL)
+        add_label(status->message, IMAGE_VOLUMES_LABEL, task->executor->image_volumes,
+                  status->arena);
     // The master believes in a task that it asks about, so it needs an answer in any case.
     bool is_asked = update->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
     bool is_ending = framework != NULL && framework->is_terminating;
@@ -189,21 +208,6 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
 }
 
 // ---- a command task's image ----
-
-static void add_label(Mesos__V1__TaskStatus *s, const char *key, const char *value,
-                      struct arena *arena)
-{
-    if (s->labels == NULL)
-        s->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    Mesos__V1__Label **all = arena_calloc(arena, s->labels->n_labels + 1, sizeof(*all));
-    for (size_t i = 0; i < s->labels->n_labels; i++)
-        all[i] = s->labels->labels[i];
-    Mesos__V1__Label *label = all[s->labels->n_labels++] =
-        WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
-    label->key = arena_strdup(arena, key);
-    label->value = arena_strdup(arena, value);
-    s->labels->labels = all;
-}
 
 static void add_image_labels(const struct agent_executor *executor, Mesos__V1__TaskStatus *s,
                              struct arena *arena)

@@ -11,6 +11,7 @@
 #include "check/check.h"
 #include "check/command.h"
 #include "model/check_kind.h"
+#include "model/container.h"
 #include "wire/wire.h"
 
 struct task_checks {
@@ -99,11 +100,15 @@ static void on_status(void *ctx, const Mesos__V1__CheckStatusInfo *check_status)
 static void on_health(void *ctx, bool is_healthy, bool kills)
 {
     struct task_checks *checks = ctx;
+    const Mesos__V1__OciInfo *oci = container_oci_of(checks->task->container);
+    bool is_kept = oci != NULL && oci->keeps_unhealthy;
+    if (is_kept && !is_healthy && !kills)
+        return; // it has retries left
     log_info("Received task health update, healthy: %s", is_healthy ? "true" : "false");
     checks->last->has_healthy = true;
     checks->last->healthy = is_healthy;
     tell(checks, MESOS__V1__TASK_STATUS__REASON__REASON_TASK_HEALTH_CHECK_STATUS_UPDATED);
-    if (kills)
+    if (kills && !is_kept)
         checks->callbacks.on_unhealthy(checks->ctx);
 }
 

@@ -17,6 +17,8 @@
 #include "model/image_report.h"
 #include "model/oci_rules.h"
 #include "model/secrets.h"
+#include "model/volume_path.h"
+#include "wire/shape.h"
 
 bool containerizer_runs_images(const struct containerizer *c)
 {
@@ -141,6 +143,32 @@ static const char *list_volumes(const Meseta__ImageRuntime *runtime, struct aren
     return lines.size > 0 ? arena_strdup(arena, lines.data) : NULL;
 }
 
+static bool has_mount_for(const Mesos__V1__ContainerInfo *info, const char *path,
+                          struct arena *arena)
+{
+    WIRE_FOREACH (info, volumes, one)
+        if (volume_path_is_within(arena, path, one->container_path))
+            return true;
+    WIRE_FOREACH (info->oci, tmpfs, one)
+        if (volume_path_is_within(arena, path, one->path))
+            return true;
+    return false;
+}
+
+// Returns false if that has failed the container. Its framework has been told the image's volumes.
+static bool check_volumes(struct container *container, const Meseta__ImageRuntime *runtime)
+{
+    const struct container_spec *spec = container->spec;
+    for (size_t i = 0; spec->info->oci->needs_volumes && i < runtime->n_volumes; i++) {
+        const char *path = volume_path_of_image(spec->arena, runtime->volumes[i]->key);
+        if (path != NULL && !has_mount_for(spec->info, path, spec->arena)) {
+            container_fail(container, "The image's VOLUME %s needs a volume or a tmpfs", path);
+            return false;
+        }
+    }
+    return true;
+}
+
 // Returns false if that has failed the container. By Mesos' rules, any image is tried.
 static bool take_image(struct container *container, struct container_image *one,
                        struct image *image, bool was_pulled)
@@ -158,7 +186,7 @@ static bool take_image(struct container *container, struct container_image *one,
                                              .progress = was_pulled ? "" : NULL,
                                              .has_health_check = has_check,
                                              .volumes = list_volumes(image->runtime, arena)});
-    return true;
+    return check_volumes(container, image->runtime);
 }
 
 // Returns false unless the task allows the node's copy while the registry does not answer.

@@ -108,10 +108,11 @@ enum order_tag {
     ORDER_OCI_ACCOUNT,   // text: the owner's line for /etc/passwd; the program then has her ids
     // Two numbers, repeated: a mapped port of the host, and 1 for UDP. It precedes ORDER_NETWORK.
     ORDER_HOLD_PORT,
-    // These three need ORDER_OCI.
+    // These four need ORDER_OCI.
     ORDER_SECRET_MODE,    // number: of the next ORDER_SECRET; with S_IFDIR, that is a bundle
     ORDER_MOUNT_SUB_PATH, // text: the next ORDER_MOUNT shows only this directory of its source
     ORDER_TMPFS,          // two numbers: bytes or 0, and the mode; mounted like ORDER_MOUNT
+    ORDER_UPLOAD,         // a bundle: it is copied into the volume at ORDER_MOUNT_TARGET
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 

@@ -161,14 +161,28 @@ def test_a_service_without_a_node_fails_the_wait(lab):
     lab.mesos("bob", "app", "delete", "large", "--yes", "--wait")
 
 
-def test_an_images_volume_without_a_mount_is_reported(lab):
-    write(lab, "bob", {"compose.yaml": "services: {db: {image: database, init: true, command: sleep 1000, volumes: [/data]}}"})
+def test_an_images_volume_outlasts_its_stack(lab):
+    def deploy_mounts(mounts, status=0):
+        write(lab, "bob", {"compose.yaml": "services: {db: {image: database, init: true, command: sleep 1000, volumes: " + mounts + "}}"})
+        return deploy(lab, "bob", "--stack=kept", status=status)
+
+    assert "is lost" not in deploy_mounts("[]")
+    lab.mesos("bob", "app", "exec", "kept/db", "sh", "-c", "echo rows >/var/db/table")
+    assert "/var/db in the volume bob.kept_db-" in deploy_mounts("[/var/db]", status=1)
+    assert "bob.kept_db-" in lab.mesos("bob", "app", "delete", "kept", "--yes", "--wait")
+    deploy_mounts("[]")
+    assert lab.mesos("bob", "app", "run", "kept/db", "cat", "/var/db/table") == "rows\n"
+    lab.mesos("bob", "app", "delete", "kept", "--yes", "--wait")
+
+
+def test_an_images_volume_of_replicas_is_reported(lab):
+    write(lab, "bob", {"compose.yaml": "services: {db: {image: database, init: true, command: sleep 1000, tmpfs: /data, scale: 2}}"})
     for words in ["deploy", "--stack=bare", "--wait"], ["info", "bare"]:
         done = lab.run("bob", "mesos", "app", *words)
         assert (done.returncode, re.findall(r"VOLUME (\S+) is lost", done.stderr)) == (0, ["/var/db"]), done.stderr
     assert "bare_default" in done.stdout
     lab.mesos("bob", "app", "scale", "bare/db", "0", "--wait")
-    assert "Scaling /bob/bare/db from 0 to 1" in deploy(lab, "bob", "--stack=bare", "--watch=0")
+    assert "Scaling /bob/bare/db from 0 to 2" in deploy(lab, "bob", "--stack=bare", "--watch=0")
     lab.mesos("bob", "app", "delete", "bare", "--yes", "--wait")
 
 
@@ -181,7 +195,8 @@ def test_a_bind_mount_keeps_its_volume(lab):
     deploy_mounts("./data/db:/db, ./logs:/logs")
     assert "/db in the volume bob.binds_db-" in deploy_mounts("./data/db:/db, ./data:/all", status=1)
     write(lab, "bob", {"data/db/local": ""})
-    assert "a read-only copy of local files" in deploy_mounts("./data/db:/db", status=1)
+    assert "another volume" in deploy_mounts("./data/db:/db", status=1)
+    assert "a read-only copy of local files" in deploy_mounts("./data/db:/db:ro", status=1)
     deploy_mounts("./data/db:/db", "--force")
 
 

@@ -290,6 +290,31 @@ static void test_lifecycle(void **state)
     expect(app("web"), "env." IMAGE_CHECK_VARIABLE, "'" IMAGE_CHECK_NONE "'");
 }
 
+static void test_updates(void **state)
+{
+    static const char *const cases[][2] = {
+        {"gpus: 2", "{'minimumHealthCapacity':0.5,'maximumOverCapacity':0}"},
+        {"x-ingress: a.example.com", "null"},
+        {"scale: 2", "null"},
+        {"gpus: 2\n  x-ingress: a.example.com", "{'reuseGpus':true}"},
+        {"gpus: 2\n  deploy: {update_config: {order: start-first}}", "null"},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        load(arena_printf(arena, WEB "  %s\n", cases[i][0]));
+        expect(app("web"), "upgradeStrategy", cases[i][1]);
+    }
+}
+
+static void test_rules_that_cannot_be_obeyed_are_refused(void **state)
+{
+    (void)state;
+    put("app.sqlite", "rows");
+    load(WEB "  restart: 'no'\n  deploy: {mode: global}\n  volumes: [./app.sqlite:/db]\n");
+    expect_finding("R compose.yaml:4 a global service always restarts");
+    expect_finding("R compose.yaml:6 a single file is read-only");
+}
+
 static void test_network(void **state)
 {
     (void)state;
@@ -455,7 +480,7 @@ static void test_all_findings_come_at_once(void **state)
         {'W', "x-ingres: a", "'x-ingres' is unknown"},
         {'W', "logging: {driver: local}", "'logging' has no effect"},
         {'W', "command: a && b", "'command' ends before its '&'"},
-        {'W', "restart: no", "the service restarts whenever"},
+        {'R', "restart: never", "'restart' must be no"},
     };
     const char *text = "services:\n web:\n";
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
@@ -496,6 +521,8 @@ int main(void)
         TEST(test_ambiguous_files_are_mistakes),
         TEST(test_resources),
         TEST(test_lifecycle),
+        TEST(test_updates),
+        TEST(test_rules_that_cannot_be_obeyed_are_refused),
         TEST(test_network),
         TEST(test_the_ingress_replaces_ports_80_and_443),
         TEST(test_volumes),

@@ -3,6 +3,7 @@
 // What the service does for Compose files: `runOnce`, `autoMem`, and volumes that need one node.
 
 #include "member_stories.h"
+#include "model/id_range.h"
 
 #define SERVICE "'cpus':0.1,'labels':{'MESOS_STACK':'s'}"
 
@@ -130,6 +131,8 @@ static void test_bad_options_are_refused(void **state)
         {"'volumes':[{'containerPath':'/','tmpfs':true}]", "below"},
         {"'volumes':[{'containerPath':'/t','tmpfs':true,'fileMode':'999'}]", "octal"},
         {"'volumes':[{'containerPath':'/t','volume':'v','subPath':'../x'}]", "relative path"},
+        {"'volumes':[{'containerPath':'/t','secret':'s','directory':true,'copied':true}]",
+         "subPath"},
     };
     struct world world, *w = &world;
     open_world(w, 1, state);
@@ -140,6 +143,130 @@ static void test_bad_options_are_refused(void **state)
             422, cases[i][1]);
     expect_answer(w, "PUT", "/v2/apps/a", "{'cmd':'x','container':{'hostname':'a b'}}", 201,
                   "ignored: /container/hostname");
+    world_close(w);
+}
+
+// ---- Compose's rules; tests/system/stacks/test_like_compose.py has Docker's side ----
+
+#define BOX "'container':{'runtime':'oci','docker':{'image':'i'}}," SERVICE
+
+static void deploy_web(struct world *w, const char *fields)
+{
+    expect_answer(w, "PUT", "/v2/groups/s?force=true",
+                  FORMAT(w, "{'apps':[{'id':'web',%s}]}", fields), 200, "");
+}
+
+// Lets the deployment end. Returns the most tasks that the service had meanwhile.
+static size_t watch_update(struct world *w)
+{
+    size_t most = 0;
+    for (int i = 0; i < 400; i++) {
+        world_turn(w, 1);
+        size_t count = world_count(w, "/s/web");
+        most = count > most ? count : most;
+    }
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 0);
+    return most;
+}
+
+static void test_an_update_takes_the_gpus_that_nothing_else_frees(void **state)
+{
+    static const struct {
+        int gpus, instances;
+        const char *strategy;
+        size_t most;
+    } cases[] = {
+        {2, 1, "'reuseGpus':true", 1},
+        {1, 2, "'reuseGpus':true", 2},
+        {1, 1, "'reuseGpus':true", 2},
+        {1, 1, "'minimumHealthCapacity':0.5,'maximumOverCapacity':0", 1},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct world world, *w = &world;
+        open_world(w, 1, state);
+        allow_gpus(w);
+        world_add_agent_as(w, "cpus:8;mem:8192;gpus:2;ports:[31000-32000]", NULL);
+        const char *fields = FORMAT(
+            w, "'gpus':%d,'instances':%d,'upgradeStrategy':{'minReadySeconds':2,%s}," SERVICE,
+            cases[i].gpus, cases[i].instances, cases[i].strategy);
+        deploy_web(w, FORMAT(w, "'cmd':'1',%s", fields));
+        world_pass(w, 10);
+        deploy_web(w, FORMAT(w, "'cmd':'2',%s", fields));
+        assert_int_equal(watch_update(w), cases[i].most);
+        world_close(w);
+    }
+}
+
+static void test_a_waiting_update_names_its_own_gpus(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 0, state);
+    allow_gpus(w);
+    world_add_agent_as(w, "cpus:8;mem:8192;gpus:2;ports:[31000-32000]", NULL);
+    deploy_web(w, "'cmd':'1','gpus':2," SERVICE);
+    world_pass(w, 10);
+    deploy_web(w, "'cmd':'2','gpus':2," SERVICE);
+    world_pass(w, 30);
+    expect_release(w, "1");
+    expect_answer(w, "GET", "/v2/queue", "", 200, "its old instances keep theirs");
+    world_close(w);
+}
+
+static void test_the_first_deploy_after_an_upgrade_restarts_nothing(void **state)
+{
+#define CHECK_WITH "'healthChecks':[{'protocol':'COMMAND','command':{'value':'x'},"
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    w->agents[0].attributes = OCI_ATTRIBUTE ":true";
+    world_crash(w); // it reads the list of nodes again
+    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':300}]," BOX);
+    world_pass(w, 10);
+    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':0}],'imageVolumes':true,'restartWith':['db'],"
+                             "'restartPolicy':{'condition':'never'},'upgradeStrategy':{"
+                             "'maximumOverCapacity':0,'awaitHealth':false}," BOX);
+    world_pass(w, 10);
+    assert_int_equal(w->task_count, 1);
+    expect_at(w, "/v2/apps/s/web", "{'app':{'restartPolicy':{'condition':'never'}}}");
+    world_close(w);
+}
+
+static void test_only_an_exit_is_final_and_a_rollback_undoes_it(void **state)
+{
+#define NEVER                                                                                      \
+    "'restartPolicy':{'condition':'never'},'upgradeStrategy':{'maximumOverCapacity':0,'"           \
+    "minimumHealthCapacity':0.5,'minReadySeconds':5},"
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    deploy_web(w, "'cmd':'1'," NEVER SERVICE);
+    AUTO_FREE char *rollback = mem_printf("{'version':'%s'}", json_tree_text(w->json, "version"));
+    world_pass(w, 10);
+    end_task(w, "/s/web", TASK(LOST));
+    end_task(w, "/s/web", TASK(KILLED));
+    deploy_web(w, "'cmd':'2'," NEVER SERVICE);
+    world_pass(w, 1);
+    expect_release(w, "2");
+    end_task(w, "/s/web", TASK(FAILED));
+    expect_at(w, "/v2/apps/s/web", "{'app':{'instances':0,'exitState':{'exited':1,'failed':1}}}");
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 1);
+    expect_answer(w, "PUT", "/v2/groups/s?force=true", rollback, 200, "");
+    world_pass(w, 10);
+    expect_release(w, "1");
+    world_close(w);
+}
+
+static void test_a_failed_successor_ends_no_old_instance(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    deploy_web(w, "'cmd':'1','restartPolicy':{'condition':'never'}," SERVICE);
+    world_pass(w, 10);
+    w->holds_tasks = true;
+    deploy_web(w, "'cmd':'2','restartPolicy':{'condition':'never'}," SERVICE);
+    world_pass(w, 1);
+    world_end_task(w, world_task(w, "/s/web", 1), TASK(FAILED));
+    world_pass(w, 10);
+    assert_string_equal(world_task(w, "/s/web", 0)->info->command->value, "1");
+    expect_at(w, "/v2/apps/s/web", "{'app':{'instances':1}}");
     world_close(w);
 }
 
@@ -197,6 +324,11 @@ int main(void)
         cmocka_unit_test(test_an_owners_limit_holds),
         cmocka_unit_test(test_a_volume_is_created_beside_another),
         cmocka_unit_test(test_bad_options_are_refused),
+        cmocka_unit_test(test_an_update_takes_the_gpus_that_nothing_else_frees),
+        cmocka_unit_test(test_a_waiting_update_names_its_own_gpus),
+        cmocka_unit_test(test_the_first_deploy_after_an_upgrade_restarts_nothing),
+        cmocka_unit_test(test_only_an_exit_is_final_and_a_rollback_undoes_it),
+        cmocka_unit_test(test_a_failed_successor_ends_no_old_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

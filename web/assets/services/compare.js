@@ -5,7 +5,8 @@ import { html } from '../lib.js';
 import { said, t } from '../words.js';
 
 const OTHERS = new Set(['version', 'versionInfo', 'tasks', 'tasksStaged', 'tasksRunning', 'tasksHealthy', 'tasksUnhealthy', 'deployments',
-  'lastTaskFailure', 'earlierTaskFailures', 'taskStats', 'readinessCheckResults', 'ingressState', 'runOnceState']);
+  'lastTaskFailure', 'earlierTaskFailures', 'taskStats', 'readinessCheckResults', 'ingressState', 'runOnceState',
+  'exitState']);
 
 /** An app as it was defined, from an answer about it. */
 export const definitionOf = (app) => Object.fromEntries(Object.entries(app).filter(([name]) => !OTHERS.has(name)));

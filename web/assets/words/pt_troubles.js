@@ -225,6 +225,8 @@ export default {
     'Encerre os processos dessa tarefa na máquina dela, ou reinicie a máquina.'],
   step_failed: ['A etapa única {0} falhou, e a implantação parou nela.',
     'Corrija a causa e implante de novo, ou volte à versão anterior.'],
+  app_exited: ['Uma instância de {0} falhou, e a política de reinício não inicia outra.',
+    'Corrija a causa e implante ou reinicie o app.'],
   deployments_full: ['Há {1} implantações em andamento, que é o máximo. Ninguém pode iniciar outra.',
     'Corrija os apps cujas implantações não terminam. Em último caso, `mesos app delete` libera uma vaga e encerra esse app.'],
   deployments_nearly_full: ['Há {1} implantações em andamento, de no máximo {2}. Só administradores podem iniciar outra.',

@@ -12,6 +12,7 @@
 #include "marathon/apps/app_limits.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/host_ports.h"
+#include "marathon/apps/service_changes.h"
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
@@ -403,6 +404,7 @@ static bool is_restore(const struct marathon *m, const struct change_set *set)
 bool change_make(struct marathon *m, struct change_set *set, struct marathon_answer *answer)
 {
     struct error err;
+    service_changes_prepare(m, set);
     if (plan_order(m, set, &err) < 0 || plan_count(m, set, &err) < 0) {
         answer_invalid(answer, err.text);
         return false;
@@ -417,6 +419,7 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     }
     plan_daemons(m, set);
     plan_changes(m, set);
+    service_changes_spread_restarts(m, set);
     if (!app_limits_check(m, set, answer))
         return false;
     bool has_hosts = concerns_ingress(m, set);

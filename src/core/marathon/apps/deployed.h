@@ -7,8 +7,11 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/apps/exits.h"
 #include "marathon/apps/once.h"
 #include "marathon/apps/watch.h"
+
+struct launch;
 
 enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
 
@@ -38,6 +41,8 @@ struct deployed {
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
     struct once once;
+    struct exits exits;
+    bool reuses_gpus; // its update has no room for an extra instance (`reuseGpus`)
 };
 
 static inline struct deployed *deployed(const struct app *app)
@@ -74,6 +79,8 @@ char *app_store_whole(const struct app *app); // the same, with its former defin
 
 // ---- deployed_tasks.c: members of apps_owner ----
 size_t deployed_place(struct app *app, size_t *room);
+void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                            struct arena *arena);
 void deployed_take_state(struct instance *i);
 void deployed_lose_task(struct instance *i);
 void deployed_leave_volumes(struct instance *i);

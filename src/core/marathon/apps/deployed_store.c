@@ -7,6 +7,7 @@
 //   "unknown"          the unknown fields of its last request
 //   "undone"           what the service has undone since
 //   "once"             with `runOnce`: how its tasks have ended
+//   "exits"            with `restartPolicy`: how many of its instances have exited
 
 #include <errno.h>
 
@@ -44,6 +45,7 @@ char *app_store_whole(const struct app *app)
         json_string(&w, own->undone);
     }
     once_store(&own->once, &whole);
+    exits_store(app, &whole);
     buf_putc(&whole, '}');
     return buf_take(&whole);
 }
@@ -75,6 +77,7 @@ static int read_app(struct marathon *m, const struct stored_record *record, stru
     mem_free(own->undone);
     own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
     once_load(&own->once, json);
+    own->exits = exits_load(json);
     steps_read_former(app, json);
     marathon_note_version(m, app->current.time);
     return 0;

@@ -9,14 +9,17 @@
 #include "marathon/apps/census.h"
 #include "marathon/apps/deployment.h"
 #include "marathon/apps/former.h"
+#include "marathon/apps/image_volumes.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/prepull.h"
 #include "marathon/instances/digests.h"
+#include "marathon/instances/fleet.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/placement/sticky.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/scheduler/task.h"
 #include "marathon/volumes/reservation.h"
 #include "model/causes.h"
 #include "model/task_state.h"
@@ -73,6 +76,14 @@ size_t deployed_place(struct app *app, size_t *room)
     if (waiting > fresh && *room > 0)
         looks += place(app, steps_former_version(app), waiting - fresh, room);
     return looks;
+}
+
+void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                            struct arena *arena)
+{
+    task_add_shell_variables(launch, task, arena);
+    if (image_volumes_are_needed(launch->instance->app, launch->version))
+        WIRE_SET(task->container->oci, needs_volumes, true);
 }
 
 // Warns when a stand-in takes the app's published ports to another node.
@@ -203,6 +214,11 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         end_pull(i, status);
         return;
     }
+    if (image_volumes_take_end(i, status)) { // it is neither the app's nor the agent's fault
+        i->marathon->fleet->ended++;
+        instance_start_again(i);
+        return;
+    }
     struct marathon *m = i->marathon;
     bool is_fault = is_apps_fault(i, status), is_pod = i->task_count > 0;
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
@@ -221,7 +237,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     status_note_end(i, status);
     if (status->state == TASK(GONE_BY_OPERATOR))
         deployed_leave_volumes(i);
-    if (once_take_end(i, status)) {
+    if (once_take_end(i, status) || exits_take_end(i, status)) {
         instance_remove(m, i);
         return;
     }

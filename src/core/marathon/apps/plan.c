@@ -10,6 +10,7 @@
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/change.h"
 #include "marathon/apps/group.h"
+#include "marathon/apps/service_changes.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/digests.h"
@@ -389,6 +390,7 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
                    plan_has_digest(app, change, app->current.configured_at);
     change->sets_number = change->definition->instances != app->current.spec.instances;
     change->is_restart |= once_state(app) == ONCE_FAILED && !change->is_scaling && !keeps_tasks;
+    keeps_tasks |= !is_same && service_change_keeps_tasks(app, change);
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))
         return;

@@ -26,7 +26,7 @@ static const struct instance *find_endangered(const struct app *app)
     bool starts_first = next->spec.maximum_over > 0 && next->spec.minimum_health >= 1;
     if (deployed(app)->plan != PLAN_RESTART || !runtime_is_oci(next->definition->container) ||
         next->spec.is_daemon || next->spec.instances == 0 ||
-        (starts_first && !app_lacks_extra_gpus(app)))
+        (starts_first && !app_lacks_extra_gpus(app) && !deployed(app)->reuses_gpus))
         return NULL;
     if (app_digest(app, next->configured_at) != NULL ||
         deployed(app)->unpulled == next->configured_at)

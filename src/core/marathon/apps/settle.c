@@ -20,6 +20,8 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/holding.h"
+#include "marathon/placement/eligible.h"
+#include "marathon/placement/holds.h"
 #include "marathon/placement/sticky.h"
 #include "marathon/placement/vacancy.h"
 #include "marathon/recovery/inherit.h"
@@ -330,6 +332,40 @@ static void stop_old(struct marathon *m, struct app *app, size_t count, enum suc
         app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
 }
 
+// Preempting scavengers makes room too.
+static bool has_room_for_extra(const struct app *app)
+{
+    const struct applicant applicant = applicant_of(app);
+    struct amounts size = amounts_of_spec(&app->current.spec);
+    MAP_FOREACH (nodes_all(app->marathon), entry) {
+        const struct node *node = entry->value;
+        struct amounts room =
+            amounts_sum(node_unused(node, app->current.spec.role), node->entry->lent);
+        if (amounts_are_zero(amounts_rest(size, room)) && presence_has(app->marathon, node->id) &&
+            node_eligible(&applicant, node) == WHY_NOT)
+            return true;
+    }
+    return false;
+}
+
+// Returns whether the update's next instance can start only on the GPUs of an old one.
+static bool must_reuse_gpus(struct app *app)
+{
+    if (deployed(app)->plan != PLAN_RESTART || app->current.spec.gpus == 0 ||
+        !app->current.definition->upgrade_strategy->reuse_gpus)
+        return false;
+    size_t launched = app->instance_count - app->inactive_count - app->scheduled_count;
+    if (launched > app->current.spec.instances)
+        return false; // an extra instance has found room
+    if (!vacancy_is_known(app) || !nodes_are_known(app->marathon))
+        return deployed(app)->reuses_gpus;
+    app_wake(app, app->marathon->now.mono + VACANCY_LOOK_S * NS_PER_S);
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (is_old_with_vacancy(i) && i->held.of[ROOM_GPUS] > 0)
+            return !has_room_for_extra(app);
+    return false;
+}
+
 static bool is_abandoned_and_idle(const struct instance *i)
 {
     return is_old_and_idle(i) && instance_is_abandoned(i);
@@ -379,7 +415,7 @@ static void replace(struct marathon *m, struct app *app)
     bool ends_first = app->current.spec.ends_first || succession != SUCCESSION_ANYWHERE;
     if ((ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
         low = high - 1;
-    if (wanted > 0 && app_lacks_extra_gpus(app)) {
+    if (wanted > 0 && (app_lacks_extra_gpus(app) || deployed(app)->reuses_gpus)) {
         low = least(low, wanted - 1);
         high = wanted;
     }
@@ -488,6 +524,7 @@ void app_settle(struct marathon *m, struct app *app)
     replace_inherited(app);
     neighbours_settle(app);
     sticky_settle(app);
+    own->reuses_gpus = must_reuse_gpus(app);
     bool awaits_image = !app_runs_once(app) && prepull_settle(app);
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
     move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
@@ -529,6 +566,17 @@ void app_settle(struct marathon *m, struct app *app)
         (void)presence_is_fresh(app); // a warning tells if the agent with the volumes is away
 }
 
+// Returns whether the later steps of a new app's deployment need it only to have started. Its
+// health may depend on their apps.
+static bool needs_only_start(const struct app *app, enum plan_type type)
+{
+    const Marathon__Upgrade *rules = app->current.definition->upgrade_strategy;
+    const struct changed_app *change = deployed(app)->change;
+    if (type != PLAN_SCALE || change == NULL || !rules->has_await_health || rules->await_health)
+        return false;
+    return change->deployment->current + 1 < change->deployment->step_count;
+}
+
 bool app_is_settled(const struct app *app, enum plan_type type)
 {
     size_t wanted = app->current.spec.instances;
@@ -540,9 +588,13 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return once_state(app) == ONCE_SUCCEEDED && app->instance_count == 0;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
+    if (exits_of(app).failed_count > 0 && !needs_only_start(app, type))
+        return false;
     if (type == PLAN_SCALE && app->instance_count - app->scheduled_count < wanted)
         return false; // without a census, which a large app would repeat in each step
     struct census c = app_census(app);
+    if (needs_only_start(app, type))
+        c.ready += app_count(app).unhealthy;
     if (type == PLAN_SCALE) // it does not wait for a move
         return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
     // A step does not wait for instances that get the former definition, which may be broken.

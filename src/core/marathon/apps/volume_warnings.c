@@ -5,13 +5,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "marathon/apps/image_volumes.h"
 #include "model/volume_path.h"
-
-static bool is_within(struct arena *arena, const char *path, const char *outer)
-{
-    return volume_path_below(volume_path_clean(arena, path), volume_path_clean(arena, outer)) !=
-           NULL;
-}
 
 // ---- a path in the sandbox, without a volume behind it ----
 
@@ -19,23 +14,15 @@ static bool is_within(struct arena *arena, const char *path, const char *outer)
 static bool is_provided(struct arena *arena, const Marathon__App *app, const char *path)
 {
     WIRE_FOREACH (app->container, volumes, one)
-        if (one->container_path[0] != '/' && is_within(arena, path, one->container_path))
+        if (one->container_path[0] != '/' &&
+            volume_path_is_within(arena, path, one->container_path))
             return true;
     WIRE_FOREACH (app, fetch, one) {
         const char *slash = strrchr(one->uri, '/');
         const char *name = slash != NULL ? slash + 1 : one->uri;
-        if (is_within(arena, path, one->dest_path != NULL ? one->dest_path : name))
+        if (volume_path_is_within(arena, path, one->dest_path != NULL ? one->dest_path : name))
             return true;
     }
-    return false;
-}
-
-static bool is_temporary(struct arena *arena, const char *path)
-{
-    static const char *const places[] = {"/tmp", "/var/tmp", "/run", "/var/run", "/var/cache"};
-    for (size_t i = 0; i < ARRAY_COUNT(places); i++)
-        if (is_within(arena, path, places[i]))
-            return true;
     return false;
 }
 
@@ -48,7 +35,7 @@ static void warn_of_relative(struct rest_call *c, const Marathon__App *app,
                   "%s: no task starts with the volume at '%.200s': a relative hostPath, '%.200s', "
                   "needs an absolute containerPath",
                   app->id, inner, host);
-    else if (text_is_equal(volume->mode, "RW") && !is_temporary(c->arena, inner) &&
+    else if (text_is_equal(volume->mode, "RW") && !volume_path_is_temporary(c->arena, inner) &&
              !is_provided(c->arena, app, host))
         rest_warn(c,
                   "%s: the volume at '%.200s' loses its data at each restart, because the relative "
@@ -59,29 +46,15 @@ static void warn_of_relative(struct rest_call *c, const Marathon__App *app,
 
 // ---- an image's VOLUME without a mount ----
 
-static bool is_mounted(struct arena *arena, const Marathon__App *app, const char *path)
-{
-    WIRE_FOREACH (app->container, volumes, one)
-        if (is_within(arena, path, one->container_path))
-            return true;
-    return false;
-}
-
 void warn_of_image_volumes(struct rest_call *c, const Marathon__App *app, const char *lines)
 {
     if (app->run_once != NULL)
         return; // a step often has the image of a database, for its client
-    for (char *rest = arena_strdup(c->arena, lines); rest != NULL;) {
-        const char *path =
-            volume_path_clean(c->arena, arena_printf(c->arena, "/%s", strsep(&rest, "\n")));
-        if (strcmp(path, "/") != 0 && !is_temporary(c->arena, path) &&
-            !is_mounted(c->arena, app, path))
-            rest_warn(
-                c,
-                "%s: the data in its image's VOLUME %.200s is lost at each restart or update. "
-                "To keep future data, add that path to the service's 'volumes'",
-                app->id, path);
-    }
+    JSON_TREE_FOREACH (image_volumes_find_unmounted(c->arena, app, lines), path)
+        rest_warn(c,
+                  "%s: the data in its image's VOLUME %.200s is lost at each restart or update. To "
+                  "keep future data, add that path to the service's 'volumes'",
+                  app->id, path->text);
 }
 
 // ---- a persistent volume that an image's program does not find ----
@@ -106,7 +79,7 @@ static bool leads_to(const char *text, const char *name)
 static bool is_used(struct arena *arena, const Marathon__App *app, const char *name)
 {
     WIRE_FOREACH (app->container, volumes, one)
-        if (one->host_path != NULL && is_within(arena, one->host_path, name))
+        if (one->host_path != NULL && volume_path_is_within(arena, one->host_path, name))
             return true;
     WIRE_FOREACH (app, args, one)
         if (leads_to(one, name))

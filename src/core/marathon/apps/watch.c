@@ -319,6 +319,9 @@ static const char *tell_lack(const struct app *app)
         if (offers[why] > 0 && why == WHY_CONSTRAINT &&
             partitions_matter(app->marathon, &app->current.spec))
             return "no agent with room meets its constraints, and is in a partition for its user";
+        if (offers[why] > 0 && why == WHY_GPUS && app_census(app).old_ready > 0)
+            return "too few GPUs are free, and its old instances keep theirs until new ones are "
+                   "ready";
         if (offers[why] > 0)
             return texts[why];
     }
@@ -560,6 +563,8 @@ static void examine(struct findings *f, struct app *app)
         raise_about(f, app, (struct trouble){.kind = barred}, 0);
     else if (is_deployed(app) && once_state(app) == ONCE_FAILED)
         raise_about(f, app, (struct trouble){.kind = TROUBLE_STEP_FAILED}, 0);
+    else if (exits_of(app).failed_count > 0)
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_EXITED}, 0);
     else if (look.gone_volume != NULL)
         raise_about(f, app, (struct trouble){TROUBLE_APP_VOLUME_GONE, .values = {look.gone_volume}},
                     0);
@@ -570,6 +575,7 @@ static void examine(struct findings *f, struct app *app)
     if (is_short)
         watch->replaced.since = 0;
     watch->is_well = !is_short && !is_deployed(app) && watch->mishaps.count == 0 &&
+                     exits_of(app).failed_count == 0 &&
                      (app->scheduled_count == 0 || queue_has_only_spare(app));
     if (watch->is_well)
         examine_spread(f, app);

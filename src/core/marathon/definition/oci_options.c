@@ -161,6 +161,7 @@ static void add_volume(Mesos__V1__OciInfo *oci, const Marathon__Volume *volume, 
         file->path = volume_path_clean(arena, volume->container_path);
         WIRE_SET(file, mode, mode);
         WIRE_SET(file, is_directory, volume->directory);
+        file->has_is_copied = file->is_copied = volume->copied;
         WIRE_PUSH(oci, secret_files, file);
     }
 }

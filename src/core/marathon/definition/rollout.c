@@ -76,6 +76,11 @@ void rollout_check(struct problems *p, Marathon__App *app, const struct place *a
                            "must be less than timeoutSeconds");
     if (app->run_once != NULL)
         check_run_once(p, app, at);
+    if (app->restart_policy != NULL && (app->run_once != NULL || rollout_is_daemon(app) ||
+                                        app->autoscale != NULL || volumes_have_persistent(app)))
+        problem_add_member(p, at, "restartPolicy",
+                           "is not for an app with 'runOnce', 'scheduler', 'autoscale' or "
+                           "'persistent' volumes");
     if (app->autoscale != NULL)
         check_autoscale(p, app, PLACE(at, "autoscale"));
     if (rollout_is_sticky(app))

@@ -185,6 +185,17 @@ static int64_t find_sticky_ns(const Marathon__App *app)
                : 0;
 }
 
+// Rounding would keep the only instance of a stack's service until its successor is ready, although
+// the service allows no extra one. Volumes and published ports have their own ways to end it first.
+static double find_minimum_health(const Marathon__App *app)
+{
+    const Marathon__Upgrade *rules = app->upgrade_strategy;
+    if (volumes_stay(app) || runtime_publishes(app->container) || !definition_is_of_stack(app))
+        return rules->minimum_health_capacity;
+    bool ends_first = rules->maximum_over_capacity == 0 && rules->minimum_health_capacity < 1;
+    return ends_first && app->instances == 1 ? 0 : rules->minimum_health_capacity;
+}
+
 void spec_read(struct arena *arena, const Marathon__App *definition, struct spec *ret_spec)
 {
     const Marathon__App *app = definition;
@@ -202,7 +213,7 @@ void spec_read(struct arena *arena, const Marathon__App *definition, struct spec
         .backoff_ns = time_from_ns(app->backoff_seconds * (double)NS_PER_S),
         .backoff_max_ns = time_from_ns(app->max_launch_delay_seconds * (double)NS_PER_S),
         .backoff_factor = app->backoff_factor,
-        .minimum_health = app->upgrade_strategy->minimum_health_capacity,
+        .minimum_health = find_minimum_health(app),
         .maximum_over = app->upgrade_strategy->maximum_over_capacity,
         .inactive_ns = time_from_s(unreachable->inactive_after_seconds),
         .expunge_ns = time_from_s(unreachable->expunge_after_seconds),

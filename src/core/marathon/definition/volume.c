@@ -14,8 +14,6 @@
 
 #define SOURCE(NAME) MESOS__V1__VOLUME__SOURCE__TYPE__##NAME
 
-enum { VOLUMES_MAX = 100 };
-
 bool volumes_have_persistent(const Marathon__App *app)
 {
     bool is_found = false;
@@ -98,7 +96,9 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
                                       .secret = one->secret,
                                       .file_mode = one->file_mode,
                                       .has_directory = one->directory,
-                                      .directory = one->directory};
+                                      .directory = one->directory,
+                                      .has_copied = one->copied,
+                                      .copied = one->copied};
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
     WIRE_FOREACH (app->container, volumes, one)
@@ -224,10 +224,20 @@ void volumes_check(struct problems *p, const Marathon__App *app, const struct pl
     WIRE_FOREACH (app->container, volumes, one) {
         const struct place *item = PLACE_ITEM(at, "container/volumes", one_index);
         check_volume(p, app, one, item);
-        for (size_t i = 0; i < one_index; i++)
-            if (strcmp(app->container->volumes[i]->container_path, one->container_path) == 0)
+        bool has_target = false;
+        for (size_t i = 0; i < one_index; i++) {
+            const Marathon__Volume *other = app->container->volumes[i];
+            if (strcmp(other->container_path, one->container_path) != 0)
+                continue;
+            has_target = one->copied && other->sub_path != NULL;
+            if (!has_target)
                 problem_add_member(p, item, "containerPath", "'%s' is there twice",
                                    one->container_path);
+        }
+        if (one->copied && (!has_target || !one->directory))
+            problem_add_member(p, item, "copied",
+                               "is for a 'directory', after a 'volume' with a 'subPath' at the "
+                               "same path");
     }
     if (volumes_have_persistent(app))
         volumes_check_residence(p, app, at);

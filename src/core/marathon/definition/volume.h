@@ -10,6 +10,7 @@
 #include "proto/mesos.pb-c.h"
 
 enum { VOLUME_SIZE_DEFAULT = 1024 }; // MB
+enum { VOLUMES_MAX = 100 };          // of an app
 #define VOLUME_NAME_RULE                                                                           \
     "must have 1 to 100 letters, digits, '_', '.' and '-', and begin with a letter or digit"
 bool volume_name_is_valid(const char *name);

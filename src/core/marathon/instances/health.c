@@ -24,6 +24,8 @@
 #define QUESTION_MARK '#'
 
 enum { STARTUP_MS = 5000 }; // any program may fail its check for this long, so nothing is shown
+enum { IMAGE_RETRIES = 3 }; // Docker's default
+enum { FIRST_START_MS = 300000 }; // for a replica that has never been healthy
 
 struct health_check {
     bool is_ours;
@@ -297,6 +299,36 @@ void health_note_image(struct instance *i, const Mesos__V1__TaskStatus *status)
     instance_keep(i);
 }
 
+bool health_is_only_marked(const Marathon__App *definition)
+{
+    WIRE_FOREACH (definition, health_checks, one)
+        if (one->max_consecutive_failures == 0)
+            return false; // its executor would never report a failure
+    return definition_is_of_stack(definition) && runtime_is_oci(definition->container);
+}
+
+// A stack's executor kills no unhealthy task, as in Docker. A kill can do no harm if the instance
+// has no data, and another one serves. That also shows that the cause is not a common one.
+static bool is_replaceable(const struct instance *i, const struct check_state *state,
+                           const struct health_check *check)
+{
+    const struct version *version = &i->app->current;
+    if (!health_is_only_marked(version->definition) || version->spec.ends_first ||
+        version->definition->restart_policy != NULL)
+        return false;
+    if (i->state != INSTANCE_RUNNING || i->is_killing ||
+        state->failures <= (check->failures_max > 0 ? check->failures_max : IMAGE_RETRIES))
+        return false;
+    if (state->first_success == 0 && marathon_now_ms(i->marathon) - i->started_at < FIRST_START_MS)
+        return false;
+    LIST_FOREACH (&i->app->instances, struct instance, in_app, other)
+        if (instance_is_ready(other))
+            return true;
+    return false;
+}
+
+static void end_unhealthy(struct marathon *m, struct instance *i, const struct check_state *state);
+
 void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
@@ -308,6 +340,8 @@ void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1_
         else if (status->has_healthy)
             note_failure(m, &i->checks[at], status->message);
         sum_up(m, i);
+        if (i->health == HEALTH_BAD && is_replaceable(i, &i->checks[at], &i->plan->checks[at]))
+            end_unhealthy(m, i, &i->checks[at]);
     }
 }
 

@@ -17,3 +17,5 @@ void show_health(const struct instance *i, struct json_writer *w); // a list
 void show_readiness(const struct app *app, struct json_writer *w); // a list; `app` may be NULL
 // Publishes that the app has other health checks now.
 void event_checks(struct marathon *m, const struct app *app, bool had_some);
+// Whether the executor only reports an unhealthy task, as Docker does, and does not kill it.
+bool health_is_only_marked(const Marathon__App *definition);

@@ -14,6 +14,7 @@
 #include "marathon/definition/volume.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/health.h"
 #include "marathon/instances/owner.h"
 #include "model/bridge.h"
 #include "model/image_report.h"
@@ -343,6 +344,8 @@ static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const ch
         container->oci = WIRE_NEW(arena, Mesos__V1__OciInfo, mesos__v1__oci_info);
         container->oci->user = app->container->user;
         container->oci->working_dir = app->container->working_dir;
+        container->oci->has_keeps_unhealthy = container->oci->keeps_unhealthy =
+            health_is_only_marked(app);
         oci_options_add(container, app->container, arena);
     }
     // Docker's own bridge has no name.

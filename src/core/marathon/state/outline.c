@@ -28,7 +28,7 @@ static const char fields[] =
     // Apps.
     "version versionInfo lastScalingAt lastConfigChangeAt tasksStaged tasksRunning tasksHealthy "
     "tasksUnhealthy deployments lastTaskFailure timestamp portDefinitions port networks mode "
-    "autoscaleState wantedInstances runOnceState "
+    "autoscaleState wantedInstances runOnceState exitState exited failed "
     // Pods.
     "spec status statusSince lastUpdated lastChanged containers containerId endpoints "
     "allocatedHostPort healthy agentHostname agentRegion agentZone addresses specReference "

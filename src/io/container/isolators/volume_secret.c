@@ -53,6 +53,10 @@ static int enter(struct container *container, struct buf *order, struct error *e
                                    user != NULL ? user->gid : getegid()};
         order_put_text(order, ORDER_MOUNT_SANDBOX, container->spec->sandbox);
         order_put_text(order, ORDER_MOUNT_TARGET, secret->target);
+        if (oci_copies_secret(container, secret->target)) {
+            order_put_data(order, ORDER_UPLOAD, secret->data, secret->size);
+            continue;
+        }
         order_put_numbers(order, ORDER_SECRET_OWNER, numbers, ARRAY_COUNT(numbers));
         oci_put_secret_mode(container, secret->target, order);
         order_put_data(order, ORDER_SECRET, secret->data, secret->size);

@@ -314,6 +314,15 @@ static void put_tmpfs(const Mesos__V1__OciInfo *oci, struct buf *order)
     }
 }
 
+bool oci_copies_secret(const struct container *container, const char *target)
+{
+    const Mesos__V1__OciInfo *oci = container_oci_of(container->spec->info);
+    for (size_t i = 0; oci != NULL && i < oci->n_secret_files; i++)
+        if (oci->secret_files[i]->is_copied && strcmp(oci->secret_files[i]->path, target) == 0)
+            return true;
+    return false;
+}
+
 void oci_put_secret_mode(const struct container *container, const char *target, struct buf *order)
 {
     const Mesos__V1__OciInfo *oci = container_oci_of(container->spec->info);

@@ -13,6 +13,8 @@
 void oci_put_variables(struct container *container, struct buf *order);
 // Adds ORDER_SECRET_MODE, if the container has an OciInfo that describes the secret at `target`.
 void oci_put_secret_mode(const struct container *container, const char *target, struct buf *order);
+// Whether the secret at `target` is not mounted, but copied into the volume there.
+bool oci_copies_secret(const struct container *container, const char *target);
 
 // ---- filter.c ----
 // Appends the built-in seccomp filter (struct sock_filter) for a container with these capabilities.

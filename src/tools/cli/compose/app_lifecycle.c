@@ -8,8 +8,6 @@
 
 // Docker's defaults.
 enum { STOP_SECONDS = 10, CHECK_SECONDS = 30, START_INTERVAL_SECONDS = 5, CHECK_RETRIES = 3 };
-// Docker kills no unhealthy container, so few files allow enough time for a first start.
-enum { START_PERIOD_SECONDS_MIN = 300 };
 enum { STEP_RETRIES_MAX = 1000 };
 
 // Rounds up. `fallback` is for a duration that is missing or 0.
@@ -22,62 +20,95 @@ static int64_t find_seconds(const struct json_tree *object, const char *path, in
     return (ns + 999999999) / 1000000000;
 }
 
-static void add_dependencies(const struct translation *t)
+static void add_dependencies(const struct translation *t, bool is_once)
 {
     struct compose *c = t->c;
     JSON_TREE_FOREACH (json_tree_get(t->service, "depends_on"), one) {
         if (compose_declared(c, "services", one->key)->type == JSON_TREE_NULL)
             continue; // it is not required
+        const char *id = compose_make_id(c->arena, one->key);
         json_tree_add(compose_member(c, t->app, "dependencies", JSON_TREE_ARRAY),
-                      compose_new(c, one, JSON_TREE_TEXT, compose_make_id(c->arena, one->key)));
-        if (json_tree_is_true(one, "restart") && !json_tree_has(t->service, "network_mode"))
-            WARN(c, one, "an update of '%s' does not restart '%s', which must connect again",
-                 one->key, t->service->key);
+                      compose_new(c, one, JSON_TREE_TEXT, id));
+        if (json_tree_is_true(one, "restart") && !is_once)
+            compose_add_text(c, compose_member(c, t->app, "restartWith", JSON_TREE_ARRAY), id);
     }
 }
 
-// ---- restarts and one-time steps ----
-
-static bool is_step(const struct translation *t)
+// Returns whether another service depends on this one with that condition.
+static bool is_awaited(const struct translation *t, const char *condition)
 {
     JSON_TREE_FOREACH (json_tree_get(t->c->model, "services"), other) {
         const struct json_tree *dependency =
             json_tree_get(json_tree_get(other, "depends_on"), t->service->key);
-        if (strcmp(json_tree_text(dependency, "condition"), "service_completed_successfully") == 0)
+        if (strcmp(json_tree_text(dependency, "condition"), condition) == 0)
             return true;
     }
-    return json_tree_is_true(t->service, "x-once");
+    return false;
 }
 
-// Returns how often a failure is tried again.
-static int64_t read_restart_policy(const struct translation *t, bool is_once)
+static bool has_order(const struct compose *c)
 {
-    const struct json_tree *policy = compose_find(t->service, "deploy.restart_policy.condition");
+    JSON_TREE_FOREACH (json_tree_get(c->model, "services"), service)
+        if (json_tree_get(service, "depends_on")->count > 0)
+            return true;
+    return false;
+}
+
+// ---- restarts and one-time steps ----
+
+enum restart_kind { RESTART_UNSAID, RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER };
+
+struct restart {
+    enum restart_kind kind;
+    int64_t retries; // 0: no limit
+    const struct json_tree *at;
+};
+
+static struct restart read_restart(const struct translation *t)
+{
     const struct json_tree *attempts =
         compose_find(t->service, "deploy.restart_policy.max_attempts");
-    int64_t retries = STEP_RETRIES_MAX;
-    if (policy == NULL)
-        policy = compose_find(t->service, "restart");
-    if (attempts != NULL && !is_once)
-        WARN(t->c, attempts, "'max_attempts' has no effect: a service restarts whenever it exits");
-    if (policy == NULL)
+    struct restart restart = {.at = compose_find(t->service, "deploy.restart_policy.condition")};
+    if (restart.at == NULL)
+        restart.at = compose_find(t->service, "restart");
+    char *rest = arena_strdup(t->c->arena, restart.at != NULL ? restart.at->text : "");
+    const char *word = strsep(&rest, ":"), *count = attempts != NULL ? attempts->text : rest;
+    restart.kind = words_have("always unless-stopped any", word) ? RESTART_ALWAYS
+                   : words_have("no none false", word)           ? RESTART_NEVER
+                   : strcmp(word, "on-failure") == 0             ? RESTART_ON_FAILURE
+                                                                 : RESTART_UNSAID;
+    if (restart.at != NULL && (restart.kind == RESTART_UNSAID ||
+                               (count != NULL && !compose_parse_integer(count, &restart.retries))))
+        REFUSE(t->c, restart.at, "'%s' must be no, always, unless-stopped or on-failure",
+               restart.at->key);
+    if (attempts != NULL && restart.kind != RESTART_ON_FAILURE)
+        WARN(t->c, attempts, "'max_attempts' has no effect without 'condition: on-failure'");
+    return restart;
+}
+
+static void add_restart_policy(const struct translation *t, struct restart restart)
+{
+    if (restart.kind == RESTART_UNSAID || restart.kind == RESTART_ALWAYS)
+        return;
+    if (json_tree_has(t->app, "scheduler")) {
+        REFUSE(t->c, restart.at, "a global service always restarts. Remove this line");
+        return;
+    }
+    struct json_tree *policy = compose_new(t->c, restart.at, JSON_TREE_OBJECT, NULL);
+    compose_set_text(t->c, policy, "condition",
+                     restart.kind == RESTART_NEVER ? "never" : "onFailure");
+    if (restart.kind == RESTART_ON_FAILURE && restart.retries != 0)
+        compose_set_integer(t->c, policy, "retries", restart.retries);
+    compose_set(t->app, "restartPolicy", policy);
+}
+
+static int64_t find_step_retries(const struct translation *t, struct restart restart)
+{
+    if (restart.kind == RESTART_UNSAID || restart.kind == RESTART_NEVER)
         return 0;
-    char *rest = arena_strdup(t->c->arena, policy->text);
-    const char *word = rest;
-    strsep(&rest, ":");
-    const char *count = attempts != NULL ? attempts->text : rest;
-    bool is_always = words_have("always unless-stopped any", word),
-         is_never = words_have("no none false", word);
-    if ((!is_always && !is_never && strcmp(word, "on-failure") != 0) ||
-        (count != NULL && !compose_parse_integer(count, &retries)))
-        REFUSE(t->c, policy, "'%s' must be no, always, unless-stopped or on-failure", policy->key);
-    else if (is_once && is_always)
-        WARN(t->c, policy, "a one-time step restarts only after a failure");
-    else if (!is_once && !is_always)
-        WARN(t->c, policy,
-             "the service restarts whenever it exits. If it should run to its end once, add "
-             "'x-once: true'");
-    return is_never ? 0 : retries;
+    if (restart.kind == RESTART_ALWAYS)
+        WARN(t->c, restart.at, "a one-time step restarts only after a failure");
+    return restart.retries != 0 ? restart.retries : STEP_RETRIES_MAX;
 }
 
 // ---- the health check ----
@@ -132,8 +163,9 @@ static void add_health_check(const struct translation *t, const struct json_tree
     compose_set_integer(c, check, "delaySeconds", delay < interval ? delay : interval);
     compose_set_integer(c, check, "intervalSeconds", interval);
     compose_set_integer(c, check, "timeoutSeconds", find_seconds(given, "timeout", CHECK_SECONDS));
+    // In Docker, the first check that counts comes after an interval. An earlier one may fail.
     compose_set_integer(c, check, "gracePeriodSeconds",
-                        grace > START_PERIOD_SECONDS_MIN ? grace : START_PERIOD_SECONDS_MIN);
+                        delay < interval && grace < interval ? interval : grace);
     compose_set_integer(c, check, "maxConsecutiveFailures", retries);
 }
 
@@ -188,6 +220,13 @@ static void add_placement(const struct translation *t, const struct json_tree *p
                        json_tree_text(placement, "max_replicas_per_node"));
 }
 
+bool compose_has_one_replica(const struct json_tree *service)
+{
+    const struct json_tree *deploy = json_tree_get(service, "deploy");
+    return json_tree_integer(deploy, "replicas") <= 1 && json_tree_integer(service, "scale") <= 1 &&
+           strcmp(json_tree_text(deploy, "mode"), "global") != 0;
+}
+
 static void add_replicas(const struct translation *t, const struct json_tree *deploy, bool is_once)
 {
     const struct json_tree *count = compose_find(deploy, "replicas"),
@@ -203,18 +242,31 @@ static void add_replicas(const struct translation *t, const struct json_tree *de
         REFUSE(t->c, count, "a one-time step has one replica. Remove this line");
 }
 
+// A sole replica overlaps its successor only if the ingress has requests to hand over. It may be a
+// scheduler, or hold a lock.
+static bool stops_first_by_default(const struct translation *t)
+{
+    return compose_has_one_replica(t->service) && !json_tree_has(t->app, "ingress");
+}
+
 static void add_update_rules(const struct translation *t, const struct json_tree *given)
 {
     struct json_tree *strategy = compose_new(t->c, t->app, JSON_TREE_OBJECT, NULL);
-    if (strcmp(json_tree_text(given, "order"), "stop-first") == 0) {
+    bool has_own_order = json_tree_has(given, "order");
+    if (has_own_order ? strcmp(json_tree_text(given, "order"), "stop-first") == 0
+                      : stops_first_by_default(t)) {
         compose_set(strategy, "minimumHealthCapacity",
-                    compose_new(t->c, given, JSON_TREE_NUMBER, "0.5"));
+                    compose_new(t->c, t->app, JSON_TREE_NUMBER, "0.5"));
         compose_set_integer(t->c, strategy, "maximumOverCapacity", 0);
     } else if (json_tree_has(given, "order") &&
                (json_tree_has(t->service, "ports") || json_tree_has(t->service, "volumes"))) {
         WARN(t->c, json_tree_get(given, "order"),
              "a replica with a named volume or a published port stops first");
+    } else if (!has_own_order && json_tree_has(t->app, "gpus")) {
+        compose_set_true(t->c, strategy, "reuseGpus");
     }
+    if (has_order(t->c) && !is_awaited(t, "service_healthy"))
+        compose_set(strategy, "awaitHealth", compose_new(t->c, t->app, JSON_TREE_BOOL, "false"));
     if (json_tree_has(given, "monitor"))
         compose_set_integer(t->c, strategy, "minReadySeconds", find_seconds(given, "monitor", 0));
     if (strategy->count > 0)
@@ -226,9 +278,10 @@ void compose_add_lifecycle(const struct translation *t)
     struct compose *c = t->c;
     const struct json_tree *deploy = json_tree_get(t->service, "deploy");
     const struct json_tree *check = json_tree_get(t->service, "healthcheck");
-    bool is_once = is_step(t);
-    int64_t retries = read_restart_policy(t, is_once);
-    add_dependencies(t);
+    bool is_once =
+        is_awaited(t, "service_completed_successfully") || json_tree_is_true(t->service, "x-once");
+    struct restart restart = read_restart(t);
+    add_dependencies(t, is_once);
     add_replicas(t, deploy, is_once);
     add_placement(t, json_tree_get(deploy, "placement"));
     compose_set_integer(c, t->app, "taskKillGracePeriodSeconds",
@@ -239,12 +292,15 @@ void compose_add_lifecycle(const struct translation *t)
         compose_set_integer(c, t->app, "backoffSeconds",
                             find_seconds(deploy, "restart_policy.delay", 0));
     if (!is_once) {
+        add_restart_policy(t, restart);
         add_health_check(t, check);
         add_update_rules(t, json_tree_get(deploy, "update_config"));
+        if (compose_has_one_replica(t->service))
+            compose_set_true(c, t->app, "imageVolumes");
         return;
     }
     compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
-                        retries);
+                        find_step_retries(t, restart));
     disable_image_check(t); // a step often has the image of a server
     if (json_tree_has(check, "test"))
         WARN(c, check, "'healthcheck' has no effect: a one-time step counts by its exit status");

@@ -4,7 +4,8 @@
 //
 // A bind mount assumes one machine, but a service may start on any node. So files beside the
 // Compose file are uploaded, and a directory that Docker would create becomes a named volume, which
-// keeps the service with its data. A node's own path is writable only if the file asks for that.
+// keeps the service with its data. An uploaded directory that a service may write is copied into
+// such a volume. A node's own path is writable only if the file asks for that.
 //
 // A stack finds its data by the names of its volumes, so the rules for them must never change.
 
@@ -68,7 +69,8 @@ struct bind {
     const char *path;
     const char *relative; // the same on each machine that deploys; NULL: the path is absolute
     enum bind_kind kind;
-    bool is_missing, is_link, is_written;
+    bool is_missing, is_link, is_directory, is_written;
+    bool has_sole_writer; // a service with one replica may write there
 };
 
 static bool is_system_path(const char *path)
@@ -120,6 +122,7 @@ static struct bind *note_bind(struct compose *c, const struct json_tree *mount)
             bind->kind = is_empty(&file) ? BIND_EMPTY : BIND_FILLED;
         bind->is_missing = file.type == COMPOSE_MISSING;
         bind->is_link = file.is_link;
+        bind->is_directory = file.type == COMPOSE_DIRECTORY;
         map_put(&c->binds, path, bind);
     }
     if (bind->relative == NULL && must_exist(mount))
@@ -135,7 +138,8 @@ void compose_note_binds(struct compose *c)
             if (c->binds.count > ENTRIES_MAX)
                 REFUSE(c, c->model, "a stack may mount at most %d paths", ENTRIES_MAX);
             else if (strcmp(json_tree_text(mount, "type"), "bind") == 0)
-                note_bind(c, mount);
+                note_bind(c, mount)->has_sole_writer |=
+                    !json_tree_is_true(mount, "read_only") && compose_has_one_replica(service);
 }
 
 // Nested directories share the volume of the outermost. Returns NULL if no service writes there.
@@ -184,8 +188,50 @@ static void use_volume_for_bind(struct compose *c, const struct bind *bind, cons
          name, root->relative == NULL ? ". " NODES_PATH : "");
 }
 
-static void use_bind(struct compose *c, const struct json_tree *mount, struct json_tree *volume)
+static bool looks_like_database(const char *path)
 {
+    const char *dot = strrchr(basename(path), '.');
+    return dot != NULL && words_have("db sqlite sqlite3", dot + 1);
+}
+
+// Replicas would all have to run on the node of a volume, so they get a read-only copy each.
+static void use_upload(const struct translation *t, const struct bind *bind,
+                       const struct json_tree *mount, struct json_tree *volume)
+{
+    struct compose *c = t->c;
+    const char *path = name_of(bind);
+    bool is_writable = !json_tree_is_true(mount, "read_only");
+    compose_upload_path(c, volume, bind->path, false);
+    if (!json_tree_has(volume, "secret"))
+        return;
+    if (bind->is_directory && bind->has_sole_writer) {
+        struct json_tree *target = compose_add_object(c, t->container, "volumes", mount);
+        const char *name = invent_name(c, arena_printf(c->arena, "upload:%s", path));
+        compose_set_copy(c, target, "containerPath", compose_find(volume, "containerPath"));
+        compose_set_text(c, target, "volume", name);
+        compose_set_text(c, target, "subPath", "files");
+        compose_set_text(c, target, "mode", is_writable ? "RW" : "RO");
+        compose_set_true(c, volume, "copied");
+        if (is_writable)
+            WARN(c, mount,
+                 "%s is copied into the volume OWNER.%s, which keeps the service on one node. Add "
+                 ":ro unless it writes there",
+                 path, name);
+    } else if (is_writable && !bind->is_directory && looks_like_database(path)) {
+        REFUSE(c, mount, "a single file is read-only, so %s cannot be written. Mount its directory",
+               path);
+    } else if (is_writable) {
+        WARN(c, mount,
+             "the service gets a read-only copy of %s. Add :ro, or use a named volume if it "
+             "writes there",
+             path);
+    }
+}
+
+static void use_bind(const struct translation *t, const struct json_tree *mount,
+                     struct json_tree *volume)
+{
+    struct compose *c = t->c;
     const struct bind *bind = note_bind(c, mount), *root = find_volume_root(c, bind);
     const char *path = name_of(bind);
     bool is_nodes = bind->relative == NULL && root == NULL;
@@ -231,12 +277,7 @@ static void use_bind(struct compose *c, const struct json_tree *mount, struct js
                "needs beside the Compose file",
                path);
     } else {
-        compose_upload_path(c, volume, bind->path, false);
-        if (!json_tree_is_true(mount, "read_only") && json_tree_has(volume, "secret"))
-            WARN(c, mount,
-                 "the service gets a read-only copy of %s. Add :ro, or use a named volume if it "
-                 "writes there",
-                 path);
+        use_upload(t, bind, mount, volume);
     }
 }
 
@@ -333,7 +374,7 @@ static void add_mount(const struct translation *t, const struct json_tree *mount
     else if (strcmp(type, "volume") == 0)
         use_volume(t, mount, volume);
     else if (strcmp(type, "bind") == 0 && t->c->binds.count <= ENTRIES_MAX + 1)
-        use_bind(t->c, mount, volume);
+        use_bind(t, mount, volume);
     else if (strcmp(type, "tmpfs") == 0)
         use_tmpfs(t->c, json_tree_get(mount, "tmpfs"), volume);
     if (json_tree_has(volume, "directory") || json_tree_has(volume, "hostPath"))

@@ -307,8 +307,8 @@ static void translate_service(struct compose *c, const struct json_tree *service
     add_gpus(&t, compose_find(service, "deploy.resources.reservations.devices"));
     add_ulimits(&t);
     check_security_options(&t);
-    compose_add_lifecycle(&t);
     compose_add_network(&t);
+    compose_add_lifecycle(&t);
     compose_add_mounts(&t);
     // The missing image has been reported. Any name lets the checks find the other problems.
     if (!json_tree_has(service, "image"))

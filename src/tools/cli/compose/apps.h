@@ -26,14 +26,14 @@ void compose_set_megabytes(struct compose *c, struct json_tree *object, const ch
 // Appends an object to the list in a member, and returns the object.
 struct json_tree *compose_add_object(struct compose *c, struct json_tree *object, const char *key,
                                      const struct json_tree *at);
-char *compose_make_id(struct arena *arena, const char *name); // "my-db" for "My_DB"
 // The entry of the top-level "volumes", "networks", "secrets" or "configs", or a null value.
 const struct json_tree *compose_declared(const struct compose *c, const char *kind,
                                          const char *name);
 
 // ---- app_lifecycle.c, app_network.c, app_mounts.c ----
 
-void compose_add_lifecycle(const struct translation *t);
+bool compose_has_one_replica(const struct json_tree *service); // or none
+void compose_add_lifecycle(const struct translation *t);       // after the routes and the GPUs
 void compose_add_network(const struct translation *t);
 void compose_note_binds(struct compose *c); // of all services, before the first gets its mounts
 void compose_add_mounts(const struct translation *t);

@@ -326,6 +326,7 @@ struct compose_stack *compose_read(struct arena *arena, const struct compose_inp
                         .stack = stack,
                         .arena_size_max = arena_size(arena) + MEMORY_MAX};
     stack->external_volumes = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    stack->inactive = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
     if (build_model(&c)) {
         compose_audit(&c, &compose_file_key, c.model);
         struct json_tree *group = compose_translate(&c);

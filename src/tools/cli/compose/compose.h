@@ -70,9 +70,11 @@ struct compose_stack {
     struct json_tree *group; // {"id": "/NAME", "apps": [{"id": "web", ...}]}; NULL unless accepted
     struct compose_secret *secrets;
     struct json_tree *external_volumes; // a list of the names of volumes that must exist
-    struct compose_finding *findings;   // by file and line
+    struct json_tree *inactive;       // a list of the names of the services whose profiles are off
+    struct compose_finding *findings; // by file and line
 };
 
+char *compose_make_id(struct arena *arena, const char *name); // "my-db" for "My_DB"
 // Whether a text is meant as a Compose file, rather than as definitions of apps.
 bool compose_recognizes(const char *path, const char *text);
 struct compose_stack *compose_read(struct arena *arena, const struct compose_input *input);

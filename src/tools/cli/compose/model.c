@@ -216,6 +216,9 @@ void compose_resolve(struct compose *c)
     for (struct json_tree *service; (service = compose_shift(all)) != NULL;)
         if (is_enabled(c, service))
             compose_set(services, service->key, service);
+        else
+            json_tree_add(c->stack->inactive,
+                          json_tree_new(c->arena, JSON_TREE_TEXT, service->key));
     compose_set(c->model, "services", services);
     if (services->count == 0)
         REFUSE(c, services, "there is no service. If all have profiles, choose some by --profile");

@@ -157,6 +157,8 @@ void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure);
 // The same for a current task that runs, and is not healthy.
 void cli_app_tell_unhealthy(struct cli *cli, const struct app_view *view);
+// Whether an entry of `failures` is an exit that the app's restart policy allows.
+bool cli_app_has_ended_well(const struct app_view *view, const struct app_task *task);
 
 // ---- new apps and pods (cli_app_watch.c) ----
 

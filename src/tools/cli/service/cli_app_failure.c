@@ -186,14 +186,21 @@ static void tell(struct cli *cli, const struct app_view *view, const struct app_
                    "--force, or go back: mesos app rollback %s --force\n",
                    cli_clean(cli->arena, view->id));
     if (cli_stack_has_app(view->shown) && strcmp(task->state, "TASK_FINISHED") == 0)
-        buf_puts(&out, "  A service restarts whenever it exits. If it should run only once, give "
-                       "it 'x-once: true'\n");
+        buf_puts(&out, "  The service restarts whenever it exits. If it should run only once, give "
+                       "it 'restart: \"no\"' or 'x-once: true'\n");
     fputs(out.data, stderr);
+}
+
+bool cli_app_has_ended_well(const struct app_view *view, const struct app_task *task)
+{
+    return json_tree_has(view->shown, "restartPolicy") && strcmp(task->state, "TASK_FINISHED") == 0;
 }
 
 void cli_app_tell_failure(struct cli *cli, const struct app_view *view,
                           const struct app_task *failure)
 {
+    if (cli_app_has_ended_well(view, failure))
+        return;
     const char *what =
         arena_printf(cli->arena, "failed: %s", cli_app_gist(cli->arena, failure->message));
     tell(cli, view, failure, what, has_output(failure));

@@ -5,8 +5,8 @@
 // gives up only at a failure, never during a delay or a slow start, since the app may yet come up.
 // A program that cannot be started at all holds its deployment, so failures count during that too.
 //
-// All services of a stack are watched, also in an update, and any exit of a service is a failure.
-// So is an instance that finds no node.
+// All services of a stack are watched, also in an update. Any exit is a failure, unless a restart
+// policy allows it. So is an instance that finds no node, or that stays unhealthy.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +28,7 @@ struct newcomer {
     double since;      // when it was last seen to fail, or to be short of instances after that
     double failed_at;  // when its first failure was seen; 0: never
     double blocked_at; // since when an instance finds no node; 0: all do
+    double sick_at;    // since when a new instance is unhealthy; 0: none is
     struct map failed; // the ids of the tasks that have failed
     struct map counts; // an instance -> the number of its failures
     bool has_finished; // its program has ended well since the last failure
@@ -93,6 +94,8 @@ static bool counts(const struct newcomer *n, const struct app_view *view,
 {
     if (!cli_stack_has_app(view->shown))
         return words_have("TASK_FAILED TASK_ERROR", failure->state);
+    if (cli_app_has_ended_well(view, failure))
+        return false;
     bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
     return !is_past && words_have("TASK_FAILED TASK_ERROR TASK_DROPPED TASK_KILLED TASK_FINISHED",
                                   failure->state);
@@ -182,6 +185,44 @@ static int check_placement(struct cli *cli, struct newcomer *n, const struct app
                      view->id);
 }
 
+// ---- a service that does not start again by itself ----
+
+static bool has_unhealthy_task(const struct app_view *view)
+{
+    const struct app_task *task = view->tasks; // in the same order
+    JSON_TREE_FOREACH (json_tree_get(view->shown, "tasks"), one) {
+        JSON_TREE_FOREACH (json_tree_get(one, "healthCheckResults"), result)
+            if (task->is_current && !json_tree_is_true(result, "alive"))
+                return true;
+        task++;
+    }
+    return false;
+}
+
+static int check_service(struct cli *cli, struct newcomer *n, const struct app_view *view,
+                         double patience, struct error *err)
+{
+    if (json_tree_integer(json_tree_get(view->shown, "exitState"), "failed") > 0) {
+        count_failures(cli, n, view);
+        n->failed_at = cli_now();
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s has failed, and its restart policy starts it no more. Deploy again, "
+                         "or roll back. For its output: mesos app logs --failed %s",
+                         view->id, view->id);
+    }
+    bool is_sick = cli_stack_has_app(view->shown) && has_unhealthy_task(view);
+    if (!is_sick || n->sick_at == 0)
+        n->sick_at = is_sick ? cli_now() : 0;
+    if (!is_sick || cli_now() - n->sick_at < patience)
+        return 0;
+    cli_app_tell_unhealthy(cli, view);
+    n->failed_at = cli_now();
+    return error_set(err, CLI_ERROR_FAILED,
+                     "%s is unhealthy, and keeps running. Deploy a corrected file, or roll the "
+                     "stack back. A slow start needs a longer 'start_period'",
+                     view->id);
+}
+
 // ---- the watch ----
 
 static void add_newcomer(struct cli *cli, struct app_watch *watch, const char *id)
@@ -232,6 +273,9 @@ int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct a
     if (n == NULL || view->finished != NULL ||
         (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
         return 0;
+    int r = check_service(cli, n, view, watch->patience, err);
+    if (r != 0)
+        return r;
     if (!has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
         return check_placement(cli, n, view, watch->patience, err);
     if (is_of_stack)
@@ -255,8 +299,13 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
     int r = cli_app_view(cli, n->id, &view, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
         return r;
+    if (r == 0 && check_service(cli, n, &view, patience, err) != 0) {
+        *ret_is_over = true;
+        return CLI_ERROR_FAILED;
+    }
     bool is_stopped = r != 0 || view.instances == 0;
-    n->is_settled = view.finished != NULL || (is_stopped && n->failed_at == 0);
+    bool has_exited = r == 0 && json_tree_has(view.shown, "exitState");
+    n->is_settled = view.finished != NULL || (is_stopped && (n->failed_at == 0 || has_exited));
     if (n->is_settled)
         return 0;
     *ret_is_over = is_stopped || judge(cli, n, &view, patience);

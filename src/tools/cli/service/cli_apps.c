@@ -37,6 +37,9 @@ const char *cli_app_state(const struct json_tree *app)
     double instances = json_tree_number(app, "instances");
     if (json_tree_has(app, "runOnceState"))
         return json_tree_number(app, "tasksRunning") > 0 ? "running" : cli_app_once_state(app);
+    const struct json_tree *exits = json_tree_get(app, "exitState");
+    if (instances == 0 && exits->count > 0)
+        return json_tree_integer(exits, "failed") > 0 ? "failed" : "exited";
     return json_tree_get(app, "deployments")->count > 0        ? "changing"
            : json_tree_number(app, "tasksUnhealthy") > 0       ? "unhealthy"
            : instances == 0                                    ? "stopped"

@@ -28,6 +28,9 @@ int cli_stack_read_apps(struct cli *cli, struct cli_stack *stack, struct error *
 // Gives the translated apps their owner, label and volume names.
 void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, const char *owner,
                        struct cli_stack *ret_stack);
+// Returns the file's group, and in it the deployed services whose profiles are off, as they are.
+struct json_tree *cli_stack_keep_inactive(struct arena *arena, const struct cli_stack *stack,
+                                          const struct compose_stack *file);
 
 // ---- stack_uploads.c ----
 

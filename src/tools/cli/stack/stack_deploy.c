@@ -80,7 +80,9 @@ static int check_binds_of(const struct json_tree *service, const struct json_tre
     JSON_TREE_FOREACH (json_tree_get(service, "volumes"), mount) {
         const char *path = json_tree_text(mount, "target");
         const struct json_tree *was = find_mount(former, path), *is = find_mount(next, path);
-        if (strcmp(json_tree_text(mount, "type"), "bind") != 0 || was == NULL || is == NULL)
+        const char *type = json_tree_text(mount, "type");
+        if (was == NULL || is == NULL || strcmp(type, "tmpfs") == 0 ||
+            (strcmp(type, "bind") != 0 && !json_tree_has(was, "ofImage")))
             continue;
         const char *volume = json_tree_text(was, "volume");
         if (volume[0] != '\0' && !json_tree_has(is, "hostPath") &&
@@ -171,7 +173,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
     if (r != 0)
         return r;
     struct cli_change change =
-        cli_stack_change(cli, &stack, file->group, json_tree_get(file->group, "apps"));
+        cli_stack_change(cli, &stack, cli_stack_keep_inactive(cli->arena, &stack, file),
+                         json_tree_get(file->group, "apps"));
     if (cli_has_flag(cli, "no-restart"))
         change.target = arena_printf(cli->arena, "%s&restart=false", change.target);
     change.patience = patience;

@@ -97,3 +97,22 @@ void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, co
         keep_together(arena, apps, app);
     *ret_stack = (struct cli_stack){.id = id, .name = file->name, .owner = owner};
 }
+
+struct json_tree *cli_stack_keep_inactive(struct arena *arena, const struct cli_stack *stack,
+                                          const struct compose_stack *file)
+{
+    struct json_tree *group = json_tree_copy(arena, file->group);
+    JSON_TREE_FOREACH (file->inactive, name) {
+        const char *id =
+            arena_printf(arena, "%s/%s", stack->id, compose_make_id(arena, name->text));
+        JSON_TREE_FOREACH (stack->apps, app) {
+            if (strcmp(json_tree_text(app, "id"), id) != 0)
+                continue;
+            struct json_tree *kept = json_tree_copy(arena, app);
+            json_tree_remove(kept, "version"); // with it, the app would count as a backup's
+            json_tree_remove(kept, "tasks");
+            json_tree_add(json_tree_find(group, "apps"), kept);
+        }
+    }
+    return group;
+}

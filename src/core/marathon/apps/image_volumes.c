@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/apps/image_volumes.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "marathon/apps/deployed.h"
+#include "marathon/definition/id.h"
+#include "marathon/definition/maker.h"
+#include "marathon/definition/runtime.h"
+#include "marathon/definition/volume.h"
+#include "marathon/instances/outcome.h"
+#include "model/image_report.h"
+#include "model/project.h"
+#include "model/volume_path.h"
+
+enum { NAME_STEM_SIZE_MAX = 90 }; // with the hash, that is within the limit of a volume's name
+
+static bool is_mounted(struct arena *arena, const Marathon__App *app, const char *path)
+{
+    WIRE_FOREACH (app->container, volumes, one)
+        if (volume_path_is_within(arena, path, one->container_path))
+            return true;
+    return false;
+}
+
+struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marathon__App *app,
+                                               const char *lines)
+{
+    struct json_tree *paths = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    for (char *rest = arena_strdup(arena, lines); rest != NULL;) {
+        const char *path = volume_path_of_image(arena, strsep(&rest, "\n"));
+        if (path != NULL && !is_mounted(arena, app, path))
+            json_tree_add(paths, json_tree_new(arena, JSON_TREE_TEXT, path));
+    }
+    return paths;
+}
+
+// Replicas would share the volumes, and a service without a role has none.
+bool image_volumes_are_needed(const struct app *app, const struct version *version)
+{
+    const Marathon__App *definition = version->definition;
+    if (!definition->image_volumes || !runtime_is_oci(definition->container))
+        return false;
+    if (definition->instances != 1 || version->spec.is_daemon)
+        return false;
+    return version == &app->current && strcmp(app->marathon->options.role, "*") != 0;
+}
+
+// Returns "ann.shop_db-1f3a9c07" for the app /ann/shop/db. An app finds its data by this name, so
+// the rule must never change. The hash is FNV-1a.
+static char *make_name(struct arena *arena, const Marathon__App *app, const char *path)
+{
+    const char *user = definition_user(app), *id = app->id, *prefix = "";
+    uint32_t hash = 2166136261U;
+    for (const char *at = arena_printf(arena, "%s:%s", id, path); *at != '\0'; at++)
+        hash = (hash ^ (unsigned char)*at) * 16777619U;
+    if (user != NULL) {
+        const char *space = owner_namespace(arena, user);
+        prefix = arena_printf(arena, "%s.", space);
+        if (text_starts_with(id, arena_printf(arena, "/%s/", space)))
+            id += 1 + strlen(space);
+    }
+    char *words = id_join(arena, id, '_');
+    for (char *dot = words; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '-'; // the part before a dot would name an owner
+    return arena_printf(arena, "%.*s-%08x", NAME_STEM_SIZE_MAX,
+                        arena_printf(arena, "%s%s", prefix, words), hash);
+}
+
+// The app gets the strategies of an app with a volume, so that no two tasks have it at once.
+static void add_volume(struct arena *arena, Marathon__App *app, const char *path, const char *name)
+{
+    if (is_mounted(arena, app, path) || app->container->n_volumes >= VOLUMES_MAX)
+        return;
+    Marathon__Volume *volume = WIRE_NEW(arena, Marathon__Volume, marathon__volume);
+    volume->container_path = arena_strdup(arena, path);
+    volume->volume = arena_strdup(arena, name);
+    WIRE_SET(volume, of_image, true);
+    WIRE_RESERVE(arena, app->container, volumes, 1);
+    WIRE_PUSH(app->container, volumes, volume);
+    app->upgrade_strategy->has_minimum_health_capacity = false;
+    app->upgrade_strategy->has_maximum_over_capacity = false;
+    app->unreachable_strategy = NULL;
+    volumes_fit(arena, app);
+    shape_complete(arena, &shape_app, app);
+}
+
+bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct app *app = i->app;
+    if (!status_has_reason(status, REASON(CONTAINER_LAUNCH_FAILED)) || i->is_stopping ||
+        instance_is_outdated(i) || !image_volumes_are_needed(app, &app->current))
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__App *next = definition_copy(arena, app->current.definition);
+    const char *lines = image_report_label(status, IMAGE_VOLUMES_LABEL);
+    JSON_TREE_FOREACH (image_volumes_find_unmounted(arena, next, lines), path)
+        add_volume(arena, next, path->text, make_name(arena, next, path->text));
+    if (next->container->n_volumes == app->current.definition->container->n_volumes)
+        return false;
+    log_info("App %s gets a named volume for each VOLUME of its image", app->id);
+    deployed_define(app, next);
+    marathon_keep(app->marathon, &stored_app, app->id);
+    return true;
+}
+
+void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next)
+{
+    if (!next->image_volumes || !runtime_is_oci(next->container) ||
+        !text_is_equal(definition_user(next), app_user(app)))
+        return;
+    WIRE_FOREACH (app->current.definition->container, volumes, one)
+        if (one->of_image && one->volume != NULL)
+            add_volume(arena, next, one->container_path, one->volume);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Named volumes for the VOLUMEs of an image, for apps with `imageVolumes`. Only an agent reads the
+// image. It refuses to start a task that lacks such a volume, and names the paths. The service then
+// adds the volumes to the definition, in place, and launches the instance again.
+//
+// Later definitions inherit these entries, as a container of Docker Compose inherits its
+// predecessor's anonymous volumes.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+
+// Returns a list of the paths that would lose their data. `lines` is an IMAGE_VOLUMES_LABEL, or
+// NULL.
+struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marathon__App *app,
+                                               const char *lines);
+// Whether the agent must refuse a task of this version that lacks a volume.
+bool image_volumes_are_needed(const struct app *app, const struct version *version);
+// Returns whether the task has ended for that reason. The volumes have then been added.
+bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Gives the app's next definition the volumes that were added to its current one.
+void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next);
