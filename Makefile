@@ -18,6 +18,7 @@ OFFICIAL := $(VENV)/.official
 SLURM := .venv-slurm
 OPENAPI := .venv-openapi/.ready
 KUBERNETES := build-kubernetes/.ready
+COMPOSE := build-compose/.ready
 NOMAD := build-nomad/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
 PYTHON := $(VENV)/bin/python
@@ -192,6 +193,11 @@ $(SLURM)/.peers: tests/system/fetch-slurm $(VENV)/.ready $(SLURM)/.ready
 # Not where micromamba is missing: the script says so, and leaves no mark.
 $(KUBERNETES): tests/system/fetch-kubernetes
 	$(call fetch,Kubernetes and etcd from conda-forge,tests/cached $(@D) '$< "$$OUT"' $<)
+	touch -c $@
+
+# Likewise.
+$(COMPOSE): tests/system/fetch-compose
+	$(call fetch,Docker Compose from conda-forge,tests/cached $(@D) '$< "$$OUT"' $<)
 	touch -c $@
 
 # Likewise. Only a benchmark needs it.

@@ -45,6 +45,7 @@ NEEDS = {
     "uml": Need(5),
     "zookeeper": Need(10),
     "clients": Need(30, ".venv/.clients", after=("python",)),
+    "compose": Need(15, "build-compose/.ready"),
     "hadoop": Need(20, "tests/system/hadoop/lib/.ready", after=("java",)),
     "java": Need(20, "tests/system/jvm/jars/.ready"),
     "kubernetes": Need(20, "build-kubernetes/.ready"),
