@@ -70,7 +70,9 @@ void service_changes_spread_restarts(const struct marathon *m, struct change_set
             change->type = PLAN_RESTART;
             change->is_restart = change->sets_definition = true;
             change->configured_at = 0;
-            change->digest = arena_strdup(set->arena, app_digest(app, app->current.configured_at));
+            if (change->digest == NULL)
+                change->digest =
+                    arena_strdup(set->arena, app_digest(app, app->current.configured_at));
         }
     }
     map_free(&updated);
