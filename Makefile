@@ -19,6 +19,7 @@ SLURM := .venv-slurm
 OPENAPI := .venv-openapi/.ready
 KUBERNETES := build-kubernetes/.ready
 COMPOSE := build-compose/.ready
+LEGO := build-lego/.ready
 NOMAD := build-nomad/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
 PYTHON := $(VENV)/bin/python
@@ -198,6 +199,11 @@ $(KUBERNETES): tests/system/fetch-kubernetes
 # Likewise.
 $(COMPOSE): tests/system/fetch-compose
 	$(call fetch,Docker Compose from conda-forge,tests/cached $(@D) '$< "$$OUT"' $<)
+	touch -c $@
+
+# Likewise, where Go is too old.
+$(LEGO): tests/system/fetch-lego
+	$(call fetch,lego 5 from its Go module,tests/cached $(@D) '$< "$$OUT"' $<)
 	touch -c $@
 
 # Likewise. Only a benchmark needs it.

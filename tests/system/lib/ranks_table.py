@@ -27,7 +27,8 @@ WATCHERS = OWNER | {"viewer"}
 ROOT = {"root"}
 
 # What a command says when it fails for lack of rights.
-REFUSED = "may not|may only|only an admin|a viewer|belongs to|vouch|is no user|is no login node|gets no certificate|refuses /flags|There is no task"
+REFUSED = ("may not|may only|only an admin|a viewer|belongs to|is no user|login node|gets no certificate|refuses /flags|"
+           "There is no task")
 
 
 def rows(who, names, prefix=""):
