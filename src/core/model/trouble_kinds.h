@@ -581,7 +581,7 @@
       "Fix the cause and deploy again, or roll back.", "mesos app logs {0}") \
     K(APP_EXITED, "app_exited", WARNING, "app", \
       "An instance of {0} has failed, and its restart policy starts no other.", \
-      "Fix the cause, and deploy or restart the app.", "mesos app logs --failed {0}") \
+      "Fix the cause, and deploy or restart the app.", "mesos app info {0}") \
     K(DEPLOYMENTS_FULL, "deployments_full", WARNING, "service",                                    \
       "{1} deployments are running, which is the most that may. Nobody can start another.",        \
       "Fix the apps whose deployments do not end. As a last resort, `mesos app delete` "           \

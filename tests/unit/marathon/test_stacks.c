@@ -221,7 +221,7 @@ static void test_the_first_deploy_after_an_upgrade_restarts_nothing(void **state
     world_crash(w); // it reads the list of nodes again
     deploy_web(w, CHECK_WITH "'gracePeriodSeconds':300}]," BOX);
     world_pass(w, 10);
-    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':0}],'imageVolumes':true,'restartWith':['db'],"
+    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':0}],'autoVolume':true,'restartWith':['db'],"
                              "'restartPolicy':{'condition':'never'},'upgradeStrategy':{"
                              "'maximumOverCapacity':0,'awaitHealth':false}," BOX);
     world_pass(w, 10);

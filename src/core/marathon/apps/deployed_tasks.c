@@ -16,7 +16,6 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
-#include "marathon/instances/fleet.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/placement/sticky.h"
@@ -244,8 +243,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         end_pull(i, status);
         return;
     }
-    if (image_volumes_take_end(i, status)) { // it is neither the app's nor the agent's fault
-        i->marathon->fleet->ended++;
+    if (image_volumes_take_end(i, status)) {
+        status_note_blameless_end(i, status);
         instance_start_again(i);
         return;
     }

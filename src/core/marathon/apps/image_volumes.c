@@ -41,7 +41,7 @@ struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marath
 bool image_volumes_are_needed(const struct app *app, const struct version *version)
 {
     const Marathon__App *definition = version->definition;
-    if (!definition->image_volumes || !runtime_is_oci(definition->container))
+    if (!definition->auto_volume || !runtime_is_oci(definition->container))
         return false;
     if (definition->instances != 1 || version->spec.is_daemon)
         return false;
@@ -108,7 +108,7 @@ bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatu
 
 void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next)
 {
-    if (!next->image_volumes || !runtime_is_oci(next->container) ||
+    if (!next->auto_volume || !runtime_is_oci(next->container) ||
         !text_is_equal(definition_user(next), app_user(app)))
         return;
     WIRE_FOREACH (app->current.definition->container, volumes, one)

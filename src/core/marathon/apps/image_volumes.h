@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Named volumes for the VOLUMEs of an image, for apps with `imageVolumes`. Only an agent reads the
+// Named volumes for the VOLUMEs of an image, for apps with `autoVolume`. Only an agent reads the
 // image. It refuses to start a task that lacks such a volume, and names the paths. The service then
 // adds the volumes to the definition, in place, and launches the instance again.
 //

@@ -39,8 +39,8 @@ bool service_change_keeps_tasks(const struct app *app, const struct change *chan
     Marathon__App *next = definition_copy(arena, change->definition);
     next->upgrade_strategy = now->upgrade_strategy;
     next->restart_policy = now->restart_policy;
-    next->has_image_volumes = now->has_image_volumes;
-    next->image_volumes = now->image_volumes;
+    next->has_auto_volume = now->has_auto_volume;
+    next->auto_volume = now->auto_volume;
     WIRE_SHARE(next, dependencies, now, dependencies);
     WIRE_SHARE(next, restart_with, now, restart_with);
     // The first deploy after an upgrade shortens the grace period. The tasks are past it anyway.

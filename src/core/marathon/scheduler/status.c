@@ -122,11 +122,16 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
                       status->agent_id != NULL ? status->agent_id->value : NULL);
 }
 
-void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+void status_note_blameless_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     i->marathon->fleet->ended++;
-    blame_note_end(i, status);
     event_instance_changed(i->marathon, i, end_condition(status->state));
+}
+
+void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    blame_note_end(i, status);
+    status_note_blameless_end(i, status);
 }
 
 // ---- live tasks ----

@@ -18,6 +18,8 @@ struct findings;
 bool status_find_troubles(struct findings *f); // agents with tasks that the master does not know
 // Counts the end of the task, and publishes it.
 void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// The same for an end that tells nothing of its agent.
+void status_note_blameless_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Asks for all tasks now and then in the first minutes. Call it after a start with volumes.
 void status_watch_for_late_agents(struct marathon *m);
 

@@ -296,7 +296,7 @@ void compose_add_lifecycle(const struct translation *t)
         add_health_check(t, check);
         add_update_rules(t, json_tree_get(deploy, "update_config"));
         if (compose_has_one_replica(t->service))
-            compose_set_true(c, t->app, "imageVolumes");
+            compose_set_true(c, t->app, "autoVolume");
         return;
     }
     compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
