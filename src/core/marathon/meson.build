@@ -64,6 +64,7 @@ marathon_sources = files(
   'apps/show.c',
   'apps/show_pods.c',
   'apps/steps.c',
+  'apps/stop.c',
   'apps/subscribers.c',
   'apps/volume_warnings.c',
   'apps/warnings.c',

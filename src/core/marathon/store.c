@@ -152,6 +152,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_subscribers, // subscribers: the URLs that events are sent to
     &stored_inheritance, // inheritance: the framework was taken over after a loss of the state
     &stored_earlier,     // earlier/ID: the app's failures before the last one
+    &stored_ended_tasks, // ended-tasks/ID: the app's last tasks, for their logs
     &stored_delay,       // delay/ID: the back-off of an app, a pod or a job's run
     &stored_digests,     // digests/ID: the images of an app or a job's run
     &stored_last_number, // batches: the last number of a submitted run

@@ -34,6 +34,33 @@ static void expect_release(struct world *w, const char *command)
     assert_string_equal(world_task(w, "/s/web", 0)->info->command->value, command);
 }
 
+static void test_a_stop_goes_backwards_and_keeps_the_numbers(void **state)
+{
+    static const char look[] = "/v2/apps/s/web?embed=app.instancesBeforeStop&embed=app.endedTasks";
+    static const char none[] = "[{'id':'/s/db','instances':0},{'id':'/s/web','instances':0}]";
+    struct world world, *w = &world;
+    open_world(w, 4, state);
+    expect_answer(w, "PUT", "/v2/groups/s",
+                  "{'apps':[{'id':'db','cmd':'x'," SERVICE "},{'id':'web','cmd':'x','mem':1,"
+                  "'instances':22,'portDefinitions':[],'dependencies':['db']," SERVICE "}]}",
+                  200, "");
+    world_pass(w, 30);
+    expect_answer(w, "PATCH", "/v2/apps?stop=true&plan=true", none, 200, "");
+    const struct json_tree *step = json_tree_get(w->json, "steps")->first;
+    assert_string_equal(json_tree_text(json_tree_get(step, "actions")->first, "app"), "/s/web");
+    for (int i = 0; i < 2; i++) { // a second stop changes nothing
+        expect_answer(w, "PATCH", "/v2/apps?stop=true", none, 200, "");
+        world_pass(w, 30);
+        world_crash(w);
+        expect_answer(w, "GET", look, "", 200, "\"instancesBeforeStop\":22");
+        assert_int_equal(json_tree_get(json_tree_get(w->json, "app"), "endedTasks")->count, 20);
+    }
+    expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':1}", 200, "");
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
+    expect_answer(w, "GET", look, "", 200, "\"instancesBeforeStop\":0");
+    world_close(w);
+}
+
 static void test_a_step_runs_once_and_its_failure_stops_the_rest(void **state)
 {
     struct world world, *w = &world;
@@ -191,6 +218,7 @@ static void test_only_its_own_deploys_expire_a_stacks_history(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_stop_goes_backwards_and_keeps_the_numbers),
         cmocka_unit_test(test_a_step_runs_once_and_its_failure_stops_the_rest),
         cmocka_unit_test(test_a_second_deploy_keeps_the_order_of_the_first),
         cmocka_unit_test(test_only_its_own_deploys_expire_a_stacks_history),

@@ -54,7 +54,8 @@
 const struct route marathon_routes[] = {
     {"/v2/apps", "Apps, their tasks and versions.", FOR_OWNERS, .handler = rest_apps,
      .verbs = " restart tasks versions ", .has_narrower_paths = true,
-     PARAMETERS({"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
+     PARAMETERS({"stop " PARAMETERS_OF_DEFINITIONS, .method = "PATCH"},
+                {"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
                 {"plan dryRun", .verb = "restart"}, {.names = PARAMETERS_OF_DEFINITIONS}),
      .section = "apps",
      OPERATIONS({"listApps", "GET", "/v2/apps", "Lists the apps.", ANSWER(app_list),

@@ -233,7 +233,8 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
     a->is_known = true;
     mem_free(a->failure);
     a->failure = NULL;
-    bool is_locked = deployed(app)->scaling != NULL || app_is_changing(app);
+    bool is_locked = deployed(app)->scaling != NULL || app_is_changing(app) ||
+                     deployed(app)->instances_before_stop > 0;
     if (is_locked || a->wanted >= app->current.spec.instances) {
         a->low_since = 0;
         if (!is_locked && a->wanted > app->current.spec.instances && a->claimant == NULL)

@@ -415,6 +415,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
             answer->code = err.cause;
         return false;
     }
+    if (set->is_stop)
+        stop_reverse_order(set);
     plan_daemons(m, set);
     plan_changes(m, set);
     if (!app_limits_check(m, set, answer))
@@ -437,6 +439,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     d->is_restore = !d->is_return && is_restore(m, set);
     if (d->is_return)
         deployment_cancel(m, TAKE_PTR(set->undone));
+    if (set->is_stop)
+        stop_note_numbers(m, set);
     bool may_end_stack = removes_service(m, set);
     for (size_t i = 0; i < set->count; i++)
         if (set->changes[i].type != PLAN_NONE)

@@ -32,6 +32,7 @@ struct change_set {
     const struct map *groups; // groups to create: id -> dependencies, a JSON list; or NULL
     const char *member;       // the Unix account of the member who asks; NULL: no member does
     bool is_forced;
+    bool is_stop;              // see stop.c; each change has a definition
     bool is_dry;               // only report the steps
     bool shows_changes;        // that report also has the definitions, before and after
     bool keeps_tasks;          // restart nothing; 422 if that is impossible
@@ -52,6 +53,10 @@ size_t change_places_for_members(const struct marathon *m);
 // Rolls the deployment back by starting a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, bool is_by_admin,
                        struct marathon_answer *answer);
+
+// ---- stop.c ----
+void stop_reverse_order(struct change_set *set);                          // after plan_order
+void stop_note_numbers(struct marathon *m, const struct change_set *set); // before they change
 
 // ---- plan.c ----
 // Sets each change's depth in the graph of dependencies. Returns -EINVAL for a cycle, and -EEXIST

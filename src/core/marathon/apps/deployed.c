@@ -42,6 +42,8 @@ struct app *deployed_new(struct marathon *m, const char *id)
 void deployed_define(struct app *app, const Marathon__App *definition)
 {
     app_define(app, definition);
+    if (definition->instances > 0)
+        deployed(app)->instances_before_stop = 0;
     autoscale_follow(app);
 }
 

@@ -24,6 +24,8 @@ struct apps {
 };
 
 struct deployed {
+    int64_t instances_before_stop; // 0: it is not stopped (stop.c)
+
     int64_t scaled_at;           // `lastScalingAt`
     struct changed_app *change;  // the entry of the deployment that changes its definition; or NULL
     struct changed_app *scaling; // the same for a deployment that changes only its number

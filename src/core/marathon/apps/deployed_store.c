@@ -6,6 +6,7 @@
 //   "former", "part"   during a change in steps: the former version in the same form, and the step
 //   "unknown"          the unknown fields of its last request
 //   "undone"           what the service has undone since
+//   "beforeStop"       while it is stopped: its former number of instances
 //   "once"             with `runOnce`: how its tasks have ended
 
 #include <errno.h>
@@ -43,6 +44,8 @@ char *app_store_whole(const struct app *app)
         json_begin(&w, &whole);
         json_string(&w, own->undone);
     }
+    if (own->instances_before_stop > 0)
+        buf_printf(&whole, ",\"beforeStop\":%lld", (long long)own->instances_before_stop);
     once_store(&own->once, &whole);
     buf_putc(&whole, '}');
     return buf_take(&whole);
@@ -74,6 +77,7 @@ static int read_app(struct marathon *m, const struct stored_record *record, stru
     own->unknown = doc_print(json_tree_get(json, "unknown"));
     mem_free(own->undone);
     own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
+    own->instances_before_stop = json_tree_integer(json, "beforeStop");
     once_load(&own->once, json);
     steps_read_former(app, json);
     marathon_note_version(m, app->current.time);

@@ -129,22 +129,36 @@ static char *explain_end(const struct instance *i, const Mesos__V1__TaskStatus *
     return explain_memory(i, status);
 }
 
-static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+static struct task_failure describe_end(const struct instance *i,
+                                        const Mesos__V1__TaskStatus *status)
 {
-    AUTO_FREE char *why = explain_end(i, status);
-    struct task_failure failure = {
+    return (struct task_failure){
         .task_id = status->task_id->value,
         .state = task_state_name(status->state),
-        .message = why != NULL ? why : status->message,
         .host = i->host,
         .node_name = instance_node_name(i),
         .agent_id = i->agent_id,
         .version = i->version,
     };
+}
+
+static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    AUTO_FREE char *why = explain_end(i, status);
+    struct task_failure failure = describe_end(i, status);
+    failure.message = why != NULL ? why : status->message;
     if (i->task_count > 0)
         pod_note_end(i->marathon, i);
     else
         app_note_failure(i->app, &failure);
+}
+
+// Remembers where the task's output is.
+static void note_ended(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const struct task_failure end = describe_end(i, status);
+    if (i->task_count == 0 && i->started_at != 0 && !i->app->is_removed)
+        app_note_ended(i->app, &end);
 }
 
 void deployed_leave_volumes(struct instance *i)
@@ -219,6 +233,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         instance_kill_again(m, i);
     }
     status_note_end(i, status);
+    note_ended(i, status);
     if (status->state == TASK(GONE_BY_OPERATOR))
         deployed_leave_volumes(i);
     if (once_take_end(i, status)) {

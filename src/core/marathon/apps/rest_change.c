@@ -59,6 +59,8 @@ unsigned rest_embedded(const struct rest_call *c)
         {"lastTaskFailure", SHOW_FAILURE},
         {"failures", SHOW_FAILURE},
         {"earlierTaskFailures", SHOW_EARLIER},
+        {"endedTasks", SHOW_ENDED},
+        {"instancesBeforeStop", SHOW_STOP},
         {"taskStats", SHOW_STATS},
     };
     unsigned what = 0;
@@ -366,6 +368,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         .member = asker_member(c),
         .is_forced = rest_is_set(c, "force", false),
         .keeps_tasks = !rest_is_set(c, "restart", true),
+        .is_stop = rest_is(c, "PATCH") && rest_is_set(c, "stop", false),
         .is_dry = rest_is_preview(c),
         .shows_changes = rest_embeds_changes(c),
     };

@@ -233,6 +233,10 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
         DOC_KEY_RAW(w, "lastTaskFailure", app->failure);
     if ((what & SHOW_EARLIER) && app->earlier_failures != NULL)
         DOC_KEY_RAW(w, "earlierTaskFailures", app->earlier_failures);
+    if ((what & SHOW_ENDED) && app->ended_tasks != NULL)
+        DOC_KEY_RAW(w, "endedTasks", app->ended_tasks);
+    if (what & SHOW_STOP)
+        JSON_KEY_I64(w, "instancesBeforeStop", own->instances_before_stop);
     if (what & SHOW_STATS) {
         DOC_OPEN_OBJECT(w, "taskStats");
         put_stats(app, "startedAfterLastScaling", is_after_scaling, w);

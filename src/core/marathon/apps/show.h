@@ -7,7 +7,15 @@
 #include "marathon/apps/deployment.h"
 
 // ---- show.c ----
-enum { SHOW_TASKS = 1, SHOW_FAILURE = 2, SHOW_READINESS = 4, SHOW_STATS = 8, SHOW_EARLIER = 16 };
+enum {
+    SHOW_TASKS = 1,
+    SHOW_FAILURE = 2,
+    SHOW_READINESS = 4,
+    SHOW_STATS = 8,
+    SHOW_EARLIER = 16,
+    SHOW_ENDED = 32,
+    SHOW_STOP = 64,
+};
 void show_definition(const struct app *app, struct json_writer *w); // of an app or a pod
 // Shows the definition of an app or pod, from the form that app_store writes. `app` has the digest
 // of its image, and may be NULL.

@@ -84,6 +84,7 @@ struct app {
     // Failures.
     char *failure;          // the last one, as JSON; NULL: none
     char *earlier_failures; // NULL: none
+    char *ended_tasks;      // likewise; also those that have not failed
     int64_t delay_ns;       // before the next launch; 0: none
     int64_t delayed_until;  // monotonic
     int64_t last_end;       // monotonic: when a task last ended unasked
@@ -160,3 +161,4 @@ struct task_failure {
     int64_t version;
 };
 void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`
+void app_note_ended(struct app *app, const struct task_failure *end);       // `endedTasks`

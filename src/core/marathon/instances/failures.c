@@ -1,57 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An app's last failure, and those before it. The earlier ones are kept as the text of a JSON
-// array, the newest first and one in each line.
+// An app's last failure, those before it, and its last ended tasks. Each of the two lists is kept
+// as the text of a JSON array, the newest first and one in each line.
 
 #include <string.h>
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
-enum { EARLIER_COUNT_MAX = 9, EARLIER_SIZE_MAX = 16 * 1024 };
+enum { EARLIER_COUNT_MAX = 9, ENDED_COUNT_MAX = 20, LIST_SIZE_MAX = 16 * 1024 };
 
-// Adds the last failure to the earlier ones.
-static void keep_earlier(struct app *app)
+// Puts the object first, and drops the oldest ones that do not fit.
+static void push(char **list, const char *object, int count_max)
 {
-    if (app->failure == NULL || strlen(app->failure) > EARLIER_SIZE_MAX)
-        return;
     AUTO_BUF struct buf text = BUF_INIT;
-    buf_printf(&text, "[%s", app->failure);
+    buf_printf(&text, "[%s", object);
     // Each line has a bracket or a comma before its object.
-    const char *at = app->earlier_failures;
-    for (int count = 1; at != NULL && *at != ']' && count < EARLIER_COUNT_MAX; count++) {
+    const char *at = *list;
+    for (int count = 1; at != NULL && *at != ']' && count < count_max; count++) {
         size_t size = strcspn(at, "\n");
-        if (at[size] == '\0' || size < 2 || text.size + size > EARLIER_SIZE_MAX)
+        if (at[size] == '\0' || size < 2 || text.size + size > LIST_SIZE_MAX)
             break;
-        buf_printf(&text, "\n,%.*s", (int)size - 1, at + 1);
+        buf_puts(&text, "\n,");
+        buf_append(&text, at + 1, size - 1);
         at += size + 1;
     }
     buf_puts(&text, "\n]");
-    mem_free(app->earlier_failures);
-    app->earlier_failures = buf_take(&text);
-    marathon_keep(app->marathon, &stored_earlier, app->id);
+    mem_free(*list);
+    *list = buf_take(&text);
 }
 
-void app_note_failure(struct app *app, const struct task_failure *failure)
+static char *print_end(const struct app *app, const struct task_failure *end)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
     JSON_KEY_STRING(&w, "appId", app->id);
-    JSON_KEY_STRING(&w, "host", failure->host);
-    if (failure->node_name != NULL && strcmp(failure->node_name, failure->host) != 0)
-        JSON_KEY_STRING(&w, "nodeName", failure->node_name);
-    JSON_KEY_STRING(&w, "message", failure->message);
-    JSON_KEY_STRING(&w, "state", failure->state);
-    JSON_KEY_STRING(&w, "taskId", failure->task_id);
+    JSON_KEY_STRING(&w, "host", end->host);
+    if (end->node_name != NULL && strcmp(end->node_name, end->host) != 0)
+        JSON_KEY_STRING(&w, "nodeName", end->node_name);
+    JSON_KEY_STRING(&w, "message", end->message);
+    JSON_KEY_STRING(&w, "state", end->state);
+    JSON_KEY_STRING(&w, "taskId", end->task_id);
     DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(app->marathon));
-    DOC_KEY_TIME(&w, "version", failure->version);
-    JSON_KEY_STRING(&w, "slaveId", failure->agent_id);
+    DOC_KEY_TIME(&w, "version", end->version);
+    JSON_KEY_STRING(&w, "slaveId", end->agent_id);
     json_object_close(&w);
-    keep_earlier(app);
+    return buf_take(&text);
+}
+
+void app_note_failure(struct app *app, const struct task_failure *failure)
+{
+    if (app->failure != NULL && strlen(app->failure) <= LIST_SIZE_MAX) {
+        push(&app->earlier_failures, app->failure, EARLIER_COUNT_MAX);
+        marathon_keep(app->marathon, &stored_earlier, app->id);
+    }
     mem_free(app->failure);
-    app->failure = buf_take(&text);
+    app->failure = print_end(app, failure);
     marathon_keep(app->marathon, &stored_failure, app->id);
+}
+
+void app_note_ended(struct app *app, const struct task_failure *end)
+{
+    AUTO_FREE char *object = print_end(app, end);
+    push(&app->ended_tasks, object, ENDED_COUNT_MAX);
+    marathon_keep(app->marathon, &stored_ended_tasks, app->id);
 }
 
 void failures_free(struct app *app)
@@ -60,8 +73,11 @@ void failures_free(struct app *app)
         marathon_keep(app->marathon, &stored_failure, app->id);
     if (app->earlier_failures != NULL)
         marathon_keep(app->marathon, &stored_earlier, app->id);
+    if (app->ended_tasks != NULL)
+        marathon_keep(app->marathon, &stored_ended_tasks, app->id);
     mem_free(app->failure);
     mem_free(app->earlier_failures);
+    mem_free(app->ended_tasks);
 }
 
 // ---- storage ----
@@ -108,4 +124,26 @@ const struct stored_kind stored_earlier = {
     .id = STORED_BY_PATH,
     .write = write_earlier,
     .read = read_earlier,
+};
+
+static char *write_ended(const struct marathon *m, const char *id)
+{
+    const struct app *app = app_find_any(m, id);
+    return app != NULL ? mem_strdup(app->ended_tasks) : NULL;
+}
+
+static int read_ended(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    struct app *app = app_find_any(m, record->id);
+    if (app != NULL && app->ended_tasks == NULL)
+        app->ended_tasks = mem_strndup(record->bytes, record->size);
+    return 0;
+}
+
+const struct stored_kind stored_ended_tasks = {
+    .prefix = "ended-tasks",
+    .id = STORED_BY_PATH,
+    .write = write_ended,
+    .read = read_ended,
 };

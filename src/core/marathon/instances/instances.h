@@ -41,4 +41,5 @@ void instances_count(const struct marathon *m, struct marathon_counts *counts);
 
 // ---- what it stores ----
 extern const struct stored_kind stored_version, stored_failure, stored_earlier, stored_instance;
+extern const struct stored_kind stored_ended_tasks;
 extern const struct stored_kind stored_delay, stored_freed, stored_given_up;
