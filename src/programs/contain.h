@@ -23,6 +23,9 @@ void contain_tell_agent(int32_t news);
 // Executes `file`, which is searched for in the variables' PATH if it has no slash. `arguments[-1]`
 // is overwritten for a script. Returns only on failure, with errno set.
 void contain_execute(const char *file, char **arguments, char **variables);
+// Runs the built-in program of container/connect_program.h, and exits. Returns if `file` is
+// another.
+void contain_try_connect(const char *file, char **arguments);
 // As calloc, for memory that is never freed.
 void *contain_allocate(size_t count, size_t size);
 

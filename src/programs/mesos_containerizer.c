@@ -751,6 +751,7 @@ static _Noreturn void become_oci(struct plan *plan, int proc)
     if (contain_oci.has_executor)
         contain_await_request();
     supervise_bind(plan->supervisor);
+    contain_try_connect(plan->file, plan->arguments);
     contain_execute(plan->file, plan->arguments, contain_oci.variables);
     contain_fail("Failed to execute", plan->file);
 }
@@ -807,6 +808,7 @@ int main(void)
         start_early(&plan, plan.order.at);
     if (plan.supervision.has_task)
         leave_session();
+    contain_try_connect(plan.file, plan.arguments);
     // Signals need no reset: the agent's spawn left them at their defaults, and unblocked.
     find_and_run(&plan);
     if (plan.is_file_outside && errno == ENOENT)

@@ -127,6 +127,7 @@ void output_copy_begin(void)
     if (handover_socket >= 0)
         close(OUTPUT_SOCKET_FD);
     write_as_owner();
+    output_rotate_begin();
 }
 
 // ---- copying ----

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/cgroup_driver.h"
+#include "container/connect_program.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
 #include "container/network/networks.h"
@@ -339,7 +340,9 @@ static int spawn_helper(struct container *container, int cgroup_fd, int order_fd
     int own_fds[3] = {-1, -1, -1};
     bool has_io = container->spec->is_session || container->has_tty;
     if (has_io) {
-        int files[2] = {fcntl(container->out_fd, F_DUPFD_CLOEXEC, 3),
+        // A forwarded connection is no log, and could fill the disk.
+        bool saves = !text_is_equal(container->spec->command->value, CONNECT_PROGRAM);
+        int files[2] = {saves ? fcntl(container->out_fd, F_DUPFD_CLOEXEC, 3) : -1,
                         container->has_tty ? -1 : fcntl(container->err_fd, F_DUPFD_CLOEXEC, 3)};
         int code = container_io_new(container, files, own_fds, &container->io, err);
         if (code < 0)
