@@ -9,6 +9,7 @@ fuzz_targets = {
   'certificates': [net_dep, dependency('libcrypto')],
   'clerk': [declare_dependency(link_with: account_lib), api_dep],
   'cli_toml': [toml_dep],
+  'cli_values': [cli_values_dep],
   'cluster_backup': [contents_dep],
   'cni': [network_dep],
   'compose': [compose_dep],

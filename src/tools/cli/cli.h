@@ -443,6 +443,10 @@ struct cli_sandbox {
 };
 int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sandbox *ret_sandbox,
                      struct error *err);
+// GET of any target at the sandbox's agent, or through the master if that is unreachable.
+int cli_sandbox_ask(struct cli_sandbox *sandbox, const char *target,
+                    int (*on_data)(void *ctx, const void *data, size_t size), void *ctx,
+                    struct cli_answer *ret_answer, struct error *err);
 // GET /files/ENDPOINT of a path within the sandbox. `more` is the rest of the query, or "". With
 // `on_data` the answer's body goes there.
 int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const char *file,

@@ -161,8 +161,9 @@ static const char *find_flag_hint(const char *command, const char *flag)
     static const struct {
         const char *command, *flags, *hint;
     } hints[] = {
-        {"mesos app logs", "--since --until -t --timestamps",
-         "lines are stored without their times, so use --tail"},
+        {"mesos app logs", "-p --previous", "--all includes the instances that have ended"},
+        {"mesos app stats", "--no-stream", "it measures once, and `watch` repeats it"},
+        {"mesos app stop", "-t --timeout", "the grace period is part of the definition"},
         {"mesos app exec", "--index", "--instance chooses an instance"},
         {"mesos app run", "-d --detach -v --volume", "use `mesos job submit --image`"},
         {"mesos app deploy", "-d --detach", "without --wait, it returns at once"},
@@ -259,8 +260,8 @@ static const char *find_synonym(const char *line)
         {"mesos health", "status"},
         {"mesos certificates", "machine list"},
         {"mesos app remove", "app delete"},
-        {"mesos app start", "app deploy"},
-        {"mesos app stop", "app scale APP 0"},
+        {"mesos app forward", "app port-forward APP PORT"},
+        {"mesos app tunnel", "app port-forward APP PORT"},
         {"mesos app up", "app deploy"},
         {"mesos app down", "app delete STACK"},
         {"mesos ps", "app list` or `mesos job list"},
@@ -271,8 +272,7 @@ static const char *find_synonym(const char *line)
         {"mesos app config", "app check compose.yaml"},
         {"mesos app cp",
          "app exec APP cat FILE >COPY` or `mesos app exec APP sh -c 'cat >FILE' <COPY"},
-        {"mesos app stats", "dashboard"},
-        {"mesos app top", "app exec APP ps"},
+        {"mesos app top", "app stats APP` or `mesos app exec APP ps"},
         {"mesos app pull", "app restart APP"},
         {"mesos app port", "app info APP"},
         {"mesos job delete", "job remove"},

@@ -93,19 +93,15 @@ static bool goes_by_master(struct cli_sandbox *sandbox, int r, const struct erro
     return true;
 }
 
-int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const char *file,
-                    const char *more, int (*on_data)(void *ctx, const void *data, size_t size),
-                    void *ctx, struct cli_answer *ret_answer, struct error *err)
+int cli_sandbox_ask(struct cli_sandbox *sandbox, const char *target,
+                    int (*on_data)(void *ctx, const void *data, size_t size), void *ctx,
+                    struct cli_answer *ret_answer, struct error *err)
 {
     struct cli *cli = sandbox->cli;
-    AUTO_BUF struct buf target = BUF_INIT;
-    buf_printf(&target, "/files/%s?path=", endpoint);
-    text_percent_encode(&target, path_of(sandbox, file));
-    buf_puts(&target, more);
     struct cli_request request = {
         .method = "GET",
         .address = &sandbox->agent,
-        .target = target.data,
+        .target = target,
         .principal = cli->config.agent_principal,
         .secret = cli->config.agent_secret,
         .connect_ms = cli->config.agent_timeout_s * 1000,
@@ -130,7 +126,7 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     AUTO_BUF struct buf through = BUF_INIT;
     buf_puts(&through, "/agent/");
     text_percent_encode(&through, sandbox->task->agent_id->value);
-    buf_puts(&through, target.data);
+    buf_puts(&through, target);
     request.target = through.data;
     request.connect_ms = 0;
     if (sandbox->direct.code == CLI_ERROR_DENIED)
@@ -142,6 +138,17 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
                  sandbox->direct.text);
     }
     return is_away ? CLI_ERROR_UNREACHABLE : r;
+}
+
+int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const char *file,
+                    const char *more, int (*on_data)(void *ctx, const void *data, size_t size),
+                    void *ctx, struct cli_answer *ret_answer, struct error *err)
+{
+    AUTO_BUF struct buf target = BUF_INIT;
+    buf_printf(&target, "/files/%s?path=", endpoint);
+    text_percent_encode(&target, path_of(sandbox, file));
+    buf_puts(&target, more);
+    return cli_sandbox_ask(sandbox, target.data, on_data, ctx, ret_answer, err);
 }
 
 bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)

@@ -21,11 +21,14 @@ compose_lib = static_library('meseta-compose', files(
 compose_dep = declare_dependency(link_with: compose_lib, include_directories: inc, dependencies: compose_deps)
 notes_lib = static_library('meseta-notes', files('cli_notes.c'), include_directories: inc, dependencies: [base_dep])
 notes_dep = declare_dependency(link_with: notes_lib, include_directories: inc, dependencies: [base_dep])
+# So are the times of logs, and forwarded ports.
+values_lib = static_library('meseta-cli-values', files('cli_times.c', 'service/forward_port.c'), include_directories: inc, dependencies: [compose_dep])
+cli_values_dep = declare_dependency(link_with: values_lib, include_directories: inc, dependencies: [compose_dep])
 # So is what reads the backup of a cluster.
 contents_deps = [backup_dep, access_dep, net_dep, dependency('libcrypto')]
 contents_lib = static_library('meseta-contents', files('backup/archive.c', 'backup/contents.c'), include_directories: inc, dependencies: contents_deps)
 contents_dep = declare_dependency(link_with: contents_lib, include_directories: inc, dependencies: contents_deps)
-command_deps = [contents_dep, compose_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
+command_deps = [cli_values_dep, contents_dep, compose_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
 # Each script becomes the bytes of an array.
 ssh_scripts = generator(find_program('sh'), output: '@PLAINNAME@.inc', capture: true,
   arguments: ['-c', 'od -An -v -tu1 "$0" | sed "s/[0-9][0-9]*/&,/g"', '@INPUT@']).process('ssh/notebook.sh', 'ssh/serve.sh')
@@ -56,7 +59,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'packages/cli_package_accounts.c', 'packages/cli_package_warnings.c',
   'packages/cli_package_checks.c', 'packages/cli_package_endings.c', 'packages/cli_package_probe.c', 'packages/cli_package_update.c', 'packages/cli_packages.c',
   'cli_log.c', 'service/cli_app_change.c', 'service/cli_app_diff.c', 'service/cli_app_exec.c', 'service/cli_app_failure.c',
-  'service/cli_app_run.c',
+  'service/cli_app_run.c', 'service/cli_app_forward.c', 'service/cli_app_stats.c', 'stack/stack_stop.c', 'cli_timed_log.c',
   'service/cli_app_file.c', 'service/cli_app_logs.c', 'service/cli_app_places.c', 'service/cli_app_preview.c',
   'service/cli_app_tasks.c', 'service/cli_app_versions.c', 'service/cli_app_watch.c',
   'stack/stack_commands.c', 'stack/stack_deploy.c', 'stack/stack_find.c', 'stack/stack_names.c', 'stack/stack_rollback.c', 'stack/stack_uploads.c',

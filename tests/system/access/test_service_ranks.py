@@ -198,11 +198,14 @@ COMMANDS = [
     ("mesos app versions /c{n}", PEOPLE),
     ("mesos app logs /steps{n}", OWNER),
     ("mesos app exec /steps{n} true", OWNER),
+    ("mesos app stats /steps{n}", OWNER),
     ("mesos app run /c{n} true", OWNER),
     ("mesos app deploy {folder}/app{n}.json --dry-run", OWNER),
     ("mesos app deploy {folder}/app{n}.json --force", OWNER),
     ("mesos app rollback /c{n} --force", OWNER),
     ("mesos app scale /c{n} 1 --force", OWNER),
+    ("mesos app stop /c{n}", OWNER),
+    ("mesos app start /c{n}", OWNER),
     ("mesos app restart /c{n} --force", OWNER),
     ("mesos app delete /c{n} --yes", OWNER),
     ("mesos app continue /steps{n}", OWNER),
@@ -299,11 +302,15 @@ def test_commands(secure):
         for who, (user, machine) in CALLERS.items():
             done = secure.run(user, *words.split(), str(first["done"]), machine=secure[machine])
             assert done.returncode != 0 and bool(re.search(REFUSED, done.stderr)) != (who in allowed.split()), (who, words, done.stderr)
+    # Those who are not refused learn that the app has no such port. See stacks/test_daily_commands.py.
+    for who, (user, machine) in CALLERS.items():
+        done = secure.run(user, "mesos", "app", "port-forward", "/steps1", ":PORT9", machine=secure[machine])
+        assert done.returncode != 0 and bool(re.search(REFUSED, done.stderr)) != (who in OWNER.split()), (who, done.stderr)
     known = {"mesos " + name for area in ("app", "job", "package", "queue")
-             for name in re.findall(r"^  (\w+ \w+)", secure.mesos("admin", "help", area), re.M)}
+             for name in re.findall(r"^  (\w+ [\w-]+)", secure.mesos("admin", "help", area), re.M)}
     tried = {" ".join(words.split()[:3 if words.startswith("mesos ") else 1]) for words, _ in COMMANDS}
     known.remove("mesos app check")  # it asks no cluster
-    assert tried | set(apart) == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
+    assert tried | set(apart) | {"mesos app port-forward"} == known | {"mesos agent rests"} | set(os.listdir(os.path.join(BIN, "slurm")))
 
 
 def test_a_forced_file_asks_before_it_deletes_a_members_app(secure):

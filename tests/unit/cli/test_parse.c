@@ -155,8 +155,8 @@ static void bad_lines_are_named(void **state)
     fails("agent lsit", "There is no command `mesos agent lsit`; is 'list' meant?");
     fails("app diff",
           "There is no command `mesos app diff`; is `mesos app deploy --dry-run` meant?");
-    fails("app logs --since=1h web", "`mesos app logs` has no flag '--since'; lines are stored "
-                                     "without their times, so use --tail");
+    fails("app logs --previous web", "`mesos app logs` has no flag '--previous'; --all includes "
+                                     "the instances that have ended");
     fails("app undo", "There is no command `mesos app undo`; is `mesos app rollback` meant?");
     fails("cluster status", "There is no command `mesos cluster status`; is `mesos status` meant?");
     fails("deploy f", "There is no command `mesos deploy`; is `mesos app deploy` meant?");

@@ -5,6 +5,7 @@
 #include "cli/browser/browser_users.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -31,6 +32,29 @@ struct browser_users browser_users_find(void)
         .uids = {0, geteuid(), parse_uid(getenv("SUDO_UID")), parse_uid(login)}};
 }
 
+bool browser_users_have(const struct browser_users *users, uid_t uid)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(users->uids); i++)
+        if (uid == users->uids[i])
+            return true;
+    return false;
+}
+
+int browser_users_listen(uint16_t *port)
+{
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(*port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof(address);
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) < 0 ||
+        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) < 0 ||
+        bind(fd, (struct sockaddr *)&address, size) < 0 || listen(fd, SOMAXCONN) < 0 ||
+        getsockname(fd, (struct sockaddr *)&address, &size) < 0)
+        return -errno;
+    *port = ntohs(address.sin_port);
+    return TAKE_FD(fd);
+}
+
 // A browser sends the cookie to every port of the link's name, so another user may have caught it.
 bool browser_users_admit(struct browser_users *users, int fd)
 {
@@ -43,9 +67,8 @@ bool browser_users_admit(struct browser_users *users, int fd)
     }
     if (r < 0)
         return r == -EOPNOTSUPP;
-    for (size_t i = 0; i < ARRAY_COUNT(users->uids); i++)
-        if (owner.uid == users->uids[i])
-            return true;
+    if (browser_users_have(users, owner.uid))
+        return true;
     if (!users->has_told_of_stranger)
         fprintf(stderr,
                 "mesos: A connection of the uid %u was refused. Run the browser, or `ssh -L`, as "

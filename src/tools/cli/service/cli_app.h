@@ -70,11 +70,13 @@ struct app_task {
     bool is_ready;         // it runs, and passes its health checks
     bool is_away;          // its node is silent or unreachable
     const char *message, *ended, *version; // of a failure; each may be ""
+    const struct json_tree *ports;         // on its host; NULL in a pod
+    bool is_of_stopped;                    // it has ended, and its app has 0 instances
 };
 
 struct app_view {
     const char *id;
-    bool is_pod;
+    bool is_pod, is_stack;
     bool is_outline;                    // it is another member's, so the service hides most of it
     const struct json_tree *shown;      // the app, or the pod's status
     const struct json_tree *definition; // within that
@@ -85,6 +87,8 @@ struct app_view {
     size_t outdated;                   // tasks that are not current
     struct app_task *tasks, *failures; // the newest failure is the first
     size_t task_count, failure_count;
+    struct app_task *ended; // the last tasks of an app that have run, the newest first
+    size_t ended_count;
     const struct app_task *finished; // with `runOnce`: the task that has succeeded; or NULL
 };
 
@@ -125,6 +129,7 @@ struct app_agent {
 
 struct app_place {
     struct app_agent *agent;
+    const char *executor;              // its id, which lives as long as `path` and the task
     char *path;                        // of the sandbox, in the caller's arena
     Mesos__V1__ContainerID *container; // only with `needs_container`, likewise
     bool is_running;                   // only with `needs_container`
@@ -202,6 +207,10 @@ void cli_app_add_condition(struct cli_table *table, const struct app_task *task)
 // ---- commands in containers (cli_app_exec.c) ----
 
 bool cli_app_is_oci(const struct json_tree *app);
+// Finds the running instance that a command enters. `ret_task` points into the view.
+int cli_app_choose_task(struct cli *cli, const struct app_view *view, struct app_places *places,
+                        const struct app_task **ret_task, struct app_place *ret_place,
+                        struct error *err);
 // Reads the words and flags that `app exec` and `app run` share, and finds the app.
 // With `has_program`, the words are only arguments.
 int cli_app_read_command(struct cli *cli, bool has_program, struct cli_exec *ret_exec,
@@ -210,4 +219,8 @@ int cli_app_read_command(struct cli *cli, bool has_program, struct cli_exec *ret
 // ---- commands ----
 
 int cli_app_logs(struct cli *cli, struct error *err);
+int cli_app_stats(struct cli *cli, struct error *err);
+int cli_app_forward(struct cli *cli, struct error *err);
+int cli_app_stop(struct cli *cli, struct error *err);
+int cli_app_start(struct cli *cli, struct error *err);
 int cli_app_versions(struct cli *cli, struct error *err);

@@ -26,8 +26,9 @@ static bool is_eligible(const struct cli *cli, const struct app_task *task)
 }
 
 // A new master knows no task of an agent that it awaits, while the service counts that as running.
-static int choose(struct cli *cli, const struct app_view *view, struct app_places *places,
-                  const struct app_task **ret_task, struct app_place *ret_place, struct error *err)
+int cli_app_choose_task(struct cli *cli, const struct app_view *view, struct app_places *places,
+                        const struct app_task **ret_task, struct app_place *ret_place,
+                        struct error *err)
 {
     int r = cli_app_refuse_selection(cli, view, err);
     const struct app_task *first = NULL;
@@ -146,7 +147,7 @@ int cli_app_exec(struct cli *cli, struct error *err)
     if (cli_stack_has_app(view.shown) && is_at_terminal(cli))
         exec.is_interactive = exec.is_terminal = true;
     const struct app_task *task = NULL;
-    r = choose(cli, &view, &places, &task, &place, err);
+    r = cli_app_choose_task(cli, &view, &places, &task, &place, err);
     if (r == CLI_ERROR_NOT_FOUND && view.task_count == 0 && !view.is_pod)
         error_set(err, r, "%s. `mesos app run` needs no instance",
                   arena_strdup(cli->arena, err->text));

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app logs`: the output of all instances of an app or a pod, line by line. With --follow it
-// asks the service for new tasks in each round, and reads each task that has ended to its end.
+// `mesos app logs`: the output of all instances of an app, a pod or a stack, line by line. A round
+// reads each file to its present end, and merges the lines by their times where that is wanted.
+// With --follow the command asks the service for new tasks in each round, and reads each task that
+// has ended to its end.
 
+#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,12 +15,15 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "cli/cli_log.h"
 #include "cli/cli_notes.h"
+#include "cli/cli_timed_log.h"
+#include "cli/cli_times.h"
 #include "cli/service/cli_app.h"
 #include "cli/stack/cli_stack.h"
+#include "container/output_times.h"
+#include "model/task_wishes.h"
 
-#define ALL_LINES UINT64_MAX
+#define ALL_LINES TIMED_LOG_ALL_LINES
 #define ASK_EVERY_S 1.0 // the service, for the list of tasks
 #define GIVE_UP_S 60.0  // on the rest of a task that has ended
 
@@ -27,31 +33,39 @@ enum {
     REST_FACTOR = 5,     // an agent that has failed is left alone for that many times what it cost
     FOLLOW_LINES = 10,   // the default of --lines with --follow
     PIECES_IN_TURN = 16, // so that one busy file does not starve the others
-    LINE_SIZE_MAX = 64 * 1024, // a longer line is printed in parts
 };
 
+// One file of a task.
 struct stream {
-    struct cli_log log;
-    struct buf line; // an unfinished one
-    uint64_t lines;  // to begin with; ALL_LINES once it has begun
+    struct stream *next; // of the same task
+    struct source *source;
+    const char *name; // "stdout", also for stdout.1
+    struct timed_log log;
+    uint64_t lines; // to begin with
+    bool has_begun, is_rotated, is_missing;
 };
 
+// One task.
 struct source {
-    struct arena *arena; // has this struct and its texts
+    struct arena *arena; // has this struct, its streams and its texts
     struct app_task task;
     struct app_place place; // `agent` is NULL until it is found
-    struct stream streams[2];
-    size_t stream_count;
+    struct stream *streams; // older files come first
+    struct error err;       // of this round
     unsigned colour;
     bool is_listed;  // in the service's last answer
+    bool is_past;    // it is one of the app's ended tasks, so its files may be gone
     double ended_at; // 0: it has not
-    bool is_troubled;
+    bool is_troubled, lacks_times;
 };
 
 struct reader {
     struct cli *cli;
     const char *id;
     bool follows, is_terminal, is_stack;
+    bool shows_times, is_ordered;
+    bool wants_past;            // ended tasks and rotated files count too
+    int64_t since_us, until_us; // 0: not given
     struct app_places places;
     struct map sources; // task id -> struct source; NULL once it is through
     size_t name_width;
@@ -59,69 +73,109 @@ struct reader {
     bool is_service_away, has_printed;
 };
 
-// ---- lines ----
-
-static void print_line(struct reader *r, const struct source *s, const char *file, const char *line,
-                       size_t size, bool continues)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    if (r->cli->output == CLI_JSON) {
-        struct json_writer w;
-        json_begin(&w, &out);
-        json_object_open(&w);
-        json_key_string(&w, "instance", s->task.name);
-        json_key_string(&w, "taskId", s->task.id);
-        json_key_string(&w, "host", s->task.host);
-        json_key_string(&w, "file", file);
-        json_key(&w, "line");
-        json_string_n(&w, line, size);
-        if (continues)
-            json_key_bool(&w, "continues", true);
-        json_object_close(&w);
-    } else {
-        if (r->cli->has_colours)
-            buf_printf(&out, "\033[%um", s->colour);
-        buf_printf(&out, "%-*s |%s ", (int)r->name_width, s->task.name,
-                   r->cli->has_colours ? "\033[0m" : "");
-        if (r->is_terminal)
-            cli_notes_put_harmless(line, size, r->cli->has_colours, &out);
-        else
-            buf_append(&out, line, size);
-    }
-    buf_putc(&out, '\n');
-    cli_write(out.data, out.size);
-    r->has_printed = true;
-}
-
-// An unfinished line waits for its end, or lines of several instances would mix.
-static void print_lines(struct reader *r, const struct source *s, struct stream *stream,
-                        bool is_last)
-{
-    struct buf *text = &stream->line;
-    size_t at = 0;
-    while (at < text->size) {
-        const char *line = text->data + at, *end = memchr(line, '\n', text->size - at);
-        size_t size = end != NULL ? (size_t)(end - line) : text->size - at;
-        if (end == NULL && !is_last && size < LINE_SIZE_MAX)
-            break;
-        print_line(r, s, stream->log.file, line, size, end == NULL && !is_last);
-        at += size + (end != NULL);
-    }
-    if (at > 0)
-        buf_consume(text, at);
-}
-
 static void note(const struct reader *r, const struct source *s, const char *text)
 {
     cli_flush();
     fprintf(stderr, "mesos: %s: %s\n", s->task.name, cli_clean(r->cli->arena, text));
 }
 
+// ---- lines ----
+
+static void put_time(int64_t time_us, struct buf *out)
+{
+    char text[32];
+    struct tm parts;
+    time_t seconds = time_us / 1000000;
+    strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &parts));
+    buf_printf(out, "%s.%06dZ", text, (int)(time_us % 1000000));
+}
+
+// `time` is NULL if none is shown.
+static void put_json_line(const struct stream *stream, const char *time, struct buf *out)
+{
+    const struct app_task *task = &stream->source->task;
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    json_key_string(&w, "instance", task->name);
+    json_key_string(&w, "taskId", task->id);
+    json_key_string(&w, "host", task->host);
+    json_key_string(&w, "file", stream->name);
+    if (time != NULL)
+        json_key_string(&w, "time", time);
+    json_key(&w, "line");
+    json_string_n(&w, stream->log.line.data, stream->log.line.size);
+    if (stream->log.continues)
+        json_key_bool(&w, "continues", true);
+    json_object_close(&w);
+}
+
+static void put_plain_line(const struct reader *r, const struct stream *stream, const char *time,
+                           struct buf *out)
+{
+    const struct buf *line = &stream->log.line;
+    if (r->cli->has_colours)
+        buf_printf(out, "\033[%um", stream->source->colour);
+    buf_printf(out, "%-*s |%s ", (int)r->name_width, stream->source->task.name,
+               r->cli->has_colours ? "\033[0m" : "");
+    if (r->shows_times)
+        buf_printf(out, "%s ", time != NULL ? time : "-");
+    if (r->is_terminal)
+        cli_notes_put_harmless(line->data, line->size, r->cli->has_colours, out);
+    else
+        buf_append(out, line->data, line->size);
+}
+
+// A line without a time passes --since and --until, since it may be one of those that are wanted.
+static void print_line(struct reader *r, const struct stream *stream)
+{
+    AUTO_BUF struct buf out = BUF_INIT, time = BUF_INIT;
+    struct source *s = stream->source;
+    int64_t time_us = stream->log.time_us;
+    if (time_us != 0 && (time_us < r->since_us || (r->until_us != 0 && time_us > r->until_us)))
+        return;
+    if (time_us == 0 && !s->lacks_times &&
+        (r->shows_times || r->since_us != 0 || r->until_us != 0)) {
+        note(r, s,
+             "its lines have no times, so all are shown. Instances get times if they start while "
+             "the setting app_log_size is on");
+        s->lacks_times = true;
+    }
+    if (time_us != 0 && r->shows_times)
+        put_time(time_us, &time);
+    if (r->cli->output == CLI_JSON)
+        put_json_line(stream, time.data, &out);
+    else
+        put_plain_line(r, stream, time.data, &out);
+    buf_putc(&out, '\n');
+    cli_write(out.data, out.size);
+    r->has_printed = true;
+}
+
 // ---- one task ----
 
-static void add_source(struct reader *r, const struct app_task *task, uint64_t lines)
+// Inserts the stream at `place`. `number` is that of a rotated file, or 0.
+static void add_stream(const struct reader *r, struct source *s, struct stream **place,
+                       const char *name, int number, uint64_t lines)
 {
-    static const char *const files[] = {"stdout", "stderr"};
+    const char *file = number > 0 ? arena_printf(s->arena, "%s.%d", name, number) : name;
+    struct stream *stream = arena_alloc(s->arena, sizeof(*stream));
+    *stream = (struct stream){
+        .next = *place,
+        .source = s,
+        .name = name,
+        .log = {.log.file = file, .hides_notes = strcmp(name, "stderr") == 0},
+        .lines = lines,
+        .is_rotated = number > 0,
+    };
+    if (r->is_ordered)
+        stream->log.index_file = arena_printf(s->arena, OUTPUT_TIMES_NAME_FORMAT, file);
+    *place = stream;
+}
+
+static struct source *add_source(struct reader *r, const struct app_task *task, uint64_t lines)
+{
+    static const char *const files[] = {"stderr", "stdout"}; // each is put first
     static const unsigned colours[] = {36, 33, 32, 35, 34};
     struct arena *arena = arena_new(0, 0);
     struct source *s = arena_zalloc(arena, sizeof(*s));
@@ -138,83 +192,153 @@ static void add_source(struct reader *r, const struct app_task *task, uint64_t l
     for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
         // Each flag has the name of its file. Without either, both files are read.
         if (cli_has_flag(r->cli, files[i]) || !cli_has_flag(r->cli, files[1 - i]))
-            s->streams[s->stream_count++] = (struct stream){
-                .log = {.file = files[i], .hides_notes = strcmp(files[i], "stderr") == 0},
-                .lines = lines};
+            add_stream(r, s, &s->streams, files[i], 0, lines);
     }
     if (strlen(s->task.name) > r->name_width)
         r->name_width = strlen(s->task.name);
     map_put(&r->sources, task->id, s);
+    return s;
 }
 
-static void end_stream(struct reader *r, const struct source *s, struct stream *stream)
+static void print_rests(struct reader *r, const struct source *s)
 {
-    cli_log_end(&stream->log, &stream->line);
-    print_lines(r, s, stream, true);
-    buf_free(&stream->line);
+    for (struct stream *stream = s->streams; stream != NULL; stream = stream->next)
+        if (timed_log_take_rest(&stream->log))
+            print_line(r, stream);
 }
 
 static void end_source(struct reader *r, struct map_entry *entry)
 {
     struct source *s = TAKE_PTR(entry->value);
-    for (size_t i = 0; i < s->stream_count; i++)
-        end_stream(r, s, &s->streams[i]);
+    print_rests(r, s);
+    for (struct stream *stream = s->streams; stream != NULL; stream = stream->next)
+        timed_log_free(&stream->log);
     arena_free(s->arena);
 }
 
-// Prints up to the file's present size, and no further: the file may grow without end.
-static int read_stream(struct reader *r, struct source *s, struct stream *stream, struct error *err)
+// All tasks of an agent share one struct cli_sandbox.
+static struct cli_sandbox *enter_sandbox(const struct source *s)
 {
-    struct cli_log *log = &stream->log;
-    uint64_t end = UINT64_MAX;
-    log->sandbox = &s->place.agent->sandbox;
-    log->sandbox->path = s->place.path;
-    int code = stream->lines != ALL_LINES ? cli_log_seek_lines(log, stream->lines, err) : 0;
-    if (code == 0 || code == CLI_ERROR_NOT_FOUND)
-        stream->lines = ALL_LINES;
-    for (unsigned pieces = 0; code == 0 && log->at < end; pieces++) {
-        uint64_t before = log->at;
-        if (pieces == PIECES_IN_TURN && r->follows && s->ended_at == 0) {
-            r->has_backlog = true;
-            break;
+    s->place.agent->sandbox.path = s->place.path;
+    return &s->place.agent->sandbox;
+}
+
+// Puts the rotated files before each log that is read from its start.
+static void add_rotated(const struct reader *r, struct source *s)
+{
+    for (struct stream **place = &s->streams, *log; (log = *place) != NULL; place = &log->next) {
+        for (int number = 1; number <= TASK_LOG_FILES_MAX && log->lines == ALL_LINES; number++) {
+            struct cli_log file = {.sandbox = enter_sandbox(s)};
+            struct error ignored; // reading the log itself tells of a fault
+            file.file = arena_printf(r->cli->arena, "%s.%d", log->name, number);
+            if (cli_log_seek_lines(&file, 0, &ignored) != 0)
+                break;
+            add_stream(r, s, place, log->name, number, ALL_LINES);
         }
-        code = cli_log_read(log, &stream->line, err);
-        print_lines(r, s, stream, false);
-        if (log->at == before)
-            break;
-        end = log->size < end ? log->size : end;
     }
-    if (code == CLI_ERROR_NOT_FOUND)
-        log->at = 0; // it is yet to be made, or is being rotated
-    if (!r->follows)
-        end_stream(r, s, stream);
+}
+
+static void begin_source(struct reader *r, struct source *s)
+{
+    bool is_new = s->place.agent == NULL;
+    s->err = (struct error){0};
+    if (is_new) {
+        struct error err;
+        int code = cli_app_find_place(r->cli, &r->places, &s->task, false, &s->place, &err);
+        if (code != 0) {
+            error_set(&s->err, code, "%s", err.text);
+            return;
+        }
+        s->place.path = arena_strdup(s->arena, s->place.path);
+    }
+    if (cli_now() < s->place.agent->rests_until)
+        error_set(&s->err, CLI_ERROR_UNREACHABLE, "Its agent does not answer");
+    else if (is_new && r->wants_past)
+        add_rotated(r, s);
+}
+
+static int seek_start(const struct reader *r, struct stream *stream, struct error *err)
+{
+    int code = timed_log_seek(&stream->log, stream->lines, r->since_us, err);
+    stream->has_begun = code == 0 || code == CLI_ERROR_NOT_FOUND;
     return code;
 }
 
-static int read_source(struct reader *r, struct source *s, struct error *err)
+// Returns whether the stream has another line in this round. A fault ends the round of its task.
+static bool read_line(struct reader *r, struct stream *stream)
 {
-    int code = 0;
-    if (s->place.agent == NULL) {
-        code = cli_app_find_place(r->cli, &r->places, &s->task, false, &s->place, err);
-        s->place.path = arena_strdup(s->arena, s->place.path);
-    }
-    struct app_agent *agent = s->place.agent;
-    if (agent == NULL)
-        return code;
+    struct source *s = stream->source;
+    struct error err;
+    if (s->err.code != 0)
+        return false;
     double began = cli_now();
-    if (began < agent->rests_until)
-        return error_set(err, CLI_ERROR_UNREACHABLE, "Its agent does not answer");
-    size_t missing = 0;
-    for (size_t i = 0; code == 0 && i < s->stream_count; i++) {
-        code = read_stream(r, s, &s->streams[i], err);
-        if (code == CLI_ERROR_NOT_FOUND && ++missing < s->stream_count)
-            code = 0; // the other file may be there
-    }
-    if (code == CLI_ERROR_NOT_FOUND && !r->follows)
-        cli_sandbox_explain_absence(&agent->sandbox, err);
+    stream->log.log.sandbox = enter_sandbox(s);
+    int code = stream->has_begun ? 0 : seek_start(r, stream, &err);
+    if (code == 0)
+        code = timed_log_next(&stream->log, &err);
+    if (code == 0)
+        return true;
+    r->has_backlog |= code == TIMED_LOG_HAS_MORE;
+    stream->is_missing = code == CLI_ERROR_NOT_FOUND;
+    bool has_other_file = false;
+    for (const struct stream *other = s->streams; other != NULL; other = other->next)
+        has_other_file |= !other->is_missing;
+    if (code < 0 && !(stream->is_missing && has_other_file))
+        error_set(&s->err, code, "%s", err.text);
     if (code == CLI_ERROR_UNREACHABLE)
-        agent->rests_until = r->follows ? cli_now() + REST_FACTOR * (cli_now() - began) : INFINITY;
-    return code;
+        s->place.agent->rests_until =
+            r->follows ? cli_now() + REST_FACTOR * (cli_now() - began) : INFINITY;
+    // An unfinished line waits for its end, or lines of several instances would mix.
+    if (r->follows && !stream->is_rotated)
+        return false;
+    if (timed_log_take_rest(&stream->log))
+        return true;
+    timed_log_free(&stream->log);
+    return false;
+}
+
+// ---- a round ----
+
+// Prints the streams' lines, always the oldest first. Each stream has a line to begin with.
+static void merge(struct reader *r, struct stream **streams, size_t count)
+{
+    while (count > 0) {
+        size_t oldest = 0;
+        for (size_t i = 1; i < count; i++)
+            if (streams[i]->log.time_us < streams[oldest]->log.time_us)
+                oldest = i;
+        print_line(r, streams[oldest]);
+        if (read_line(r, streams[oldest]))
+            continue;
+        count--;
+        memmove(streams + oldest, streams + oldest + 1, (count - oldest) * sizeof(*streams));
+    }
+}
+
+static void read_round(struct reader *r)
+{
+    AUTO_BUF struct buf waiting = BUF_INIT; // pointers to the streams that are merged
+    MAP_FOREACH (&r->sources, entry) {
+        struct source *s = entry->value;
+        if (s == NULL)
+            continue;
+        begin_source(r, s);
+        for (struct stream *stream = s->streams; stream != NULL; stream = stream->next) {
+            if (stream->is_rotated && stream->has_begun)
+                continue; // the next rotation gives its name to other lines
+            // The first turn of a merge takes all, or old lines would follow newer ones.
+            bool takes_all =
+                !r->follows || s->ended_at != 0 || (r->is_ordered && !stream->has_begun);
+            timed_log_begin_turn(&stream->log, takes_all ? UINT_MAX : PIECES_IN_TURN);
+            if (!read_line(r, stream))
+                continue;
+            if (r->is_ordered)
+                buf_append(&waiting, &stream, sizeof(stream));
+            else
+                merge(r, (struct stream *[]){stream}, 1);
+        }
+    }
+    merge(r, (void *)waiting.data, waiting.size / sizeof(struct stream *));
 }
 
 // ---- the tasks ----
@@ -241,6 +365,20 @@ static bool has_container(const struct app_view *view, const char *name)
     return false;
 }
 
+// The tasks that have ended count if they are asked for, and for a stopped app.
+static void add_ended(struct reader *r, const struct app_view *view, uint64_t lines)
+{
+    bool is_named = cli_has_flag(r->cli, "instance") && r->sources.count == 0;
+    for (size_t i = view->ended_count; i > 0; i--) {
+        const struct app_task *task = &view->ended[i - 1];
+        int64_t ended_us = INT64_MAX;
+        (void)cli_times_parse_moment(task->ended, 0, &ended_us);
+        if ((r->wants_past || is_named || task->is_of_stopped) && ended_us >= r->since_us &&
+            cli_app_selects(r->cli, task) && !map_has(&r->sources, task->id))
+            add_source(r, task, lines)->is_past = true;
+    }
+}
+
 static int add_first(struct reader *r, const struct app_view *view, uint64_t lines,
                      struct error *err)
 {
@@ -253,6 +391,8 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
             add_source(r, &view->tasks[i], lines);
     if (view->finished != NULL && !wants_failure)
         add_source(r, view->finished, lines);
+    if (!wants_failure)
+        add_ended(r, view, lines);
     if (r->sources.count == 0 && failure != NULL) {
         add_source(r, failure, lines);
         fprintf(stderr, "mesos: %s%s failed at %s\n", wants_failure ? "" : "no instance runs; ",
@@ -263,6 +403,9 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
                          view->id);
     bool may_come = r->follows && !cli_has_flag(cli, "instance") &&
                     (container == NULL || has_container(view, container));
+    if (r->sources.count == 0 && !may_come && view->ended_count > 0 && r->since_us != 0 &&
+        !cli_has_flag(cli, "instance"))
+        return 0; // all have ended before that time
     if (r->sources.count == 0 && !may_come)
         return cli_app_refuse_selection(cli, view, err);
     if (r->sources.count == 0)
@@ -315,21 +458,28 @@ static void update_sources(struct reader *r, const struct app_view *view)
 static int read_once(struct reader *r, struct error *err)
 {
     enum { TROUBLES_SHOWN = 10 };
-    size_t count = 0, failures = 0;
+    size_t count = 0, failures = 0, gone = 0;
     int last = 0;
+    read_round(r);
     MAP_FOREACH (&r->sources, entry)
         count += entry->value != NULL;
     MAP_FOREACH (&r->sources, entry) {
-        int code = entry->value != NULL ? read_source(r, entry->value, err) : 0;
-        if (code == CLI_ERROR_DENIED || (code != 0 && count == 1))
-            return code;
-        if (code != 0 && ++failures <= TROUBLES_SHOWN)
-            note(r, entry->value, err->text);
-        last = code != 0 ? code : last;
+        struct source *s = entry->value;
+        int code = s != NULL ? s->err.code : 0;
+        if (code == 0)
+            continue;
+        if (code == CLI_ERROR_NOT_FOUND && s->place.agent != NULL)
+            cli_sandbox_explain_absence(enter_sandbox(s), &s->err);
+        if (code == CLI_ERROR_DENIED || count == 1)
+            return error_set(err, code, "%s", s->err.text);
+        if (++failures <= TROUBLES_SHOWN)
+            note(r, s, s->err.text);
+        gone += s->is_past;
+        last = code;
     }
     if (failures == 0 && !r->has_printed && r->is_terminal && isatty(STDERR_FILENO))
         fprintf(stderr, "mesos: there is no output. A program may hold it back in a buffer\n");
-    if (failures == 0)
+    if (failures == 0 || (failures == gone && gone < count)) // old sandboxes get removed
         return 0;
     return error_set(err, failures == count ? last : CLI_ERROR_FAILED,
                      "The output of %zu of %zu tasks is missing", failures, count);
@@ -340,17 +490,22 @@ static int read_once(struct reader *r, struct error *err)
 static int follow_source(struct reader *r, struct map_entry *entry, struct error *err)
 {
     struct source *s = entry->value;
-    int code = read_source(r, s, err);
+    int code = s->err.code;
     if (code == CLI_ERROR_DENIED)
-        return code;
+        return error_set(err, code, "%s", s->err.text);
+    if (s->is_past) {
+        if (code != 0)
+            note(r, s, s->err.text);
+        end_source(r, entry);
+        return 0;
+    }
     bool is_troubled = code != 0 && code != CLI_ERROR_NOT_FOUND;
     if (is_troubled && !s->is_troubled)
-        note(r, s, arena_printf(r->cli->arena, "%s; still trying", err->text));
+        note(r, s, arena_printf(r->cli->arena, "%s; still trying", s->err.text));
     s->is_troubled = is_troubled;
     if (s->ended_at == 0 || (is_troubled && cli_now() - s->ended_at < GIVE_UP_S))
         return 0;
-    for (size_t i = 0; i < s->stream_count; i++)
-        end_stream(r, s, &s->streams[i]);
+    print_rests(r, s);
     const char *why = s->task.message != NULL ? s->task.message : "";
     note(r, s,
          arena_printf(r->cli->arena, "ended%s%.*s%s", why[0] != '\0' ? ": " : "",
@@ -409,6 +564,8 @@ static int follow(struct reader *r, struct error *err)
             asked_at = cli_now();
         }
         r->has_backlog = false;
+        if (code == 0)
+            read_round(r);
         MAP_FOREACH (&r->sources, entry)
             if (code == 0 && entry->value != NULL)
                 code = follow_source(r, entry, err);
@@ -425,31 +582,53 @@ static int follow(struct reader *r, struct error *err)
 
 // ---- the command ----
 
-int cli_app_logs(struct cli *cli, struct error *err)
+static int read_moment(const struct cli *cli, const char *flag, int64_t *ret_us, struct error *err)
 {
-    struct reader r = {
-        .cli = cli, .follows = cli_has_flag(cli, "follow"), .is_terminal = isatty(STDOUT_FILENO)};
-    const char *given = cli_flag_value(cli, cli_has_flag(cli, "lines") ? "lines" : "tail");
-    uint64_t lines = r.follows ? FOLLOW_LINES : ALL_LINES;
-    struct app_view view;
-    if (given != NULL && text_parse_u64(given, &lines, NULL) < 0)
-        return error_set(err, CLI_ERROR_USAGE, "--lines: '%s' is no number of lines", given);
-    if (r.follows && cli_has_flag(cli, "failed"))
+    const char *text = cli_flag_value(cli, flag);
+    if (text == NULL || cli_times_parse_moment(text, (int64_t)(cli_now() * 1e6), ret_us))
+        return 0;
+    return error_set(err, CLI_ERROR_USAGE,
+                     "--%s: '%s' is neither an age such as 10m or 1h30m, nor a time such as "
+                     "2026-12-01T08:00:00",
+                     flag, text);
+}
+
+static int read_flags(struct reader *r, uint64_t *ret_lines, struct error *err)
+{
+    const struct cli *cli = r->cli;
+    const char *lines = cli_flag_value(cli, cli_has_flag(cli, "lines") ? "lines" : "tail");
+    bool has_span = cli_has_flag(cli, "since") || cli_has_flag(cli, "until");
+    r->follows = cli_has_flag(cli, "follow");
+    r->shows_times = cli_has_flag(cli, "timestamps");
+    r->wants_past = has_span || cli_has_flag(cli, "all");
+    *ret_lines = r->follows && !r->wants_past ? FOLLOW_LINES : ALL_LINES;
+    if (lines != NULL && text_parse_u64(lines, ret_lines, NULL) < 0)
+        return error_set(err, CLI_ERROR_USAGE, "--lines: '%s' is no number of lines", lines);
+    if (r->follows && cli_has_flag(cli, "failed"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--failed shows a task that has ended, so leave --follow out");
-    struct cli_stack stack;
-    int code = cli_stack_resolve(cli, &stack, err);
-    if (code != 0)
-        return code;
-    r.is_stack = stack.id != NULL;
-    code = r.is_stack ? cli_stack_view(cli, stack.id, &view, err)
-                      : cli_app_suggest(cli, cli_app_view(cli, cli->words[0], &view, err), err);
+    if (r->follows && cli_has_flag(cli, "until"))
+        return error_set(err, CLI_ERROR_USAGE, "--until and --follow exclude each other");
+    int code = read_moment(cli, "since", &r->since_us, err);
+    return code != 0 ? code : read_moment(cli, "until", &r->until_us, err);
+}
+
+int cli_app_logs(struct cli *cli, struct error *err)
+{
+    struct reader r = {.cli = cli, .is_terminal = isatty(STDOUT_FILENO)};
+    uint64_t lines;
+    struct app_view view;
+    int code = read_flags(&r, &lines, err);
+    if (code == 0)
+        code = cli_stack_view_named(cli, &view, err);
     if (code != 0)
         return code;
     if (view.is_outline)
         return error_set(err, CLI_ERROR_DENIED,
                          "%s is another user's, so you may not read its output", view.id);
     r.id = view.id;
+    r.is_stack = view.is_stack;
+    r.is_ordered = r.shows_times || r.wants_past || r.is_stack || cli_stack_has_app(view.shown);
     r.places.timeout_ms = r.follows ? TIMEOUT_MS : 0;
     code = add_first(&r, &view, lines, err);
     if (code == 0)

@@ -156,6 +156,7 @@ int cli_app_find_place(struct cli *cli, struct app_places *places, const struct 
     r = find_agent(cli, places, agent_id, &place.agent, err);
     if (r != 0)
         return r;
+    place.executor = executor;
     place.path = arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest%s",
                               task->framework != NULL ? task->framework : places->framework_id,
                               executor, inner);

@@ -122,6 +122,7 @@ static struct app_task read_app_task(struct arena *arena, const struct json_tree
     task.message = json_tree_text(json, "message");
     task.ended = json_tree_text(json, "timestamp");
     task.version = json_tree_text(json, "version");
+    task.ports = json_tree_get(json, "ports");
     task.is_current = strcmp(task.version, configured) >= 0;
     task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json);
     task.is_away =
@@ -135,6 +136,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     const struct json_tree *tasks = json_tree_get(app, "tasks");
     const struct json_tree *last = json_tree_get(app, "lastTaskFailure");
     const struct json_tree *earlier = json_tree_get(app, "earlierTaskFailures");
+    const struct json_tree *ended = json_tree_get(app, "endedTasks");
     view->shown = view->definition = app;
     view->instances = json_tree_number(app, "instances");
     view->tasks = arena_calloc(arena, tasks->count + 1, sizeof(*view->tasks));
@@ -155,6 +157,12 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
         view->failures[view->failure_count++] = read_app_task(arena, app, last, "taskId");
     JSON_TREE_FOREACH (earlier, one)
         view->failures[view->failure_count++] = read_app_task(arena, app, one, "taskId");
+    view->ended = arena_calloc(arena, ended->count + 1, sizeof(*view->ended));
+    JSON_TREE_FOREACH (ended, one) {
+        struct app_task task = read_app_task(arena, app, one, "taskId");
+        task.is_of_stopped = view->instances == 0 && !json_tree_has(app, "runOnceState");
+        view->ended[view->ended_count++] = task;
+    }
 }
 
 // ---- pods ----
@@ -261,15 +269,14 @@ struct app_view cli_app_view_of(struct cli *cli, const struct json_tree *answer)
 
 int cli_app_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err)
 {
+    static const char embeds[] = "?embed=app.earlierTaskFailures&embed=app.rollout"
+                                 "&embed=app.endedTasks&embed=app.instancesBeforeStop";
     struct json_tree *json;
     const struct address *service;
     int r = cli_app_service(cli, &service, err);
     if (r != 0)
         return r;
-    r = cli_app_ask(
-        cli, "GET",
-        cli_app_path(cli, "/v2/apps", id, "?embed=app.earlierTaskFailures&embed=app.rollout"), NULL,
-        &json, err);
+    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, embeds), NULL, &json, err);
     if (r == CLI_ERROR_NOT_FOUND)
         r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status?embed=pod.rollout"),
                         NULL, &json, err);
@@ -341,6 +348,9 @@ int cli_app_refuse_selection(const struct cli *cli, const struct app_view *view,
     if (!view->is_pod && cli_has_flag(cli, "container"))
         return error_set(err, CLI_ERROR_USAGE, "--container is for pods, and %s is an app",
                          view->id);
+    if (view->task_count == 0 && json_tree_integer(view->shown, "instancesBeforeStop") > 0)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "%s is stopped. `mesos app start %s` starts it",
+                         view->id, view->id);
     if (view->task_count == 0)
         return error_set(err, CLI_ERROR_NOT_FOUND,
                          "%s has no instance that runs. `mesos app info %s` says why", view->id,

@@ -193,17 +193,37 @@ void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const str
     cli_table_print_or(table, "There are no apps");
 }
 
-static int run_app_list(struct cli *cli, struct error *err)
+static int read_all(struct cli *cli, struct json_tree **ret_apps, struct json_tree **ret_pods,
+                    struct error *err)
 {
     struct json_tree *json;
     int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
     if (r != 0)
         return r;
-    struct json_tree *apps = json_tree_find(json, "apps"), *pods;
-    if (apps == NULL)
+    *ret_apps = json_tree_find(json, "apps");
+    if (*ret_apps == NULL)
         return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer holds no apps");
     cli_app_warn(cli, json);
-    r = cli_pod_list(cli, &pods, err);
+    return cli_pod_list(cli, ret_pods, err);
+}
+
+// Reads the services of the stack that the first word names.
+static int read_named(struct cli *cli, struct json_tree **ret_apps, struct error *err)
+{
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r == 0 && stack.id == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "There is no stack '%s'. `mesos app list` shows all apps", cli->words[0]);
+    if (r == 0)
+        *ret_apps = stack.apps;
+    return r;
+}
+
+static int run_app_list(struct cli *cli, struct error *err)
+{
+    struct json_tree *apps = NULL, *pods = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    int r = cli->word_count > 0 ? read_named(cli, &apps, err) : read_all(cli, &apps, &pods, err);
     if (r == 0)
         r = cli_filter_by_owner(cli, apps, err);
     if (r == 0)
@@ -368,9 +388,10 @@ static int run_app_scale(struct cli *cli, struct error *err)
     if (text_parse_u64(cli->words[1], &instances, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "'%s' is no number of instances", cli->words[1]);
     struct json_tree *pod;
-    int r = cli_stack_resolve(cli, NULL, err);
-    if (r != 0)
-        return r;
+    struct cli_stack stack = {0};
+    int r = cli_stack_resolve(cli, instances == 0 ? &stack : NULL, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_stop(cli, &stack, err);
     r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
@@ -401,9 +422,10 @@ static int run_app_scale(struct cli *cli, struct error *err)
 static int run_app_restart(struct cli *cli, struct error *err)
 {
     struct json_tree *pod;
-    int r = cli_stack_resolve(cli, NULL, err);
-    if (r != 0)
-        return r;
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_restart(cli, &stack, err);
     r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
@@ -489,8 +511,11 @@ const struct cli_command cli_app_commands[] = {
      .help = "RUNNING is the number of running instances. WANTED is the target number. "
              "HEALTHY appears if an app has health checks. An app is `failing` while it waits to "
              "start again after its program has ended. `mesos status` judges over a longer time.",
+     .words = {OPTIONAL("STACK", CLI_TEXT)},
      .flags = {AT_SERVICE, CLI_OWNER_FILTERS},
-     .examples = {{"app list", "all apps"}, {"app list -o json", "the JSON from mesos-marathon"}},
+     .examples = {{"app list", "all apps"},
+                  {"app list shop", "the services of one stack"},
+                  {"app list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,
      .has_ids = true,
      .run = run_app_list},
@@ -508,9 +533,10 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Print the output of all instances of an app.",
      .help = "Each line begins with the short name of its instance. Standard output and standard "
              "error both count, and the executor's routine lines are left out. If no instance "
-             "runs, the command shows the one that failed last. With --follow, it takes up new "
-             "instances, until you interrupt it or the app is deleted. With -o json, each line is "
-             "an object. APP may be a whole stack.",
+             "runs, the command shows the one that failed last, or those of a stopped app. With "
+             "--follow, it takes up new instances, until you interrupt it or the app is deleted. "
+             "With -o json, each line is an object. APP may be a whole stack. TIME is an age such "
+             "as 10m or 1h30m, or a time such as 2026-12-01T08:00:00, which is local without Z.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,
@@ -519,15 +545,42 @@ const struct cli_command cli_app_commands[] = {
                 "Start with the last NUMBER lines of each file. Default: all, or 10 with --follow.",
                 NULL, 0},
                {0, "tail", "NUMBER", "The same as --lines.", NULL, 0},
+               {'t', "timestamps", NULL, "Show each line's time, in UTC.", NULL, 0},
+               {'a', "all", NULL, "Also read ended instances, and rotated files.", NULL, 0},
+               {0, "since", "TIME", "Only lines from then on. It implies --all.", NULL, 0},
+               {0, "until", "TIME", "Only lines up to then. It implies --all.", NULL, 0},
                {0, "stdout", NULL, "Print only standard output.", NULL, 0},
                {'e', "stderr", NULL, "Print only standard error.", NULL, 0},
                {0, "failed", NULL, "Print the output of the instance that failed last.", NULL, 0},
                OF_INSTANCE,
                OF_CONTAINER},
      .examples = {{"app logs -f shop/web", "follow all instances, also through a deployment"},
+                  {"app logs -t --since=1h shop",
+                   "a stack's last hour, also from before an update"},
                   {"app logs --failed shop/web", "all that the last failed instance wrote"}},
      .has_output = true,
      .run = cli_app_logs},
+    {.name = "app stats",
+     .summary = "Show the CPU and memory that each instance uses now.",
+     .help = "The command measures for one second. A CPU% of 100 is one busy CPU. MEM leaves out "
+             "the page cache. LIMIT includes the executor's share. APP may be a whole stack.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG},
+     .examples = {{"app stats shop", "all services of a stack"}},
+     .has_output = true,
+     .run = cli_app_stats},
+    {.name = "app port-forward",
+     .summary = "Forward local ports to an instance of an app.",
+     .help = "PORT is REMOTE, LOCAL:REMOTE, or :REMOTE for any free local port. REMOTE is a TCP "
+             "port in the container. In the host's network it may also be PORT0, PORT1 and so on. "
+             "The local ports are on 127.0.0.1, and accept only your own connections and root's. "
+             "Each connection chooses an instance as `mesos app exec` does, and needs the same "
+             "rights. The command runs until you interrupt it.",
+     .words = {ONE("APP", CLI_TEXT), MANY("PORT", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, OF_INSTANCE, OF_CONTAINER},
+     .examples = {{"app port-forward shop/db 15432:5432", "for psql -h 127.0.0.1 -p 15432"}},
+     .has_output = true,
+     .run = cli_app_forward},
     {.name = "app exec",
      .summary = "Run a command or a shell in an instance of an app.",
      .help =
@@ -645,16 +698,40 @@ const struct cli_command cli_app_commands[] = {
      .run = cli_app_continue},
     {.name = "app scale",
      .summary = "Change an app's number of instances.",
-     .help = "Scaling to 0 stops the app and keeps its definition.",
+     .help = "Scaling to 0 stops the app and keeps its definition. A whole stack takes only 0, "
+             "which is `mesos app stop`.",
      .words = {ONE("APP", CLI_TEXT), ONE("INSTANCES", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app scale shop/web 5", "five instances"}},
      .has_output = true,
      .has_ids = true,
      .run = run_app_scale},
+    {.name = "app stop",
+     .summary = "Stop an app or a stack, and remember its number of instances.",
+     .help = "Definitions, volumes and logs stay. A service stops before those that it depends on.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE},
+     .examples = {{"app stop shop --wait", "a whole stack"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_app_stop},
+    {.name = "app start",
+     .summary = "Start a stopped app or stack again.",
+     .help = "Each service gets its number from before `mesos app stop`, in the order of the "
+             "dependencies. A service that was scaled to 0 starts only if you name it, with one "
+             "instance. One-time steps do not run again.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE},
+     .examples = {{"app start shop --wait", "a whole stack"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_app_start},
     {.name = "app restart",
      .summary = "Replace all instances of an app with new ones.",
-     .help = "The restart follows the app's upgrade strategy, so the app can stay available.",
+     .help = "The restart follows the app's upgrade strategy, so the app can stay available. "
+             "APP may be a whole stack, which keeps its images. The command then waits for each "
+             "service that others depend on, runs the one-time steps again, and starts stopped "
+             "services.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
      .examples = {{"app restart shop/web", "replace every instance"}},

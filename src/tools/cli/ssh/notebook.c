@@ -5,8 +5,6 @@
 //   browser -> loopback port, for this user -> private socket -> ssh -> private socket in the job
 
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -53,19 +51,13 @@ static int open_port(struct notebook *n, struct error *err)
     uint64_t port = 0;
     if (text != NULL && (text_parse_u64(text, &port, NULL) < 0 || port == 0 || port > UINT16_MAX))
         return error_set(err, CLI_ERROR_USAGE, "--port must be from 1 to 65535, not '%s'", text);
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_port = htons((uint16_t)port),
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof(address);
-    int fd = n->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) < 0 ||
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) < 0 ||
-        bind(fd, (struct sockaddr *)&address, size) < 0 || listen(fd, SOMAXCONN) < 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &size) < 0)
+    n->port = (uint16_t)port;
+    int fd = browser_users_listen(&n->port);
+    if (fd < 0)
         return error_set(err, CLI_ERROR_FAILED,
                          "Cannot listen on 127.0.0.1:%u: %s. Choose another --port", (unsigned)port,
-                         strerror(errno));
-    n->port = ntohs(address.sin_port);
+                         strerror(-fd));
+    n->listener = fd;
     return 0;
 }
 

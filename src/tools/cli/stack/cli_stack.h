@@ -49,12 +49,19 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
 struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stack,
                                    const struct json_tree *body, const struct json_tree *next_apps);
 
+// ---- stack_stop.c ----
+
+int cli_stack_stop(struct cli *cli, const struct cli_stack *stack, struct error *err);
+int cli_stack_restart(struct cli *cli, const struct cli_stack *stack, struct error *err);
+
 // ---- stack_commands.c, stack_rollback.c ----
 
 void cli_stack_warn(struct cli *cli, const struct app_view *service); // prints its warnings
 int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err);
-// The tasks and failures of all services, for `mesos app logs`. Their names begin with the service.
+// The tasks of all services, also the failed and ended ones. Their names begin with the service.
 int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
+// The view of the stack, app or pod that the first word names.
+int cli_stack_view_named(struct cli *cli, struct app_view *ret_view, struct error *err);
 // Fails if the group has more than the stack. A deletion or rollback of the group could delete that
 // too, with persistent volumes.
 int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack,

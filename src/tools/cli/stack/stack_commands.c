@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app info`, `logs` and `delete` for a whole stack.
+// `mesos app info` and `delete` for a whole stack, and its tasks for `logs` and `stats`.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +61,7 @@ int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err)
     return r;
 }
 
-// ---- logs ----
+// ---- tasks ----
 
 static void add_tasks(struct cli *cli, struct buf *list, const char *id,
                       const struct app_task *tasks, size_t count)
@@ -88,10 +88,12 @@ static struct app_task *keep_tasks(struct cli *cli, const struct buf *list, size
 
 int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err)
 {
-    AUTO_BUF struct buf tasks = BUF_INIT, failures = BUF_INIT;
+    AUTO_BUF struct buf tasks = BUF_INIT, failures = BUF_INIT, ended = BUF_INIT;
     struct json_tree *apps;
     const char *path =
-        cli_app_path(cli, "/v2/groups", id, "/apps?embed=apps.tasks&embed=apps.lastTaskFailure");
+        cli_app_path(cli, "/v2/groups", id,
+                     "/apps?embed=apps.tasks&embed=apps.lastTaskFailure&embed=apps.endedTasks");
+    bool is_outline = false;
     int r = cli_app_ask(cli, "GET", path, NULL, &apps, err);
     if (r != 0)
         return r;
@@ -101,16 +103,29 @@ int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, s
         struct app_view one = cli_app_view_of(cli, answer);
         add_tasks(cli, &tasks, one.id, one.tasks, one.task_count);
         add_tasks(cli, &failures, one.id, one.failures, one.failure_count);
+        add_tasks(cli, &ended, one.id, one.ended, one.ended_count);
+        is_outline |= one.is_outline && cli_stack_has_app(app);
         bool is_down = one.task_count == 0 && one.finished == NULL;
         if (is_down && one.failure_count > 0 && one.failures[0].is_current)
             add_tasks(cli, &tasks, one.id, one.failures, 1);
     }
-    *ret_view = (struct app_view){.id = id, .definition = apps};
+    *ret_view = (struct app_view){
+        .id = id, .is_stack = true, .is_outline = is_outline, .shown = apps, .definition = apps};
+    ret_view->ended = keep_tasks(cli, &ended, &ret_view->ended_count);
     ret_view->tasks = keep_tasks(cli, &tasks, &ret_view->task_count);
     ret_view->failures = keep_tasks(cli, &failures, &ret_view->failure_count);
     qsort(ret_view->failures, ret_view->failure_count, sizeof(struct app_task),
           compare_newest_first);
     return 0;
+}
+
+int cli_stack_view_named(struct cli *cli, struct app_view *ret_view, struct error *err)
+{
+    struct cli_stack stack;
+    int r = cli_stack_resolve(cli, &stack, err);
+    if (r != 0 || stack.id != NULL)
+        return r != 0 ? r : cli_stack_view(cli, stack.id, ret_view, err);
+    return cli_app_suggest(cli, cli_app_view(cli, cli->words[0], ret_view, err), err);
 }
 
 // ---- deleting ----
