@@ -177,9 +177,12 @@ def problems() -> Pages:
     def fill(text: str) -> str:
         return re.sub(r"\{\d\}", "…", text.replace("{0}", "NAME"))
 
+    lines = (ROOT / "src/core/model/trouble_conditions.tsv").read_text("utf-8").splitlines()
+    conditions = {kind: text for kinds, text in (line.split("\t") for line in lines if not line.startswith("#")) for kind in kinds.split()}
     row = rf"\bK\(\w+,{STRING},\s*(\w+),{STRING},{STRING},{STRING},{STRING}\)"
     for kind, severity, part, text, remedy, command in sorted(read_rows("core/model/trouble_kinds.h", row, "TROUBLE_KINDS(K)")):
-        yield "problems", (f"## {kind}\n\n> {prose(fill(text))}\n\nSeverity: {severity.lower()}. Part: {part}.\n\n{prose(fill(remedy))}\n"
+        yield "problems", (f"## {kind}\n\n> {prose(fill(text))}\n\nSeverity: {severity.lower()}. Part: {part}.\n\n"
+                           f"**When.** {prose(conditions.get(kind, ''))}\n\n**Fix.** {prose(fill(remedy))}\n"
                            + (block("sh", fill(command)) if command else ""))
 
 
@@ -206,7 +209,19 @@ def list_metrics() -> Iterator[tuple[str, str, list[str], str]]:
         yield "marathon_" + name, "GAUGE", [], text
 
 
+def alerts() -> str:
+    def row(rule: str) -> list[str]:
+        keys = dict(re.findall(r"^ +(for|severity|summary): '?(.*?)'?$", rule, re.M))
+        summary = re.sub(r"\{\{ if .*?\{\{ end \}\}", "", keys["summary"]).replace("{{ $value }}", "N")
+        summary = re.sub(r"\{\{.*?\$labels\.(?:mesos_)?(\w+).*?\}\}", lambda label: label[1].upper(), summary)
+        return [code(rule.split()[0]), keys.get("severity", "the problem's"), keys.get("for", ""), prose(summary)]
+
+    rules = (ROOT / "packaging/monitoring/alerts.yml").read_text("utf-8").split("- alert: ")[1:]
+    return table(["alert", "severity", "fires after", "summary"], map(row, rules))
+
+
 def metrics() -> Pages:
+    yield "metrics", alerts()
     headings = {"mesos_master_": "Masters", "mesos_allocator_": "Masters", "mesos_registrar_": "Masters", "mesos_agent_": "Agents",
                 "marathon_": "mesos-marathon", "": "Other metrics"}
     sections: dict[str, dict[str, str]] = {heading: {} for heading in headings.values()}

@@ -106,6 +106,7 @@ def make_routes(task, output):
         ("POST", "/v2/apps?dryRun=true", {"id": "/new", "cmd": "x", "user": "root"}, ADMIN),
         ("PUT", "/v2/apps/bobs/web?dryRun=true", {"instances": 2}, OWNER),
         ("PUT", "/v2/groups/bobs?dryRun=true", {"scaleBy": 2}, OWNER),
+        ("POST", "/v2/images/bobs/web", None, OWNER),
         ("POST", "/v2/tasks/delete", {"ids": [task["id"], 0]}, OWNER),
         ("DELETE", "/v2/queue/none/delay", None, MEMBERS),
         ("DELETE", "/v2/deployments/none", None, MEMBERS),
@@ -120,6 +121,8 @@ def make_routes(task, output):
         ("GET", "/package/v2/tasks", None, "task"),
         ("GET", "/troubles/own", None, ""),  # it is for the leader's key, at a standby
         ("POST", "/dns-query", None, ANYBODY),  # with --dns_port it wants the key of a standby
+        ("GET", "/page/secrets?owner=bob", None, OWNER),
+        ("DELETE", "/page/secrets?owner=bob&name=none", None, OWNER),
         ("GET", "/page/sign-out", None, NOBODY),
         ("GET", "/members/link", None, NOBODY),
     ]

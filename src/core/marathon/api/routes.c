@@ -54,9 +54,10 @@
 const struct route marathon_routes[] = {
     {"/v2/apps", "Apps, their tasks and versions.", FOR_OWNERS, .handler = rest_apps,
      .verbs = " restart tasks versions ", .has_narrower_paths = true,
-     PARAMETERS({"stop " PARAMETERS_OF_DEFINITIONS, .method = "PATCH"},
-                {"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
-                {"plan dryRun", .verb = "restart"}, {.names = PARAMETERS_OF_DEFINITIONS}),
+     PARAMETERS({"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
+                {"plan dryRun keepImage imageDigest", .verb = "restart"},
+                {"stop " PARAMETERS_OF_DEFINITIONS, .method = "PATCH"},
+                {.names = PARAMETERS_OF_DEFINITIONS}),
      .section = "apps",
      OPERATIONS({"listApps", "GET", "/v2/apps", "Lists the apps.", ANSWER(app_list),
                  QUERY(apps_query), .errors = "422"},
@@ -186,9 +187,17 @@ const struct route marathon_routes[] = {
                 {"resetDelay", "DELETE", "/v2/queue/{appId}/delay",
                  "Ends the delay of an app or a pod that has failed.", STATUS(204)})},
 
-    {"/v2/rests", "Not in Marathon. Agents that rest, because tasks keep failing there.",
+    {"/v2/images", "Not in Marathon. The digests that apps' tags stand for now.", FOR_OWNERS,
+     .handler = rest_images, .verbs = " ", .section = "apps",
+     OPERATIONS({"lookUpImage", "POST", "/v2/images/{appId}",
+                 "Has a node ask the registry for an app's tag. The app stays as it is.",
+                 ANSWER(image_lookup), .errors = "422"},
+                {"getImageLookup", "GET", "/v2/images/{appId}", "Shows the result of that.",
+                 ANSWER(image_lookup)})},
+
+    {"/v2/rests", "Not in Marathon. Agents that are quarantined, because tasks keep failing there.",
      FOR_READERS, .handler = rest_rests, .section = "agents",
-     OPERATIONS({"listRests", "GET", "/v2/rests", "Lists the agents that rest.", ANSWER(rests)},
+     OPERATIONS({"listRests", "GET", "/v2/rests", "Lists the quarantined agents.", ANSWER(rests)},
                 {"endRest", "DELETE", "/v2/rests/{agentId}", "Ends the quarantine of an agent.",
                  STATUS(204)})},
 
@@ -229,7 +238,8 @@ const struct route marathon_routes[] = {
                  "Gives a host name to an owner. Other owners' routes to it are no longer served.",
                  STATUS(204), .errors = "409 422"},
                 {"renewCertificate", "POST", "/v2/ingress/{hostName}/renew",
-                 "Orders a new certificate now.", STATUS(202), .errors = "409 429"})},
+                 "Orders a new certificate now. With `force`, an admin exceeds the limit on that.",
+                 STATUS(202), .errors = "409 429", .obeys = "force"})},
 
     {"/v2/volumes", "Not in Marathon. Named volumes, and the apps' own persistent volumes.",
      FOR_OWNERS, .handler = rest_volumes, .section = "volumes", .has_narrower_paths = true,

@@ -24,7 +24,8 @@ static const char *find_label(const Marathon__App *app, const char *key)
 
 static void add_claim(struct claim **all, struct claim claim, struct arena *arena)
 {
-    if (!ingress_is_host_name(claim.host))
+    if (claim.route != NULL ? !ingress_is_route_host(claim.host)
+                            : !ingress_is_host_name(claim.host))
         return;
     claim.next = *all;
     *all = arena_zalloc(arena, sizeof(claim));
@@ -259,6 +260,8 @@ static char *write_host(const struct marathon *m, const char *name)
     DOC_KEY_OPTIONAL(&w, "failure", host->failure);
     JSON_KEY_I64(&w, "failures", host->failure_count);
     JSON_KEY_I64(&w, "retryAt", host->retry_at);
+    if (host->refilled_at != 0)
+        JSON_KEY_I64(&w, "refilledAt", host->refilled_at);
     json_object_close(&w);
     return mem_strdup(text.data);
 }
@@ -279,6 +282,7 @@ static int read_host(struct marathon *m, const struct stored_record *record, str
     host->failure = mem_strdup(doc_filled(json_tree_text(json, "failure")));
     host->failure_count = json_tree_integer(json, "failures");
     host->retry_at = json_tree_integer(json, "retryAt");
+    host->refilled_at = json_tree_integer(json, "refilledAt");
     return 0;
 }
 
