@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 
@@ -147,6 +148,9 @@ def test_stop_start_and_restart_keep_the_order_and_the_numbers(lab):
     assert read_lines(lab, "shop", "--since=" + seen[4]["time"], "--until=" + seen[8]["time"]) == seen[4:9]
     assert (read_lines(lab, "shop", "--since=1h"), read_lines(lab, "shop", "--since=2100-01-01")) == (seen, [])
     assert lab.run("ann", "mesos", "app", "logs", "shop", "--since=2026-02-30").returncode == USAGE
+    sandbox, = pathlib.Path(lab.node.flags["work_dir"]).glob(f"slaves/*-S0/frameworks/*/executors/*{old}*")
+    shutil.rmtree(sandbox)  # as the agent does after some days
+    assert read_lines(lab, "shop", "--all") == [one for one in seen if old not in one["instance"]]
     assert lab.run("ann", "mesos", "app", "list", "shoe").returncode == NOT_FOUND
     app(lab, "delete", "shop", "--yes", "--wait")
 
@@ -158,6 +162,7 @@ def test_a_stack_restarts_in_order_with_its_images(lab):
 
     deploy(lab, SHOP)
     tasks, digests = look()
+    save_images(lab.node.flags["docker_registry"], plain={"Env": ["PUSH=2"]})
     app(lab, "stop", "shop/spare", "--wait")
     with lab.popen("ann", "mesos", "app", "logs", "-f", "--since=1h", "shop", stdout=subprocess.PIPE) as follower:
         try:
@@ -170,6 +175,9 @@ def test_a_stack_restarts_in_order_with_its_images(lab):
     new_tasks, new_digests = look()
     assert (len(new_tasks - tasks), new_digests) == (4, digests)
     assert [one["line"] for one in read_lines(lab, "shop", "--all") if "down" not in one["line"]] == UP + UP
+    assert "PUSH=2" not in app(lab, "exec", "shop/web", "env")
+    app(lab, "restart", "shop/web", "--wait")
+    assert "PUSH=2" in app(lab, "exec", "shop/web", "env")
     app(lab, "delete", "shop", "--yes", "--wait")
 
 

@@ -470,7 +470,8 @@ static int read_once(struct reader *r, struct error *err)
             continue;
         if (code == CLI_ERROR_NOT_FOUND && s->place.agent != NULL)
             cli_sandbox_explain_absence(enter_sandbox(s), &s->err);
-        if (code == CLI_ERROR_DENIED || count == 1)
+        // For a member, a sandbox that was removed is one that is not hers.
+        if ((code == CLI_ERROR_DENIED && !s->is_past) || count == 1)
             return error_set(err, code, "%s", s->err.text);
         if (++failures <= TROUBLES_SHOWN)
             note(r, s, s->err.text);
@@ -491,7 +492,7 @@ static int follow_source(struct reader *r, struct map_entry *entry, struct error
 {
     struct source *s = entry->value;
     int code = s->err.code;
-    if (code == CLI_ERROR_DENIED)
+    if (code == CLI_ERROR_DENIED && !s->is_past)
         return error_set(err, code, "%s", s->err.text);
     if (s->is_past) {
         if (code != 0)
