@@ -56,6 +56,7 @@ const struct route marathon_routes[] = {
      .verbs = " restart tasks versions ", .has_narrower_paths = true,
      PARAMETERS({"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
                 {"plan dryRun keepImage imageDigest", .verb = "restart"},
+                {"stop " PARAMETERS_OF_DEFINITIONS, .method = "PATCH"},
                 {.names = PARAMETERS_OF_DEFINITIONS}),
      .section = "apps",
      OPERATIONS({"listApps", "GET", "/v2/apps", "Lists the apps.", ANSWER(app_list),
