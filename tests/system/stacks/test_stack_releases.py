@@ -202,6 +202,15 @@ def test_old_replicas_serve_until_the_new_replicas_listen(team):
     team.run("delete", "site", "--yes", "--wait")
 
 
+def test_a_service_with_a_volume_starts_first_if_it_says_so(team):
+    site = SITE.replace("scale: 2", "volumes: [media:/media]\n    deploy: {update_config: {order: start-first}}") + "volumes: {media: {}}"
+    team.deploy(site, "--wait", COMMAND=SERVE)
+    old = team.list_tasks("site")
+    assert "keeps failing" in team.deploy(site, "--wait", "--watch=1", status=1, COMMAND="exit 1")
+    assert team.list_tasks("site").keys() >= old.keys()
+    team.run("delete", "site", "--yes", "--wait")
+
+
 def test_a_wait_never_succeeds_on_a_crash_loop(team):
     loop = "name: loop\nservices: {db: {image: base, command: [sh, -c, '${COMMAND}'], volumes: [data:/data]}}\nvolumes: {data: {}}"
     team.deploy(loop, "--wait", COMMAND="trap exit TERM; sleep 1000 & wait")
