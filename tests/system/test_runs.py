@@ -173,4 +173,4 @@ def test_commands(cluster, monkeypatch):
     mesos.fails("job submit ./missing", USAGE, "no program")
     mesos.fails("job submit --after=soon true", USAGE, "--after")
     mesos.fails("job submit --after=99 true", FAILED, "there is no job 99")
-    mesos.fails("job wait 99", NOT_FOUND, "no run")
+    mesos.fails("job wait 99", NOT_FOUND, "no job")

@@ -98,6 +98,7 @@ def test_gpus_whose_driver_comes_later(cluster, master):
     job = make_task('test "$CUDA_VISIBLE_DEVICES" = 0', resources=[scalar("cpus", 0.1), scalar("mem", 32), scalar("gpus", 1)])
     scheduler.launch(scheduler.take_offer(lambda offer: any(one["name"] == "gpus" for one in offer["resources"])), [job])
     assert scheduler.wait_end(job["task_id"]["value"])["state"] == "TASK_FINISHED"
+    wait_for(lambda: len(agent.get("/containers").json()) == 1, what="the removal of the job's container")
 
     # Without its GPUs, it still recovers its task.
     os.remove(library)

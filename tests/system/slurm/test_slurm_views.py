@@ -126,7 +126,7 @@ def test_a_running_job_gets_a_new_limit_and_a_refusal_says_why(slurm):
         try JobId=$id TimeLimit-=20; try JobId=${array}_2 Name=x; try JobId=$id; try JobId=$id Requeue=2
         WIDTH=56 try JobId=$id Priority=1; try JobId=$id TimeLimit+=UNLIMITED; WIDTH=33 try JobId=$id Nice-=5
         try JobId=$id TimeLimit-=1; squeue -h -j $id -o %l; scontrol delete JobId=$id
-        WIDTH=55 try JobId=$id Account=other; WIDTH=55 try JobId=$id NumNodes=2; WIDTH=65 try NodeName=n1 State=DRAIN
+        WIDTH=58 try JobId=$id Account=other; WIDTH=55 try JobId=$id NumNodes=2; WIDTH=65 try NodeName=n1 State=DRAIN
         try JobId=99999999,$array Account=new; squeue -h -j $array -A new -o %a | uniq
         try JobId=$array Account= StartTime=now+1hour Nice=-9; scontrol release $array; squeue -h -j ${array}_1 -o '%a %y %r'
         try JobId=$array Priority=0; squeue -h -j ${array}_1 -o '%Q %r'
