@@ -46,7 +46,7 @@ int contain_map_store(const char *store, int place)
     return -1;
 }
 
-// A change of the owner clears setuid bits and capabilities, so they are set again.
+// Shifts a file's owner. That clears setuid bits and capabilities, so they are set again.
 static int shift_owner(const char *path, const struct stat *file, int kind, struct FTW *where)
 {
     static const char attribute[] = "security.capability";
@@ -73,8 +73,15 @@ void contain_shift_owners(const char *path, const char *image)
 
 enum { ALL_RIGHTS = ACL_READ | ACL_WRITE | ACL_EXECUTE, ACL_USERS_MAX = 2 };
 
+// Writes errno to the task's stderr. The task starts anyway, since it may not need the access.
+static void warn(const char *path)
+{
+    dprintf(STDERR_FILENO, "The container's user may be denied access to '%s': %s\n", path,
+            strerror(errno));
+}
+
 // Gives `rights` to these users, and none to others. The owner and the group keep those of `mode`.
-static void set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsigned rights)
+static int set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsigned rights)
 {
     struct {
         struct posix_acl_xattr_header head;
@@ -88,7 +95,7 @@ static void set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsig
     *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_MASK, rights | of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
-    (void)fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
+    return fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
 }
 
 // An ACL leaves the sandbox to its owner and closed to others. Without ACLs, only the owner's
@@ -108,8 +115,9 @@ void contain_share_sandbox(const char *sandbox)
         users[count++] = user;
     // The sticky bit keeps the container from replacing root's files, such as the logs.
     if (count > 0 && now.st_uid == contain_oci.owner &&
-        fchmod(fd, (now.st_mode & 0777) | S_ISVTX) == 0)
-        set_acl(fd, now.st_mode | S_IRWXU, users, count, ALL_RIGHTS);
+        (fchmod(fd, (now.st_mode & 0777) | S_ISVTX) < 0 ||
+         set_acl(fd, now.st_mode | S_IRWXU, users, count, ALL_RIGHTS) < 0))
+        warn(sandbox);
     close(fd);
 }
 
@@ -125,7 +133,7 @@ void contain_await_child(pid_t pid, const char *failure, const char *path)
         _exit(1); // the child has told the agent
 }
 
-// The host's root would get past a closed directory in a volume. The child shares the descriptors.
+// Works in a child that shares our descriptors. The host's root would get past closed directories.
 int contain_oci_place(int root, const char *path, bool is_directory)
 {
     static const char failure[] = "Failed to create the mount point";
@@ -206,7 +214,7 @@ static int open_inner(int volume, const char *name, const char *path)
 
 // Gives the volume the owner and the mode of the image's directory, unless others share it. The
 // node's users may reach a closed volume's directory, so it stays closed to all but USER.
-static void copy_top(int source, int volume)
+static void copy_top(int source, int volume, const char *path)
 {
     const struct contain_user *user = &contain_oci.ids;
     struct stat top, now;
@@ -219,8 +227,9 @@ static void copy_top(int source, int volume)
     for (size_t i = 0; i < user->group_count; i++)
         is_in_group |= user->groups[i] == top.st_gid;
     unsigned rights = top.st_mode >> (is_in_group ? 3 : 0) & ALL_RIGHTS;
-    if (is_closed && rights != 0 && user->uid != 0 && user->uid != top.st_uid)
-        set_acl(volume, mode, &user->uid, 1, rights);
+    if (is_closed && rights != 0 && user->uid != 0 && user->uid != top.st_uid &&
+        set_acl(volume, mode, &user->uid, 1, rights) < 0)
+        warn(path);
 }
 
 static void fill(int source, int volume, const char *path)
@@ -243,12 +252,12 @@ static void fill(int source, int volume, const char *path)
     for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
         if (renameat(copied, entry->d_name, volume, entry->d_name) < 0)
             contain_fail("Failed to fill the volume", path);
-    copy_top(source, volume);
+    copy_top(source, volume, path);
     if (unlinkat(volume, COPIED, AT_REMOVEDIR) < 0)
         contain_fail("Failed to fill the volume", path);
 }
 
-// The owner may change the volume meanwhile, so a child with only her rights does the work.
+// A child with only the owner's rights does the work, since she may change the volume meanwhile.
 void contain_fill_volume(int root, const char *path, int tree)
 {
     struct open_how how = {

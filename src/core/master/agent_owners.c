@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In a secure cluster an agent's id belongs to the machine that has registered it. So the key of
-// one agent cannot take the id, the tasks or the address of another. An id from before the cluster
-// was locked belongs to the first machine that returns with it.
+// In a secure cluster an agent's id belongs to the node that has registered it. So one agent's key
+// cannot take the id, the tasks or the address of another agent. An id from before the cluster was
+// locked belongs to the first node that returns with it.
 //
 // The owner is one more field of the entries "agents/<id>" and "unreachable/<id>". So it lasts as
 // long as they do, and earlier releases skip it.
+
+#include "master/agent_owners.h"
 
 #include <string.h>
 
@@ -14,7 +16,7 @@
 
 #define REMOVED_TEXT "its machine was removed from the cluster"
 
-enum { FIELD = 1000, TAG = FIELD << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
+enum { TAG = AGENT_OWNER_FIELD << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
 
 const char *master_agent_owner(const struct master *m, const char *id)
 {
@@ -72,7 +74,7 @@ size_t master_owner_load(struct master *m, const char *id, const struct master_i
     struct wire_field field;
     for (const uint8_t *start = at; at < end && wire_take_field(&at, end, &field) == NULL;
          start = at) {
-        if (field.id == FIELD && field.data != NULL && at == end) {
+        if (field.id == AGENT_OWNER_FIELD && field.data != NULL && at == end) {
             master_owner_set(m, id,
                              arena_strndup(m->scratch, (const char *)field.data, field.size));
             return (size_t)(start - begin);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "master/internal.h"
 #include "model/attributes.h"
 #include "model/bridge.h"
@@ -13,7 +14,7 @@
 #include "model/node_name.h"
 #include "model/overlay.h"
 
-#define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
+#define KEY_CHARACTERS ASCII_ALNUM "_./-"
 #define VALUE_CHARACTERS KEY_CHARACTERS ",:+=@"
 
 // The attributes that one agent shows. The node's name is stored after `shown`.
@@ -27,7 +28,7 @@ struct labeled {
 
 // ---- a node's labels ----
 
-// "10" is a number, as in --attributes. "007" and "1.10" are texts, or they would lose digits.
+// Makes a label's attribute. "10" is a number, but "007" and "1.10" stay texts, digits intact.
 static Mesos__V1__Attribute *make_attribute(struct arena *arena, const Mesos__V1__Label *label)
 {
     Mesos__V1__Attribute **parsed;
@@ -114,7 +115,7 @@ static const char *find_node(const struct master *m, const Mesos__V1__AgentInfo 
     return owner != NULL ? owner : info->hostname;
 }
 
-// An agent cannot name its node itself.
+// Whether the agent's own attribute is hidden: by a label, or since only the master names a node.
 static bool is_hidden(const Mesos__V1__Attribute *own, const struct node_labels *labels)
 {
     if (strcmp(own->name, NODE_NAME_ATTRIBUTE) == 0)
@@ -247,7 +248,7 @@ static void on_durable(struct write *write)
     master_answer(m, write->waiter, 200, NULL);
 }
 
-// A change builds on the durable labels, so a node has one change at a time.
+// Whether a change of the node's labels is being written. The next change must wait for it.
 static bool is_changing(const struct master *m, const char *node)
 {
     MAP_FOREACH (&m->writes, entry) {
@@ -351,7 +352,7 @@ static void sight(const Mesos__V1__AgentInfo *info, const struct labeled *labele
         map_put(&s->own_attributes, own.attributes[i]->name, s);
 }
 
-// The caller frees `own_attributes`.
+// Collects what the node's agents have as attributes. The caller frees `own_attributes`.
 static struct sighting sight_node(const struct master *m, const char *node)
 {
     struct sighting s = {.node = node};
@@ -366,15 +367,9 @@ static struct sighting sight_node(const struct master *m, const char *node)
     return s;
 }
 
-static bool is_word(const char *text, const char *allowed, size_t size_max)
-{
-    size_t size = strlen(text);
-    return size > 0 && size <= size_max && strspn(text, allowed) == size;
-}
-
 static int check_change(const Mesos__V1__Label *label, struct error *err)
 {
-    if (!is_word(label->key, KEY_CHARACTERS, LABEL_KEY_SIZE_MAX))
+    if (!ascii_is_word(label->key, KEY_CHARACTERS, LABEL_KEY_SIZE_MAX))
         return error_set(err, -EINVAL,
                          "'%.80s' cannot be a label's key: take 1 to %d letters, digits and '_./-'",
                          label->key, LABEL_KEY_SIZE_MAX);
@@ -383,7 +378,8 @@ static int check_change(const Mesos__V1__Label *label, struct error *err)
         strcmp(label->key, BRIDGE_ATTRIBUTE) == 0 || strcmp(label->key, OVERLAY_ATTRIBUTE) == 0 ||
         strcmp(label->key, GPU_SHARES_ATTRIBUTE) == 0)
         return error_set(err, -EINVAL, "The key '%s' is reserved: take another key", label->key);
-    if (label->value != NULL && !is_word(label->value, VALUE_CHARACTERS, LABEL_VALUE_SIZE_MAX))
+    if (label->value != NULL &&
+        !ascii_is_word(label->value, VALUE_CHARACTERS, LABEL_VALUE_SIZE_MAX))
         return error_set(err, -EINVAL,
                          "'%.80s' cannot be the value of '%s': take 1 to %d letters, digits and "
                          "'_./-,:+=@'",
@@ -439,7 +435,8 @@ int master_label_node(struct master *m, const char *node, const Mesos__V1__Label
                       void *waiter, struct instant now, struct error *err)
 {
     master_enter(m, now);
-    if (!is_word(node, KEY_CHARACTERS ":@", LABEL_VALUE_SIZE_MAX) || strchr(node, '/') != NULL)
+    if (!ascii_is_word(node, KEY_CHARACTERS ":@", LABEL_VALUE_SIZE_MAX) ||
+        strchr(node, '/') != NULL)
         return REFUSE(400, err, "A node with the name '%.80s' cannot have labels", node);
     struct sighting s = sight_node(m, node);
     Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;

@@ -14,11 +14,11 @@
 #include "container/network/port_aliases.h"
 #include "container/network/port_set.h"
 #include "container/network/repair.h"
+#include "membership/membership.h"
 #include "model/published_port.h"
 #include "model/value.h"
 #include "model/volume_labels.h"
 #include "net/address.h"
-#include "net/membership.h"
 #include "wire/shape.h"
 
 #define RETRY_NS NS_PER_S
@@ -131,7 +131,7 @@ static bool has_port(const char *text, uint64_t port)
     return text != NULL && address_parse(text, 1, &address, NULL) == 0 && address.port == port;
 }
 
-// A daemon may be stopped, and any node may become a master.
+// Whether a daemon may need the port. It may only be stopped, and any node may become a master.
 static bool is_for_daemons(const struct published_ports *ports, uint64_t port, struct arena *arena)
 {
     // Private networks; master, agent and lock; DNS; mesos-marathon.

@@ -6,9 +6,9 @@
 #include "agentd/troubles.h"
 
 #include "agent/shortage.h"
-#include "agentd/fitness/filler.h"
-#include "agentd/fitness/gpus.h"
-#include "agentd/fitness/health.h"
+#include "agentd/health/filler.h"
+#include "agentd/health/gpus.h"
+#include "agentd/health/health.h"
 #include "api/checkup.h"
 #include "base/codes.h"
 #include "base/mem.h"
@@ -92,7 +92,7 @@ static bool is_empty(const struct troubles *set)
     return true;
 }
 
-// A master begins with no troubles of an agent, so a failover costs healthy agents no message.
+// Sends the troubles if they have changed. A healthy agent sends nothing, even after a failover.
 static void report(struct agent_troubles *t)
 {
     if (!t->is_wanted || t->daemon->agent->state != AGENT_REGISTERED)

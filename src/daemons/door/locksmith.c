@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // On the first machine of a cluster that is locked in place, the door runs the locksmith
-// (net/locking.h) as its child. It does so until the real registry has the locksmith's records.
+// (membership/locking.h) as its child. It does so until the real registry has the locksmith's
+// records.
 
 #include "door/locksmith.h"
 
@@ -103,7 +104,7 @@ static void on_look_due(struct timer *timer, struct instant now)
     env_work_start(l->env, ENV_POOL_FILES, &l->chore->work);
 }
 
-// The variables of the cluster's own master must not reach it.
+// Makes the locksmith's environment, without the variables of the cluster's own master.
 static char *const *make_environment(struct arena *arena, const struct address *address)
 {
     static const char *const foreign[] = {"MESOS_", "MESETA_", "LIBPROCESS_", "SSL_"};

@@ -13,12 +13,12 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "door/internal.h"
+#include "membership/membership.h"
+#include "membership/restored.h"
 #include "model/job_access.h"
 #include "net/http_origin.h"
 #include "net/link.h"
 #include "net/member_relay.h"
-#include "net/membership.h"
-#include "net/restored.h"
 #include "wire/json.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
@@ -109,7 +109,7 @@ static void on_name(struct pass_waiter *waiter, const struct pass *pass, int sta
                           why != NULL ? why : "Cannot find the name of your Unix account");
 }
 
-// A master's key is an admin's, so the door of a master relays for no job.
+// Relays a job's request. A master's door refuses, since its key would make the job an admin.
 static void serve_job(struct visitor *visitor, struct http_request *r)
 {
     struct door *door = visitor->door;

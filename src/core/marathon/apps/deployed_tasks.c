@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "marathon/agents/blame.h"
 #include "marathon/agents/nodes.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/deployment.h"
 #include "marathon/apps/former.h"
@@ -163,22 +163,36 @@ static char *explain_end(const struct instance *i, const Mesos__V1__TaskStatus *
     return explain_memory(i, status);
 }
 
-static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+static struct task_failure describe_end(const struct instance *i,
+                                        const Mesos__V1__TaskStatus *status)
 {
-    AUTO_FREE char *why = explain_end(i, status);
-    struct task_failure failure = {
+    return (struct task_failure){
         .task_id = status->task_id->value,
         .state = task_state_name(status->state),
-        .message = why != NULL ? why : status->message,
         .host = i->host,
         .node_name = instance_node_name(i),
         .agent_id = i->agent_id,
         .version = i->version,
     };
+}
+
+static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    AUTO_FREE char *why = explain_end(i, status);
+    struct task_failure failure = describe_end(i, status);
+    failure.message = why != NULL ? why : status->message;
     if (i->task_count > 0)
         pod_note_end(i->marathon, i);
     else
         app_note_failure(i->app, &failure);
+}
+
+// Remembers where the task's output is.
+static void note_ended(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    const struct task_failure end = describe_end(i, status);
+    if (i->task_count == 0 && i->started_at != 0 && !i->app->is_removed)
+        app_note_ended(i->app, &end);
 }
 
 void deployed_leave_volumes(struct instance *i)
@@ -264,6 +278,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         instance_kill_again(m, i);
     }
     status_note_end(i, status);
+    note_ended(i, status);
     if (status->state == TASK(GONE_BY_OPERATOR))
         deployed_leave_volumes(i);
     if (once_take_end(i, status) || exits_take_end(i, status)) {
@@ -287,8 +302,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     // An inactive one has been replaced, and would now be one too many.
     if (i->state == INSTANCE_INACTIVE && app_count_alive(i->app) >= i->app->current.spec.instances)
         instance_remove(m, i);
-    else if (blame_suspects(i, status))
-        blame_start_elsewhere(i);
+    else if (quarantine_suspects(i, status))
+        quarantine_start_elsewhere(i);
     else
         instance_start_again(i);
 }

@@ -9,6 +9,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/apps/autoscale.h"
+#include "marathon/apps/census.h"
 #include "marathon/apps/steps.h"
 #include "marathon/apps/watch.h"
 #include "marathon/ingress/ingress.h"
@@ -67,7 +68,7 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     DOC_KEY_OPTIONAL(w, "pull", i->pull);
     if (i->awaits_port)
         JSON_KEY_BOOL(w, "awaitsPort", true);
-    if (i->state == INSTANCE_RUNNING && watch_proof_left_ms(i) > 0)
+    if (i->state == INSTANCE_RUNNING && instance_proof_left_ms(i) > 0)
         JSON_KEY_BOOL(w, "awaitsProof", true);
     if (i->has_image_check)
         JSON_KEY_BOOL(w, "imageHealthCheck", true);
@@ -238,6 +239,10 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
         DOC_KEY_RAW(w, "lastTaskFailure", app->failure);
     if ((what & SHOW_EARLIER) && app->earlier_failures != NULL)
         DOC_KEY_RAW(w, "earlierTaskFailures", app->earlier_failures);
+    if ((what & SHOW_ENDED) && app->ended_tasks != NULL)
+        DOC_KEY_RAW(w, "endedTasks", app->ended_tasks);
+    if (what & SHOW_STOP)
+        JSON_KEY_I64(w, "instancesBeforeStop", own->instances_before_stop);
     if (what & SHOW_STATS) {
         DOC_OPEN_OBJECT(w, "taskStats");
         put_stats(app, "startedAfterLastScaling", is_after_scaling, w);

@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "marathon/agents/blame_parts.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
+#include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
@@ -174,7 +174,7 @@ void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *
         o->left = find_plain(o);
         resources_unallocate(o->left);
         find_ports(o);
-        blame_note_offer(m, o->offer, o->left);
+        quarantine_note_offer(m, o->offer, o->left);
         o->has_gpus = nodes_note_offer(m, o->offer, o->left);
         list_append(&m->offers->next, &o->link);
     }
@@ -237,8 +237,7 @@ void offers_rescind(struct marathon *m, const char *offer_id)
     }
 }
 
-// A round that has ended early declines nothing, and wants the rest of the used offers back at
-// once.
+// Answers the offers. A round that ended early declines none, and wants its leftovers back at once.
 static void answer(struct marathon *m, bool is_early)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

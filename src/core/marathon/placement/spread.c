@@ -4,7 +4,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/owner.h"
-#include "marathon/placement/blame_place.h"
+#include "marathon/placement/quarantine_place.h"
 #include "marathon/placement/vacancy.h"
 
 #define WAIT_NS (2 * NS_PER_S)
@@ -18,7 +18,7 @@ static size_t count_room(const struct placing *p, const struct node *node, size_
 {
     const struct marathon *m = p->marathon;
     const struct spec *spec = &p->version->spec;
-    if (!node_takes_tasks(m, node) || blame_rests(p, node->id) ||
+    if (!node_takes_tasks(m, node) || quarantine_applies(p, node->id) ||
         node_eligible(&p->applicant, node) != WHY_NOT)
         return 0;
     return vacancy_count(node, spec, most);
@@ -50,7 +50,7 @@ static size_t count_room_elsewhere(struct placing *p, size_t level)
     return room;
 }
 
-// A waiting instance with a reservation has its node already.
+// Counts the waiting instances that still need a node. An instance with a reservation has its node.
 static size_t count_unplaced(const struct placing *p)
 {
     size_t count = 0;

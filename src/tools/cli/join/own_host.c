@@ -7,13 +7,14 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/ascii.h"
 #include "base/fd.h"
 #include "env/own_address.h"
 
 bool own_host_is_valid(const char *text)
 {
     struct in6_addr ip;
-    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    size_t size = strspn(text, ASCII_ALNUM ".-_");
     if (inet_pton(AF_INET6, text, &ip) == 1)
         return !IN6_IS_ADDR_UNSPECIFIED(&ip);
     return size > 0 && size < PKI_HOST_SIZE && text[size] == '\0' && strcmp(text, "0.0.0.0") != 0;
@@ -33,7 +34,7 @@ bool own_host_is_here(const char *host)
     return is_own;
 }
 
-// Behind NAT, another address is right. Only the operator knows that.
+// Asks before it takes an address that the node lacks. Only the operator knows about NAT.
 int own_host_confirm(struct cli *cli, const struct member_machine *m, struct error *err)
 {
     if (!m->address_is_given || own_host_is_here(m->address))

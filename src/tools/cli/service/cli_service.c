@@ -17,8 +17,8 @@
 #include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_features.h"
+#include "membership/membership_client.h"
 #include "model/sentences.h"
-#include "net/membership_client.h"
 #include "net/tls.h"
 
 enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
@@ -189,7 +189,7 @@ enum {
     PROBE_PAUSE_US = 500000,
 };
 
-// A standby names the lost leader until the election, and then none for a moment.
+// Whether the service names a leader. A standby names the lost leader, and then none for a moment.
 static bool knows_leader(struct cli *cli, const struct address *address)
 {
     struct cli_request request = {

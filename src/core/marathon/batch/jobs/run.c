@@ -7,7 +7,7 @@
 #include <math.h>
 
 #include "base/codes.h"
-#include "marathon/agents/blame.h"
+#include "marathon/agents/quarantine.h"
 #include "marathon/batch/jobs/run_mail.h"
 #include "marathon/batch/jobs/run_upload.h"
 #include "marathon/placement/yield.h"
@@ -119,7 +119,7 @@ static size_t measure_word(const char *text)
     return strcspn(text + 1, WORD_STARTS) + 1;
 }
 
-// Words with a digit are indices, ids, sizes and times. They do not tell causes apart.
+// Whether the word has a digit. Such words are indices, ids, sizes or times, and not causes.
 static bool is_particular(const char *word, size_t size)
 {
     return strcspn(word, "0123456789#") < size;
@@ -231,7 +231,7 @@ struct element *run_change_page(struct run *run, uint32_t page)
     return run->pages[page]->of;
 }
 
-// Elements that were launched always differ.
+// Whether two elements can share a record. Elements that were launched never can.
 static bool are_equal(const struct element *a, const struct element *b)
 {
     if (a->launches > 0 || b->launches > 0)
@@ -369,7 +369,7 @@ static void finish(struct run *run)
 {
     struct marathon *m = run->marathon;
     AUTO_FREE char *app_id = run_app_id(run);
-    blame_forget_work(m, app_id);
+    quarantine_forget_work(m, app_id);
     deactivate(run);
     for (uint32_t at = 0; at < run_page_count(run); at++) {
         uint32_t end = (at + 1) * PAGE_ELEMENTS;
