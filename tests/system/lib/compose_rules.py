@@ -92,6 +92,19 @@ def restart_starts_an_exited_service(stack):
     return stack.take_events()
 
 
+def revive_with(verb):
+    def story(stack):
+        stack.up()
+        stack.crash("a", 0)
+        stack.command(verb)
+        return stack.count_running()
+    return story
+
+
+add("start-of-a-stack-after-an-exit", revive_with("start"), a="restart: 'no'", b="")
+add("restart-of-a-stack-after-an-exit", revive_with("restart"), a="restart: 'no'", b="")
+
+
 # ---- up, and a second up ----
 
 @case(a=VERSIONED, b="")

@@ -131,6 +131,9 @@ class Stack:
         self.await_rest()
         return "up" if done.returncode == 0 else "failed"
 
+    def restart(self, service):
+        self.command("restart", service)
+
     def crash(self, service, code):
         count = len(self.read("events"))
         self.order(service + ".exit", str(code))
@@ -155,8 +158,8 @@ class InDocker(Stack):
     def start_up(self):
         self.compose("up", "--detach")
 
-    def restart(self, service):
-        self.compose("restart", service)
+    def command(self, verb, *service):
+        self.compose(verb, *service)
         self.await_rest()
 
     def exec(self, service, command, index=0):
@@ -185,8 +188,8 @@ class InMeseta(Stack):
     def start_up(self):
         self.lab.mesos("ann", "app", "deploy", self.name)
 
-    def restart(self, service):
-        self.lab.mesos("ann", "app", "restart", f"{self.name}/{service}", "--wait", timeout=PATIENCE_S)
+    def command(self, verb, *service):
+        self.lab.mesos("ann", "app", verb, "/".join([self.name, *service]), "--wait", timeout=PATIENCE_S)
         self.await_rest()
 
     def list_apps(self):

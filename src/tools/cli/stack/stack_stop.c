@@ -57,7 +57,10 @@ static bool has_number(const struct json_tree *app)
 
 static long long find_start_number(const struct json_tree *app)
 {
-    return json_tree_integer(app, is_stopped(app) ? "instancesBeforeStop" : "instances");
+    if (is_stopped(app))
+        return json_tree_integer(app, "instancesBeforeStop");
+    return json_tree_integer(app, "instances") +
+           json_tree_integer(json_tree_get(app, "exitState"), "exited");
 }
 
 // Returns the change that stops or starts the apps. It is forced, since it sets only numbers, and
