@@ -168,6 +168,8 @@ static void test_a_wildcard_stands_for_its_domain(void **state)
     struct world w;
     open_site(&w, state);
     claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
+    claim_wildcard(&w, "bob", "c.test", 201, "");
+    claim(&w, "ann", "x.c.test", 409, "below '*.c.test'");
     w.core->options.has_owned_domains = true;
     claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
     claim(&w, "ann", "x.a.test", 201, "");

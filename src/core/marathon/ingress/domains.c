@@ -83,6 +83,9 @@ static bool check_new_name(struct rest_call *c, const char *id, const struct cla
 {
     const struct host *above = NULL;
     const char *name = claim->host;
+    if (!c->marathon->options.has_owned_domains &&
+        strchr(name, '.') != NULL) // a wildcard counts even so
+        above = find_record(c->marathon, arena_printf(c->arena, "*%s", strchr(name, '.')));
     while (above == NULL && (name = domain_above(c->marathon, name)) != NULL)
         above = find_cover(c, name);
     if (above != NULL && !consents(c, above, claim))
