@@ -12,6 +12,7 @@
 
 #define PAUSE_MIN_NS (50 * NS_PER_MS)
 #define PAUSE_MAX_NS NS_PER_S
+#define OTHER_PORTS_NS (10 * NS_PER_S)
 
 // The table has an address as words of 32 bits, each in the processor's byte order.
 static bool is_loopback(const char *address)
@@ -39,16 +40,21 @@ static bool has_listener(const struct port_watch *watch, const char *path, unsig
     return is_found;
 }
 
-static bool listens(const struct port_watch *watch)
+// Once a port listens, the others get some more time. So a dead route does not take all routes
+// down.
+static bool listens(struct port_watch *watch, int64_t now)
 {
+    bool has_all = true;
     char *end;
     for (const char *at = watch->ports;; at = end) {
         unsigned long port = strtoul(at, &end, 10);
         if (end == at)
-            return true;
+            return has_all || (watch->first_at != 0 && now - watch->first_at >= OTHER_PORTS_NS);
         if (!has_listener(watch, "/proc/self/net/tcp", port) &&
             !has_listener(watch, "/proc/self/net/tcp6", port))
-            return false;
+            has_all = false;
+        else if (watch->first_at == 0)
+            watch->first_at = now;
     }
 }
 
@@ -68,11 +74,10 @@ static void report(struct port_watch *watch, bool is_listening)
 
 static void on_timer(struct timer *timer, struct instant now)
 {
-    (void)now;
     struct port_watch *watch = CONTAINER_OF(timer, struct port_watch, timer);
     if (watch->one->phase != TASK_RUNS || watch->one->is_killed || watch->one->is_unhealthy)
         return;
-    if (listens(watch)) {
+    if (listens(watch, now.mono)) {
         report(watch, true);
         return;
     }

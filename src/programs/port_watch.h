@@ -12,6 +12,7 @@ struct port_watch {
     struct one_task *one;
     const char *ports;
     int64_t pause_ns;
+    int64_t first_at; // monotonic: when the first port was seen to listen; 0: none does
     struct timer timer;
 };
 

@@ -66,7 +66,15 @@ static void keep(struct task_checks *checks, const Mesos__V1__TaskStatus *status
 
 void task_checks_complete(struct task_checks *checks, Mesos__V1__TaskStatus *status)
 {
-    if (checks->task->check != NULL) {
+    const Mesos__V1__TaskStatus *last = checks->last;
+    if (last != NULL && last->state == MESOS__V1__TASK_STATE__TASK_RUNNING &&
+        status->state == last->state) {
+        status->has_healthy = last->has_healthy; // the results stay while the task runs
+        status->healthy = last->healthy;
+        status->check_status = last->check_status;
+        keep(checks, status);
+        status->check_status = checks->last->check_status;
+    } else if (checks->task->check != NULL) {
         AUTO_ARENA struct arena *arena = arena_new(256, 0);
         status->check_status =
             check_status_new(check_kind_find((int)checks->task->check->type), NULL, arena);

@@ -202,6 +202,25 @@ def test_old_replicas_serve_until_the_new_replicas_listen(team):
     team.run("delete", "site", "--yes", "--wait")
 
 
+def test_a_dead_route_does_not_take_the_other_routes_down(team):
+    team.deploy(SITE.replace("site.example.com:8000", "[site.example.com:8000, site.example.com:9000/debug]"), "--wait", COMMAND=SERVE)
+    team.run("delete", "site", "--yes", "--wait")
+
+
+def test_a_push_reaches_a_service_in_its_back_off_but_no_inactive_step(team):
+    text = """name: shop
+services:
+  web: {image: my, init: true, command: [sh, -c, "test $$(cat /release) = fixed && exec sleep 1000"], deploy: {restart_policy: {delay: 5m}}}
+  reset: {image: my, x-once: true, profiles: [seed], command: [cat, /release]}"""
+    broken = team.push("broken")
+    team.deploy(text, "--profile=seed")
+    harness.wait_for(lambda: "succeeded" in team.run("info", "shop") and "Last failure" in team.run("info", "shop/web"), 60, "a crash")
+    fixed = team.push("fixed")
+    team.deploy(text, "--pull", "--wait")
+    assert (team.read("web", "/release"), team.list_digests()) == (["fixed"], {broken, fixed})
+    team.run("delete", "shop", "--yes", "--wait")
+
+
 def test_a_service_with_a_volume_starts_first_if_it_says_so(team):
     site = SITE.replace("scale: 2", "volumes: [media:/media]\n    deploy: {update_config: {order: start-first}}") + "volumes: {media: {}}"
     team.deploy(site, "--wait", COMMAND=SERVE)

@@ -91,6 +91,8 @@ void prepull_look_up(struct app *app)
     mem_free(lookup->failure);
     *lookup = (struct tag_lookup){.configured_at = marathon_next_version(app->marathon)};
     marathon_keep(app->marathon, &stored_newest, "");
+    app_reset_delay(
+        app); // a delayed app gets no offers, and the push may be the fix of its crashes
     app_touch(app);
 }
 

@@ -573,7 +573,7 @@ static bool names_members(const struct json_tree *given)
            json_tree_get(given, "groups")->count > 0;
 }
 
-// Gives each app the digest that `imageDigests` has for its image's name.
+// Gives each app the digest that `imageDigests` has for its id, or else for its image's name.
 static bool read_digests(struct group_wish *wish, const struct json_tree *digests)
 {
     JSON_TREE_FOREACH (digests, one) {
@@ -588,7 +588,9 @@ static bool read_digests(struct group_wish *wish, const struct json_tree *digest
          digests->count > 0 && change < wish->changes + wish->count; change++) {
         if (change->definition == NULL || !runtime_has_tag(change->definition->container))
             continue;
-        change->digest = json_tree_get(digests, change->definition->container->docker->image)->text;
+        const char *image = change->definition->container->docker->image;
+        change->digest =
+            json_tree_get(digests, json_tree_has(digests, change->id) ? change->id : image)->text;
         change->has_new_digest = change->digest != NULL;
     }
     return true;

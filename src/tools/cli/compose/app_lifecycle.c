@@ -258,8 +258,12 @@ static void add_update_rules(const struct translation *t, const struct json_tree
         compose_set(strategy, "minimumHealthCapacity",
                     compose_new(t->c, t->app, JSON_TREE_NUMBER, "0.5"));
         compose_set_integer(t->c, strategy, "maximumOverCapacity", 0);
-    } else if (has_own_order && json_tree_has(t->service, "ports")) {
-        WARN(t->c, json_tree_get(given, "order"), "a replica with a published port stops first");
+    } else if (has_own_order &&
+               (json_tree_has(t->service, "ports") ||
+                (json_tree_has(t->service, "volumes") && !json_tree_has(t->app, "ingress")))) {
+        WARN(t->c, json_tree_get(given, "order"),
+             "a replica with a published port stops first, and so does a replica with a named "
+             "volume but no 'x-ingress'");
     } else if (has_own_order && json_tree_has(t->service, "volumes")) {
         compose_set_integer(t->c, strategy, "minimumHealthCapacity", 1);
         compose_set_integer(t->c, strategy, "maximumOverCapacity", 1);

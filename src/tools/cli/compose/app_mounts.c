@@ -214,8 +214,8 @@ static void use_upload(const struct translation *t, const struct bind *bind,
         compose_set_true(c, volume, "copied");
         if (is_writable)
             WARN(c, mount,
-                 "%s is copied into the volume OWNER.%s, which keeps the service on one node. Add "
-                 ":ro unless it writes there",
+                 "%s is copied into the volume OWNER.%s, so the service stays on one node, and is "
+                 "down during its updates. Add :ro unless it writes there",
                  path, name);
     } else if (is_writable && !bind->is_directory && looks_like_database(path)) {
         REFUSE(c, mount, "a single file is read-only, so %s cannot be written. Mount its directory",

@@ -50,7 +50,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
 const char *cli_app_image(const struct json_tree *app);  // its name, or ""
 const char *cli_app_digest(const struct json_tree *app); // of its tag; NULL: none is known
 // These two resolve the tag of an app that has a digest. An earlier release answers the first with
-// CLI_ERROR_NOT_FOUND. Unless the second `insists`, a failure is a warning, and the digest stays.
+// CLI_ERROR_NOT_FOUND. Unless the second `insists`, a failure is a warning, and gives NULL.
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
 int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insists,
                        const char **ret_digest, struct error *err);

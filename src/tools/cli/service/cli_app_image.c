@@ -72,12 +72,12 @@ int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insist
     cli_progress_hide();
     if (r != 0 && insists)
         return cli_wrap(err, r, "Nothing was changed, since %s cannot be pulled", lookup.image);
+    *ret_digest = r == 0 ? arena_strdup(cli->arena, lookup.digest) : NULL;
     if (r != 0)
-        fprintf(stderr, "Warning: %s stays as it is, since it cannot be pulled: %s\n", lookup.image,
-                cli_clean(cli->arena, err->text));
-    *ret_digest = r == 0 ? arena_strdup(cli->arena, lookup.digest) : cli_app_digest(app);
-    if (!text_is_equal(*ret_digest, cli_app_digest(app)) && cli->output != CLI_JSON &&
-        !cli->ids_only)
+        fprintf(stderr, "Warning: %s cannot be pulled now, and may keep its digest: %s\n",
+                lookup.image, cli_clean(cli->arena, err->text));
+    else if (!text_is_equal(*ret_digest, cli_app_digest(app)) && cli->output != CLI_JSON &&
+             !cli->ids_only)
         cli_say(cli, "%s has a new digest: %.*s in place of %.*s", lookup.image,
                 (int)SHORT_DIGEST_SIZE, *ret_digest, (int)SHORT_DIGEST_SIZE, cli_app_digest(app));
     return 0;
@@ -106,7 +106,7 @@ int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **t
         cli_app_begin_lookup(cli, view.shown, &ignored) != 0)
         return 0;
     int r = cli_app_end_lookup(cli, view.shown, false, &digest, err);
-    if (r != 0)
+    if (r != 0 || digest == NULL) // mesos-marathon then resolves the tag before it stops a task
         return r;
     *target = arena_printf(cli->arena, "%s%cimageDigest=%s", *target, separator, digest);
     if (text_is_equal(digest, cli_app_digest(view.shown)) || !has_data(view.shown) ||

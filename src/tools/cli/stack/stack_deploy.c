@@ -97,15 +97,34 @@ static int check_binds_of(const struct json_tree *service, const struct json_tre
     return 0;
 }
 
+// Only a sole replica gets a volume for a VOLUME of its image.
+static int check_image_volumes(const struct json_tree *former, const struct json_tree *next,
+                               struct error *err)
+{
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(former, "container"), "volumes"), one) {
+        const char *path = json_tree_text(one, "containerPath");
+        if (json_tree_is_true(one, "ofImage") && !json_tree_is_true(next, "autoVolume") &&
+            find_mount(next, path) == NULL)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "%s has %s in the volume %s, and would start without it. Mount that "
+                             "volume by its name, with 'external: true', or add --force",
+                             json_tree_text(former, "id"), path, json_tree_text(one, "volume"));
+    }
+    return 0;
+}
+
 static int check_binds(const struct cli_stack *stack, const struct compose_stack *file,
                        struct error *err)
 {
     int r = 0;
     const struct json_tree *next = json_tree_get(file->group, "apps")->first;
     JSON_TREE_FOREACH (json_tree_get(file->model, "services"), service) {
-        JSON_TREE_FOREACH (stack->apps, former)
-            if (r == 0 && strcmp(json_tree_text(former, "id"), json_tree_text(next, "id")) == 0)
-                r = check_binds_of(service, former, next, err);
+        JSON_TREE_FOREACH (stack->apps, former) {
+            if (r != 0 || strcmp(json_tree_text(former, "id"), json_tree_text(next, "id")) != 0)
+                continue;
+            r = check_binds_of(service, former, next, err);
+            r = r != 0 ? r : check_image_volumes(former, next, err);
+        }
         next = next->next; // the apps have the order of the services
     }
     return r;

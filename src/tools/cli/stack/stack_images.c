@@ -50,15 +50,39 @@ static int find_wanted(struct cli *cli, const struct cli_stack *stack,
     return 0;
 }
 
+static const struct json_tree *find_app(const struct json_tree *group, const char *id)
+{
+    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app)
+        if (strcmp(json_tree_text(app, "id"), id) == 0)
+            return app;
+    return NULL;
+}
+
+// Lets the services that name the image keep their own digests, which may differ. If the image has
+// a fresh digest, only the services of inactive profiles keep theirs.
+static void keep_digests(struct cli *cli, const struct cli_stack *stack,
+                         const struct json_tree *group, const char *image, bool is_fresh,
+                         struct json_tree *digests)
+{
+    JSON_TREE_FOREACH (stack->apps, app) {
+        const char *id = json_tree_text(app, "id");
+        const struct json_tree *next = find_app(group, id);
+        if (strcmp(cli_app_image(app), image) == 0 && cli_app_digest(app) != NULL &&
+            (next == NULL || (!is_fresh && strcmp(cli_app_image(next), image) == 0)))
+            json_tree_set(digests, id,
+                          json_tree_new(cli->arena, JSON_TREE_TEXT, cli_app_digest(app)));
+    }
+}
+
 int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct json_tree *group,
                          struct error *err)
 {
     struct json_tree *wanted = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     struct json_tree *digests = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     bool looks_up = !cli_has_flag(cli, "no-restart") || cli_has_flag(cli, "pull");
-    int r = stack->apps->count > 0 ? find_wanted(cli, stack, group, wanted, err) : 0;
+    int r = stack->apps->count > 0 && looks_up ? find_wanted(cli, stack, group, wanted, err) : 0;
     JSON_TREE_FOREACH (wanted, one)
-        if (r == 0 && looks_up)
+        if (r == 0)
             r = cli_app_begin_lookup(cli, find_holder(stack, one->key), err);
     if (r == CLI_ERROR_NOT_FOUND && cli_has_flag(cli, "pull"))
         return error_set(err, CLI_ERROR_FAILED,
@@ -68,13 +92,14 @@ int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct 
         return r == CLI_ERROR_NOT_FOUND ? 0 : r;
     JSON_TREE_FOREACH (wanted, one) {
         const struct json_tree *holder = find_holder(stack, one->key);
-        const char *digest = cli_app_digest(holder);
-        r = looks_up
-                ? cli_app_end_lookup(cli, holder, json_tree_is_true(wanted, one->key), &digest, err)
-                : 0;
+        const char *fresh = NULL;
+        r = cli_app_end_lookup(cli, holder, json_tree_is_true(wanted, one->key), &fresh, err);
         if (r != 0)
             return r;
-        json_tree_set(digests, one->key, json_tree_new(cli->arena, JSON_TREE_TEXT, digest));
+        json_tree_set(digests, one->key,
+                      json_tree_new(cli->arena, JSON_TREE_TEXT,
+                                    fresh != NULL ? fresh : cli_app_digest(holder)));
+        keep_digests(cli, stack, group, one->key, fresh != NULL, digests);
     }
     if (digests->count > 0)
         json_tree_set(group, "imageDigests", digests);

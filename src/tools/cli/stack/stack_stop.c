@@ -131,6 +131,12 @@ int cli_stack_stop(struct cli *cli, const struct cli_stack *stack, struct error 
     int r = read_services(cli, stack, &services, err);
     if (r != 0)
         return r;
+    JSON_TREE_FOREACH (stack->apps, app)
+        if (json_tree_has(app, "runOnceState") && json_tree_get(app, "tasks")->count > 0)
+            return error_set(err, CLI_ERROR_FAILED,
+                             "The one-time step %s runs, and may need the other services. Wait for "
+                             "its end, or stop them one by one",
+                             json_tree_text(app, "id"));
     JSON_TREE_FOREACH (services, app)
         if (json_tree_has(app, "scheduler"))
             fprintf(stderr, "Warning: %s runs on every node, and is not stopped\n",
