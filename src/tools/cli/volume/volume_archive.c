@@ -25,7 +25,7 @@ static int name_users(struct cli *cli, const struct json_tree *row, int code, st
     if (cli->status != 409 || users == NULL)
         return code;
     return cli_wrap(err, code,
-                    "The volume '%s' is mounted by %s (`mesos app scale APP 0` stops an app)",
+                    "The volume '%s' is mounted by %s (`mesos app stop APP` stops an app)",
                     json_tree_text(row, "name"), users);
 }
 
@@ -43,6 +43,7 @@ int cli_volume_run_export(struct cli *cli, struct error *err)
     const struct cli_volume_transfer transfer = {.agent = &agent,
                                                  .id = json_tree_text(row, "id"),
                                                  .file = cli->words[1],
+                                                 .is_unused = cli_volume_users(cli, row) == NULL,
                                                  .is_live = cli_has_flag(cli, "live"),
                                                  .replaces = cli_has_flag(cli, "replace")};
     struct stat file, out;
@@ -189,6 +190,7 @@ int cli_volume_run_import(struct cli *cli, struct error *err)
     const struct cli_volume_transfer transfer = {.agent = &agent,
                                                  .id = json_tree_text(row, "id"),
                                                  .file = cli->words[1],
+                                                 .is_unused = cli_volume_users(cli, row) == NULL,
                                                  .replaces =
                                                      !is_new && cli_has_flag(cli, "replace")};
     r = is_new ? cli_volume_import(cli, &transfer, &bytes, err)

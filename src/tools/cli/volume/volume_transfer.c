@@ -22,7 +22,7 @@
 #define SILENCE_S 3600
 #define PROGRESS_INTERVAL_S 0.2
 
-enum { BUFFER_SIZE = 128 * 1024 };
+enum { BUFFER_SIZE = 128 * 1024, RELEASE_S = 8, RELEASE_PAUSE_US = 300000 };
 
 struct stream {
     struct cli *cli;
@@ -47,6 +47,19 @@ static void count(struct stream *s, size_t size)
         cli_progress(s->cli, "%s: %.0fMB", s->verb, megabytes);
 }
 
+// A task's container goes a moment after the task has ended. Returns whether to ask again for that.
+static bool awaits_release(struct stream *s, const struct cli_volume_transfer *transfer, int status,
+                           double deadline)
+{
+    if (status != 409 || !transfer->is_unused || cli_now() > deadline)
+        return false;
+    if (s->done > 0 && (s->out != NULL || lseek(s->fd, -(off_t)s->done, SEEK_CUR) < 0))
+        return false;
+    s->done = 0;
+    usleep(RELEASE_PAUSE_US);
+    return true;
+}
+
 static int ask(struct stream *s, const struct cli_volume_transfer *transfer, const char *option,
                struct cli_request *request, struct error *err)
 {
@@ -58,8 +71,13 @@ static int ask(struct stream *s, const struct cli_volume_transfer *transfer, con
     request->target = target.data;
     request->silence_s = SILENCE_S;
     request->ctx = s;
-    struct cli_answer answer = {0};
-    int r = cli_agent_ask(s->cli, request, &answer, err);
+    struct cli_answer answer;
+    double deadline = cli_now() + RELEASE_S;
+    int r;
+    do {
+        answer = (struct cli_answer){0};
+        r = cli_agent_ask(s->cli, request, &answer, err);
+    } while (r != 0 && awaits_release(s, transfer, (int)answer.status, deadline));
     cli_progress_end();
     if (r == 0)
         return 0;

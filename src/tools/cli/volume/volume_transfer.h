@@ -12,7 +12,8 @@ struct cli_volume_transfer {
     const struct address *agent;
     const char *id; // the persistence id
     const char *file;
-    bool is_live; // export only: also while a task has the volume
+    bool is_unused; // mesos-marathon knows no task that has the volume
+    bool is_live;   // export only: also while a task has the volume
     // An export may replace `file`, and an import the volume's content. The errors name --replace.
     bool replaces;
 };
