@@ -132,6 +132,8 @@ def test_all_services_get_a_newer_push_together_and_after_their_step(team):
     assert len(team.run("versions", "shop", "-q").split()) == 3
     team.run("rollback", "shop", "--wait")
     assert (team.list_digests(), team.read("worker", "/release")) == ({second}, ["2"])
+    assert "was rolled back" in team.deploy(SHOP, "--wait", COLOUR="green")
+    assert team.list_digests() == {second}
 
     always = SHOP.replace("  worker:\n", "  worker:\n    pull_policy: always\n")
     team.deploy(always, "--wait", COLOUR="blue")
@@ -202,6 +204,30 @@ def test_old_replicas_serve_until_the_new_replicas_listen(team):
     team.run("delete", "site", "--yes", "--wait")
 
 
+def test_a_pipeline_undoes_only_its_own_release_and_a_stopped_stack_says_what_a_rollback_needs(team):
+    text = """name: shop
+services:
+  db: {image: base, init: true, command: [sleep, "1000"], volumes: [data:/data]}
+  migrate: {image: my, x-once: true, command: [sh, -c, "test $$(cat /release) != bad"], depends_on: [db]}
+volumes: {data: {}}"""
+    flags = "--pull", "--wait", "--rollback-on-failure"
+    for release in "7", "8":
+        good = team.push(release)
+        team.deploy(text, *flags)
+    assert "rolled back" not in team.deploy(text.replace("image: base", "image: base, mem_limit: 900g"), *flags, status=1)
+    team.push("bad")
+    assert "The deploy has failed, and was rolled back" in team.deploy(text, *flags, status=1)
+    assert good in team.list_digests()
+
+    team.run("stop", "shop", "--wait")
+    team.lab.mesos("ann", "volume", "export", "ann.shop_data", "data.tar")
+    team.run("start", "shop", "--wait")
+    team.run("stop", "shop", "--wait")
+    team.lab.mesos("ann", "volume", "import", "--replace", "ann.shop_data", "data.tar")
+    assert "First run `mesos app start /ann/shop/db`" in team.run("rollback", "shop", status=1)
+    team.run("delete", "shop", "--yes", "--wait")
+
+
 def test_a_dead_route_does_not_take_the_other_routes_down(team):
     team.deploy(SITE.replace("site.example.com:8000", "[site.example.com:8000, site.example.com:9000/debug]"), "--wait", COMMAND=SERVE)
     team.run("delete", "site", "--yes", "--wait")
@@ -210,7 +236,7 @@ def test_a_dead_route_does_not_take_the_other_routes_down(team):
 def test_a_push_reaches_a_service_in_its_back_off_but_no_inactive_step(team):
     text = """name: shop
 services:
-  web: {image: my, init: true, command: [sh, -c, "test $$(cat /release) = fixed && exec sleep 1000"], deploy: {restart_policy: {delay: 5m}}}
+  web: {image: my, init: true, command: [sh, -c, "busybox grep fixed /release && exec sleep 1000"], deploy: {restart_policy: {delay: 5m}}}
   reset: {image: my, x-once: true, profiles: [seed], command: [cat, /release]}"""
     broken = team.push("broken")
     team.deploy(text, "--profile=seed")

@@ -9,6 +9,19 @@
 #include "marathon/instances/digests.h"
 #include "marathon/state/asker.h"
 
+static bool was_rolled_back(const struct app *app, const char *digest)
+{
+    const char *present = app_digest(app, app->current.configured_at);
+    bool had_present = false;
+    for (size_t at = 0; at < app->version_count && !text_is_equal(digest, present); at++) {
+        const char *own = app_digest(app, version_read_configured(&app->versions[at]));
+        if (had_present && text_is_equal(own, digest))
+            return true;
+        had_present |= own != NULL && text_is_equal(own, present);
+    }
+    return false;
+}
+
 static void show_lookup(struct rest_call *c, const struct app *app)
 {
     const struct tag_lookup *lookup = &deployed(app)->lookup;
@@ -23,6 +36,8 @@ static void show_lookup(struct rest_call *c, const struct app *app)
     answer_open(c->answer, 200, &w);
     JSON_KEY_STRING(&w, "image", app->current.definition->container->docker->image);
     DOC_KEY_OPTIONAL(&w, "digest", digest);
+    if (digest != NULL && was_rolled_back(app, digest))
+        JSON_KEY_BOOL(&w, "wasRolledBack", true);
     DOC_KEY_OPTIONAL(&w, "failure", digest == NULL ? lookup->failure : NULL);
     json_object_close(&w);
 }

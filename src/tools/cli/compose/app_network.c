@@ -87,8 +87,12 @@ static void add_port(const struct translation *t, const struct json_tree *port,
                      strcmp(json_tree_text(port, "protocol"), "udp") == 0 ? "udp" : "tcp");
     if (published != 0)
         compose_set_integer(c, mapping, "publishedPort", published);
-    if (words_have("127.0.0.1 ::1", json_tree_text(port, "host_ip")))
+    if (words_have("127.0.0.1 ::1", json_tree_text(port, "host_ip"))) {
         compose_set_text(c, mapping, "hostIp", "127.0.0.1");
+        WARN(c, port,
+             "all users of the service's node reach its 127.0.0.1. `mesos app port-forward` needs "
+             "no 'ports', and admits only you");
+    }
     JSON_TREE_FOREACH (mappings, other)
         if (json_tree_is_equal(other, mapping))
             return; // it was given for IPv4 and for IPv6

@@ -47,12 +47,18 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
 
 // ---- images (cli_app_image.c) ----
 
-const char *cli_app_image(const struct json_tree *app);  // its name, or ""
-const char *cli_app_digest(const struct json_tree *app); // of its tag; NULL: none is known
+const char *cli_app_image(const struct json_tree *app);         // its name, or ""
+const char *cli_app_digest(const struct json_tree *app);        // of its tag; NULL: none is known
+const char *cli_app_configured_at(const struct json_tree *app); // its last change of definition
+enum cli_lookup_need {
+    CLI_LOOKUP_REQUIRED,   // a failure is an error
+    CLI_LOOKUP_WANTED,     // a failure is a warning, and gives NULL
+    CLI_LOOKUP_INCIDENTAL, // likewise, and so is a digest that was rolled back
+};
 // These two resolve the tag of an app that has a digest. An earlier release answers the first with
-// CLI_ERROR_NOT_FOUND. Unless the second `insists`, a failure is a warning, and gives NULL.
+// CLI_ERROR_NOT_FOUND.
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
-int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insists,
+int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lookup_need need,
                        const char **ret_digest, struct error *err);
 // Adds the digest to the target of a restart. At a terminal, it asks before a new image gets data.
 int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **target,

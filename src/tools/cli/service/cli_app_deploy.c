@@ -301,6 +301,10 @@ int cli_app_deploy(struct cli *cli, struct error *err)
         return r;
     if (is_directory || compose_recognizes(path, text))
         return cli_stack_deploy(cli, text, (double)patience, err);
+    if (cli_has_flag(cli, "rollback-on-failure"))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--rollback-on-failure is for Compose files. For an app, set "
+                         "upgradeStrategy.timeoutSeconds");
     if (cli_has_flag(cli, "pull"))
         return error_set(
             err, CLI_ERROR_USAGE,

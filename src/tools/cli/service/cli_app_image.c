@@ -17,6 +17,7 @@ struct lookup {
     const char *path, *image;
     double deadline; // 0: none
     char digest[80];
+    bool was_rolled_back;
 };
 
 const char *cli_app_image(const struct json_tree *app)
@@ -28,6 +29,11 @@ const char *cli_app_digest(const struct json_tree *app)
 {
     const char *digest = json_tree_get(json_tree_get(app, "versionInfo"), "imageDigest")->text;
     return strchr(cli_app_image(app), '@') == NULL ? digest : NULL;
+}
+
+const char *cli_app_configured_at(const struct json_tree *app)
+{
+    return json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
 }
 
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err)
@@ -47,6 +53,7 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
         return r;
     *ret_is_over = true;
     text_format(lookup->digest, sizeof(lookup->digest), "%s", json_tree_text(json, "digest"));
+    lookup->was_rolled_back = json_tree_is_true(json, "wasRolledBack");
     if (lookup->digest[0] != '\0')
         return 0;
     if (json_tree_has(json, "failure"))
@@ -60,9 +67,10 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
     return 0;
 }
 
-int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insists,
+int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lookup_need need,
                        const char **ret_digest, struct error *err)
 {
+    bool insists = need == CLI_LOOKUP_REQUIRED;
     struct lookup lookup = {
         .path = cli_app_path(cli, "/v2/images", json_tree_text(app, "id"), ""),
         .image = cli_clean(cli->arena, cli_app_image(app)),
@@ -72,6 +80,14 @@ int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, bool insist
     cli_progress_hide();
     if (r != 0 && insists)
         return cli_wrap(err, r, "Nothing was changed, since %s cannot be pulled", lookup.image);
+    if (r == 0 && lookup.was_rolled_back && need == CLI_LOOKUP_INCIDENTAL) {
+        fprintf(stderr,
+                "Warning: %s keeps its digest, since its newest push was rolled back. --pull "
+                "releases that push again\n",
+                lookup.image);
+        *ret_digest = NULL;
+        return 0;
+    }
     *ret_digest = r == 0 ? arena_strdup(cli->arena, lookup.digest) : NULL;
     if (r != 0)
         fprintf(stderr, "Warning: %s cannot be pulled now, and may keep its digest: %s\n",
@@ -105,7 +121,7 @@ int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **t
     if (cli_app_view(cli, id, &view, &ignored) != 0 || cli_app_digest(view.shown) == NULL ||
         cli_app_begin_lookup(cli, view.shown, &ignored) != 0)
         return 0;
-    int r = cli_app_end_lookup(cli, view.shown, false, &digest, err);
+    int r = cli_app_end_lookup(cli, view.shown, CLI_LOOKUP_WANTED, &digest, err);
     if (r != 0 || digest == NULL) // mesos-marathon then resolves the tag before it stops a task
         return r;
     *target = arena_printf(cli->arena, "%s%cimageDigest=%s", *target, separator, digest);

@@ -675,6 +675,8 @@ const struct cli_command cli_app_commands[] = {
                DRY_RUN,
                {0, "pull", NULL, "For a stack: release the newest push of each image's tag.", NULL,
                 0},
+               {0, "rollback-on-failure", NULL,
+                "For a stack, with --wait: roll a failed deploy back.", NULL, 0},
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
                UNTIL_DONE,

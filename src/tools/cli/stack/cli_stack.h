@@ -17,6 +17,7 @@ struct cli_stack {
 // ---- stack_find.c ----
 
 bool cli_stack_has_app(const struct json_tree *app); // whether the app is a service of any stack
+const struct json_tree *cli_stack_find_app(const struct json_tree *apps, const char *id); // or NULL
 // If the command's first word names a stack's service, replaces the word by the app's id. If it
 // names a whole stack, returns that in `ret_stack`, or fails if that is NULL.
 int cli_stack_resolve(struct cli *cli, struct cli_stack *ret_stack, struct error *err);

@@ -148,6 +148,31 @@ static void tell_scaling(struct cli *cli, const struct json_tree *former_apps,
     }
 }
 
+static const char *find_newest_version(const struct cli_stack *stack)
+{
+    const char *newest = "";
+    JSON_TREE_FOREACH (stack->apps, app)
+        if (strcmp(cli_app_configured_at(app), newest) > 0)
+            newest = cli_app_configured_at(app);
+    return newest;
+}
+
+// For --rollback-on-failure. A deploy that has changed no service is not undone. Returns `code`.
+static int undo(struct cli *cli, struct cli_stack *stack, int code, struct error *err)
+{
+    const char *before = find_newest_version(stack);
+    struct error own;
+    int r = cli_stack_read_apps(cli, stack, &own);
+    if (r == 0 && (before[0] == '\0' || strcmp(find_newest_version(stack), before) <= 0))
+        return code;
+    fprintf(stderr, "%s\n", cli_clean(cli->arena, err->text));
+    if (r == 0)
+        r = cli_stack_rollback(cli, stack, &own);
+    return r == 0 ? error_set(err, code, "The deploy has failed, and was rolled back")
+                  : error_set(err, code, "The deploy has failed, and so has its rollback: %s",
+                              own.text);
+}
+
 static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
                  const struct cli_change *change, struct error *err)
 {
@@ -160,6 +185,8 @@ static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_
     r = cli_stack_upload(cli, stack, file, err);
     if (r == 0)
         r = cli_app_change(cli, change, err);
+    if (r != 0 && cli_has_flag(cli, "rollback-on-failure"))
+        return undo(cli, stack, r, err);
     if (r != 0 || !cli_has_flag(cli, "wait"))
         return r;
     r = cli_stack_read_apps(cli, stack, err);
@@ -174,6 +201,8 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
     struct compose_stack *file;
     struct cli_stack stack;
     const char *owner = NULL;
+    if (cli_has_flag(cli, "rollback-on-failure") && !cli_has_flag(cli, "wait"))
+        return error_set(err, CLI_ERROR_USAGE, "--rollback-on-failure needs --wait");
     int r = cli_compose_read(cli, text, &file, err);
     if (r == 0)
         r = cli_owner(cli, &owner, err);

@@ -19,6 +19,14 @@ bool cli_stack_has_app(const struct json_tree *app)
     return json_tree_has(json_tree_get(app, "labels"), STACK_LABEL);
 }
 
+const struct json_tree *cli_stack_find_app(const struct json_tree *apps, const char *id)
+{
+    JSON_TREE_FOREACH (apps, app)
+        if (strcmp(json_tree_text(app, "id"), id) == 0)
+            return app;
+    return NULL;
+}
+
 int cli_stack_read_apps(struct cli *cli, struct cli_stack *stack, struct error *err)
 {
     const char *path = cli_app_path(cli, "/v2/groups", stack->id, "/apps?embed=apps.tasks");

@@ -50,14 +50,6 @@ static int find_wanted(struct cli *cli, const struct cli_stack *stack,
     return 0;
 }
 
-static const struct json_tree *find_app(const struct json_tree *group, const char *id)
-{
-    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app)
-        if (strcmp(json_tree_text(app, "id"), id) == 0)
-            return app;
-    return NULL;
-}
-
 // Lets the services that name the image keep their own digests, which may differ. If the image has
 // a fresh digest, only the services of inactive profiles keep theirs.
 static void keep_digests(struct cli *cli, const struct cli_stack *stack,
@@ -66,7 +58,7 @@ static void keep_digests(struct cli *cli, const struct cli_stack *stack,
 {
     JSON_TREE_FOREACH (stack->apps, app) {
         const char *id = json_tree_text(app, "id");
-        const struct json_tree *next = find_app(group, id);
+        const struct json_tree *next = cli_stack_find_app(json_tree_get(group, "apps"), id);
         if (strcmp(cli_app_image(app), image) == 0 && cli_app_digest(app) != NULL &&
             (next == NULL || (!is_fresh && strcmp(cli_app_image(next), image) == 0)))
             json_tree_set(digests, id,
@@ -93,7 +85,10 @@ int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct 
     JSON_TREE_FOREACH (wanted, one) {
         const struct json_tree *holder = find_holder(stack, one->key);
         const char *fresh = NULL;
-        r = cli_app_end_lookup(cli, holder, json_tree_is_true(wanted, one->key), &fresh, err);
+        r = cli_app_end_lookup(cli, holder,
+                               json_tree_is_true(wanted, one->key) ? CLI_LOOKUP_REQUIRED
+                                                                   : CLI_LOOKUP_INCIDENTAL,
+                               &fresh, err);
         if (r != 0)
             return r;
         json_tree_set(digests, one->key,

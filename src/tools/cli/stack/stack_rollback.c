@@ -160,6 +160,28 @@ static int find_former(struct cli *cli, const struct cli_stack *stack, struct js
                      stack->id);
 }
 
+// A rollback keeps the numbers of instances, so a step would fail without its stopped database.
+static int check_steps(const struct cli_stack *stack, const struct json_tree *group,
+                       struct error *err)
+{
+    JSON_TREE_FOREACH (json_tree_get(group, "apps"), step) {
+        const struct json_tree *now = cli_stack_find_app(stack->apps, json_tree_text(step, "id"));
+        if (!json_tree_has(step, "runOnce") ||
+            (now != NULL && strcmp(cli_app_configured_at(now), cli_app_configured_at(step)) == 0))
+            continue;
+        JSON_TREE_FOREACH (json_tree_get(step, "dependencies"), id) {
+            const struct json_tree *needed = cli_stack_find_app(stack->apps, id->text);
+            if (needed != NULL && !json_tree_has(needed, "runOnce") &&
+                !json_tree_has(needed, "scheduler") && json_tree_integer(needed, "instances") == 0)
+                return error_set(err, CLI_ERROR_FAILED,
+                                 "The rollback would run %s, which needs the stopped %s. First run "
+                                 "`mesos app start %s`, or add --force",
+                                 json_tree_text(step, "id"), id->text, id->text);
+        }
+    }
+    return 0;
+}
+
 int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err)
 {
     struct json_tree *group = NULL, *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
@@ -167,6 +189,8 @@ int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct er
                                 : find_former(cli, stack, &group, err);
     if (r == 0)
         r = cli_stack_check_only_services(cli, stack, err);
+    if (r == 0 && !cli_has_flag(cli, "force"))
+        r = check_steps(stack, group, err);
     if (r != 0)
         return r;
     const char *version = json_tree_text(group, "version");
