@@ -47,8 +47,10 @@ def fill_slots(backend: Backend, slots: dict[str, Slot], wanted: set[Server]) ->
         elif server.is_private:
             raise OSError(f"{backend.name} needs more slots")
         else:
-            key = f"{backend.name}/s{len(slots.keys() | changes.keys())}"
-            command = f"add server {key} {join(server.ip, server.port)}" + (CHECK if backend.is_checked else "")
+            # The id places a server on the ring of hashes. Without it, HAProxy 2.6 sends requests to only one of the added servers.
+            number = len(slots.keys() | changes.keys())
+            key = f"{backend.name}/s{number}"
+            command = f"add server {key} {join(server.ip, server.port)} id {number + 1}" + (CHECK if backend.is_checked else "")
         changes[key] = [command] + ([f"enable health {key}"] if backend.is_checked else []), Slot(server, False, backend.is_checked)
     return changes
 

@@ -83,7 +83,9 @@ def speak_http_2(site: Site) -> None:
     assert site.show("http_version", "https://shop.test/", "--http2") == "2"
     # A master must get no body of unknown size.
     assert site.show("http_code", "https://dashboard.test/") == "200"
-    assert [site.show("http_code", "https://dashboard.test/", flag, "-T-") for flag in ("--http2", "--http1.1")] == ["413", "413"]
+    assert site.show("http_code", "https://dashboard.test/", "--http1.1", "-T-") == "413"
+    # The response to HTTP/2 is lost if curl sees the reset of its upload first.
+    wait_for(lambda: site.show("http_code", "https://dashboard.test/", "--http2", "-T-") == "413", 60, "the refusal of the body")
 
 
 def read_the_log(site: Site) -> None:
