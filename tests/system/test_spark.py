@@ -204,7 +204,8 @@ def test_a_dispatcher_keeps_its_drivers(cluster, master):
         wait_for(lambda: dispatcher.state(submission) == "RUNNING")
         assert harness.post(dispatcher.address, "/v1/submissions/kill/" + submission, {}).json()["success"]
         wait_for(lambda: dispatcher.state(submission) == "FINISHED", 60)
-        assert not master.state()["frameworks"][0]["tasks"] and len(drivers()) == 2
+        wait_for(lambda: not master.state()["frameworks"][0]["tasks"], 60, "the driver's end")
+        assert len(drivers()) == 2
     finally:
         ensemble.close()
 
