@@ -78,7 +78,7 @@ def test_services_stay_up_on_a_full_cluster(lab, tmp_path):
     release(login, 3)
     assert jobs.items() <= list_jobs(login).items()
 
-    # An app that needs more than the headroom learns when it starts, and which jobs are in its way.
+    # An app that needs more than the headroom learns when it starts, and which jobs are in its way. It must not fit beside db.
     cpus = int(login.check("sinfo -h -n m1 -o %c", "ann"))
-    login.check(f"echo '{json.dumps({'id': 'large', 'cmd': 'sleep 8h', 'cpus': cpus - 0.5})}' | mesos app deploy -", "ann")
+    login.check(f"echo '{json.dumps({'id': 'large', 'cmd': 'sleep 8h', 'cpus': cpus - 0.05})}' | mesos app deploy -", "ann")
     login.wait(r"mesos app info large | grep -E 'until they end: job [0-9]+.* on m[1-4], by '", "ann")
