@@ -512,7 +512,8 @@ static void share_digests(struct group_wish *wish)
 {
     struct map digests = MAP_INIT;
     for (int pass = 0; pass < 2; pass++) {
-        for (struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
+        for (size_t i = 0; i < wish->count; i++) {
+            struct change *one = &wish->changes[i];
             if (one->definition == NULL || !definition_is_of_stack(one->definition) ||
                 !runtime_has_tag(one->definition->container))
                 continue;
@@ -584,8 +585,8 @@ static bool read_digests(struct group_wish *wish, const struct json_tree *digest
             return false;
         }
     }
-    for (struct change *change = wish->changes;
-         digests->count > 0 && change < wish->changes + wish->count; change++) {
+    for (size_t i = 0; digests->count > 0 && i < wish->count; i++) {
+        struct change *change = &wish->changes[i];
         if (change->definition == NULL || !runtime_has_tag(change->definition->container))
             continue;
         const char *image = change->definition->container->docker->image;

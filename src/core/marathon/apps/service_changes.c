@@ -20,7 +20,8 @@ static void revive_exited(const struct app *app, struct change *change)
 
 void service_changes_prepare(const struct marathon *m, struct change_set *set)
 {
-    for (struct change *change = set->changes; change < set->changes + set->count; change++) {
+    for (size_t i = 0; i < set->count; i++) {
+        struct change *change = &set->changes[i];
         const struct app *app = app_find(m, change->id);
         if (app == NULL || change->definition == NULL || change->is_scaling)
             continue;
