@@ -54,6 +54,8 @@ bool service_change_keeps_tasks(const struct app *app, const struct change *chan
 
 void service_changes_spread_restarts(const struct marathon *m, struct change_set *set)
 {
+    if (set->count == 0)
+        return;
     struct change *const end = set->changes + set->count;
     struct map updated = MAP_INIT;
     for (struct change *change = set->changes; change < end; change++)

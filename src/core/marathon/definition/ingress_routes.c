@@ -31,9 +31,9 @@ const char *ingress_wildcard_domain(const char *host)
 
 bool ingress_is_route_host(const char *host)
 {
-    const char *domain = ingress_wildcard_domain(host);
-    if (domain == NULL)
+    if (!text_starts_with(host, "*."))
         return ingress_is_host_name(host);
+    const char *domain = host + strlen("*.");
     return ingress_is_host_name(domain) && strchr(domain, '.') != NULL &&
            strlen(host) <= HOST_SIZE_MAX;
 }

@@ -71,8 +71,10 @@ static struct restart read_restart(const struct translation *t)
     struct restart restart = {.at = compose_find(t->service, "deploy.restart_policy.condition")};
     if (restart.at == NULL)
         restart.at = compose_find(t->service, "restart");
-    char *rest = arena_strdup(t->c->arena, restart.at != NULL ? restart.at->text : "");
-    const char *word = strsep(&rest, ":"), *count = attempts != NULL ? attempts->text : rest;
+    char *rest = arena_printf(t->c->arena, "%s", restart.at != NULL ? restart.at->text : "");
+    const char *word = rest;
+    strsep(&rest, ":");
+    const char *count = attempts != NULL ? attempts->text : rest;
     restart.kind = words_have("always unless-stopped any", word) ? RESTART_ALWAYS
                    : words_have("no none false", word)           ? RESTART_NEVER
                    : strcmp(word, "on-failure") == 0             ? RESTART_ON_FAILURE

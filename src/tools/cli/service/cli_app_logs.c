@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
@@ -249,6 +250,7 @@ static void begin_source(struct reader *r, struct source *s)
             error_set(&s->err, code, "%s", err.text);
             return;
         }
+        CHECK(s->place.agent != NULL);
         s->place.path = arena_strdup(s->arena, s->place.path);
     }
     if (cli_now() < s->place.agent->rests_until)

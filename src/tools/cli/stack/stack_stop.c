@@ -120,7 +120,7 @@ static int change_numbers(struct cli *cli, const char *id, const struct json_tre
                           bool is_stop, struct error *err)
 {
     const struct cli_change change = make_change(cli, id, apps, is_stop);
-    if (strcmp(change.body, "[]") == 0)
+    if (text_is_equal(change.body, "[]"))
         return error_set(err, CLI_ERROR_FAILED, "No service of %s has a number of instances", id);
     return cli_app_change(cli, &change, err);
 }
