@@ -125,21 +125,21 @@ def slurm(prefix: Path) -> Pages:
 
 # ---- fields and the REST API ----
 
-def name_type(schema: dict[str, Any], used: list[str]) -> str:
-    """Describes a type. The objects that it refers to become links within the page, and are added to `used`."""
+def name_type(schema: dict[str, Any], used: list[str], page: str = "") -> str:
+    """Describes a type. The objects that it refers to become links to `page` or within this page, and are added to `used`."""
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
         if name not in used:
             used.append(name)
-        return f"[{name}](#{name.lower()})"
+        return f"[{name}]({page}#{name.lower()})"
     if alternatives := schema.get("allOf") or schema.get("oneOf") or schema.get("anyOf"):
-        return " or ".join(name_type(one, used) for one in alternatives)
+        return " or ".join(name_type(one, used, page) for one in alternatives)
     if "enum" in schema:
         return ", ".join(code(json.dumps(word)) for word in schema["enum"])
     if "items" in schema:
-        return "list of " + name_type(schema["items"], used)
+        return "list of " + name_type(schema["items"], used, page)
     if isinstance(schema.get("additionalProperties"), dict):
-        return "map of " + name_type(schema["additionalProperties"], used)
+        return "map of " + name_type(schema["additionalProperties"], used, page)
     limits = [f"{word} {schema[key]:,}" for word, key in (("from", "minimum"), ("up to", "maximum")) if key in schema]
     return " ".join([schema.get("type", "any"), *limits])
 
@@ -159,15 +159,24 @@ def fields(api: dict[str, Any]) -> Pages:
 
 
 def rest_api(api: dict[str, Any]) -> Pages:
+    def json_of(message: dict[str, Any]) -> Any:
+        return message.get("content", {}).get("application/json", {})
+
     pages: dict[str, str] = {}
+    objects: list[str] = []
     for path, operations in api["paths"].items():
         for method, operation in operations.items():
             tag = operation["tags"][0]
-            rows = [[code(one["name"]), prose(one.get("description", ""))] for one in operation.get("parameters", [])]
-            example = operation.get("requestBody", {}).get("content", {}).get("application/json", {}).get("example")
+            body = json_of(operation.get("requestBody", {}))
+            contents = {"Body": body} | {f"Response {status}": json_of(one) for status, one in operation["responses"].items()}
+            types = [f"{what}: {name_type(one['schema'], objects, 'objects.md')}." for what, one in contents.items() if one]
+            rows = [[code(one["name"]), name_type(one["schema"], objects, "objects.md"), prose(one.get("description", ""))]
+                    for one in operation.get("parameters", [])]
             pages.setdefault(tag, f"# REST API: {tag}\n")
-            pages[tag] += (f"\n## {method.upper()} {prose(path)}\n\n{prose(operation['summary'])}\n"
-                           + table(["parameter", "meaning"], rows) + (block("json", json.dumps(example)) if example else ""))
+            pages[tag] += (f"\n## {method.upper()} {prose(path)}\n\n{' '.join([prose(operation['summary']), *types])}\n"
+                           + table(["parameter", "type", "meaning"], rows)
+                           + (block("json", json.dumps(body["example"])) if body.get("example") else ""))
+    pages["objects"] = "# REST API: bodies and responses\n" + describe_objects(api, objects)
     yield from chapter("rest-api", pages)
 
 
