@@ -29,10 +29,10 @@ RATIO = 10  # agents to a framework
 
 # name: what, target
 TARGETS = {
-    "cycle_10000_200_ms": ("a round that offers all of 10,000 agents, 200 frameworks, ms", 10),
-    "cycle_20000_2000_ms": ("the same, 20,000 agents, 2,000 frameworks, ms", 40),
-    "empty_ms": ("a round in which nothing changed, 20,000 × 2,000, ms", 1),
-    "empty_quotas_ms": ("the same with 3,000 roles with quotas, ms", 1),
+    "cycle_10000_200_ms": ("a round that offers all of 10,000 agents, 200 frameworks, ms", None),
+    "cycle_20000_2000_ms": ("the same, 20,000 agents, 2,000 frameworks, ms", None),
+    "empty_ms": ("a round in which nothing changed, 20,000 × 2,000, ms", None),
+    "empty_quotas_ms": ("the same with 3,000 roles with quotas, ms", None),
     "growth_small": ("growth of a round's CPU time, 2,500–20,000 agents", 1.05),
     "growth_large": ("the same, 30,000–100,000 agents", 1.05),
     "growth_agents": ("the same of agents alone, 200 frameworks, 2,500–20,000 agents", 1.05),

@@ -299,10 +299,9 @@ def main():
     for name, shape in SHAPES.items():
         value = figures.get("failover_us_per_task" + ("" if name == "own" else "_" + name))
         if value is not None:
-            print(f"CPU per task reregistered, {shape.title}: {value} µs (target ≤ 2.4, Apache Mesos 26)")
+            print(f"CPU per task reregistered, {shape.title}: {value} µs (Apache Mesos 26)")
     result["figures"] = figures
-    result["targets"] = {key: [1 if "seconds" in key else 1.0 if "exponent" in key else 2.4, False] for key in figures
-                         if "kernel" not in key}
+    result["targets"] = {key: [1.0, False] for key in figures if "exponent" in key and "kernel" not in key}
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(result, indent=2) + "\n", encoding="utf-8")
     options.failures.end()

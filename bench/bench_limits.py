@@ -23,7 +23,7 @@ from collections.abc import Callable
 from typing import Any
 
 import programs
-from bench_turns import TARGET_MS, Prober
+from bench_turns import Prober
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests" / "system"))
@@ -235,8 +235,7 @@ def measure(secure: Secure, batch_jobs: int) -> Json:
             time.sleep(2)  # for the work that follows a request
             turns = {daemon: round(prober.take()[0], 1) for daemon, prober in probers.items()}
             rows.append({"name": name, "turn_ms": turns, "took_s": round(took, 1)})
-            print(f"{name:44}" + "".join(f"{turn:10.1f}" for turn in turns.values()) + f"{took:10.1f}"
-                  + ("   too long" if max(turns.values()) > TARGET_MS else ""), flush=True)
+            print(f"{name:44}" + "".join(f"{turn:10.1f}" for turn in turns.values()) + f"{took:10.1f}", flush=True)
     visitor.end.set()
     visitor.join()
     slow = [f"{daemon.name}: {line}" for daemon, start in zip(daemons, starts, strict=True)

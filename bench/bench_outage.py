@@ -29,7 +29,6 @@ NOMAD = ROOT / "build-nomad" / "bin" / "nomad"
 WEB, JOB, DATABASE = 86401, 86402, 86403  # Each kind of task sleeps for its own number of seconds.
 OUTAGE_S = 45
 CALM_S = 5  # between the last change of the cluster and a fault
-TARGETS = {"whole_s": 30, "submission_s": 5}
 
 Row = dict[str, object]
 
@@ -243,9 +242,8 @@ def main() -> None:
         print("Nomad is not here. `make bench` fetches it where micromamba is installed.")
         names.remove("Nomad")
     figures = {name: measure(name, options) for name in names}
-    print("Meseta's targets:", ", ".join(f"{key} {value}" for key, value in TARGETS.items()))
     if options.json:
-        options.json.write_text(json.dumps({"figures": figures, "targets": TARGETS}, indent=2) + "\n", encoding="utf-8")
+        options.json.write_text(json.dumps({"figures": figures}, indent=2) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

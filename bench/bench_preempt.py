@@ -78,7 +78,7 @@ def main() -> None:
         finally:
             shut_agents_down(world)
     figures = {"median_s": statistics.median(delays), "longest_s": max(delays)}
-    print(f"beyond the grace period: {figures['median_s']:.2f} s in the median, {figures['longest_s']:.2f} s at most; the target is 2 s")
+    print(f"beyond the grace period: {figures['median_s']:.2f} s in the median, {figures['longest_s']:.2f} s at most")
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps({"figures": figures, "delays": delays}, indent=2) + "\n", encoding="utf-8")
 

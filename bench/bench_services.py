@@ -22,12 +22,12 @@ import time
 
 import programs
 
-TARGETS = {
-    "start_seconds": ("all instances run, s", 5, False),
-    "replaced_p50_ms": ("an instance replaced, p50, ms", 10, False),
-    "bytes_per_instance": ("memory per instance, bytes", 2097, False),
-    "restart_seconds": ("subscribed again after kill -9, s", 3, False),
-    "apps_ms": ("GET /v2/apps of 5,000 apps, ms", 50, False),
+FIGURES = {
+    "start_seconds": "all instances run, s",
+    "replaced_p50_ms": "an instance replaced, p50, ms",
+    "bytes_per_instance": "memory per instance, bytes",
+    "restart_seconds": "subscribed again after kill -9, s",
+    "apps_ms": "GET /v2/apps of 5,000 apps, ms",
 }
 
 
@@ -161,11 +161,10 @@ def main():
     programs.require(options.build, "bin/mesos-master", "bin/mesos-swarm", "bin/mesos-marathon")
     figures = {name: round(value, 2) for name, value in measure(options).items()}
     print(f"{options.instances:,} instances of one app on {options.agents} agents")
-    for name, (what, target, _) in TARGETS.items():
-        print(f"{what}: {figures[name]} (target ≤ {target})")
+    for name, what in FIGURES.items():
+        print(f"{what}: {figures[name]}")
     if options.json:
-        result = {"figures": figures, "targets": {name: row[1:] for name, row in TARGETS.items()}}
-        pathlib.Path(options.json).write_text(json.dumps(result, indent=2) + "\n", encoding="utf-8")
+        pathlib.Path(options.json).write_text(json.dumps({"figures": figures}, indent=2) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

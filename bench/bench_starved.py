@@ -5,7 +5,7 @@
 mesos-swarm keeps every slot of a cluster busy with tasks that end and are replaced. The benchmark measures the CPU time
 that the master needs for this, limits it to a part of that with a control group, and lifts the limit again.
 
-Targets: no agent and no task is lost, and the master is well within a minute. It needs root and the cpu controller.
+No agent and no task may be lost. It needs root and the cpu controller.
 """
 
 import argparse

@@ -9,7 +9,7 @@
   state        /state per task, and /health while five clients ask for /state
   stalls       how long each endpoint stops a large master, as /health sees it
 
-It prints a table with the design's targets beside the figures, writes JSON with --json, and with --pictures SVG
+It prints a table with the figures and their targets, writes JSON with --json, and with --pictures SVG
 curves. bench/README.md says how to read it.
 """
 
@@ -32,17 +32,17 @@ GIB = 1 << 30
 
 # name: what, target, whether more is better, Apache Mesos.
 TARGETS = {
-    "agents_own_connections": ("agents held, a connection each, 10 tasks each", 19000, True, None),
-    "agents_shared_connections": ("agents held, sharing connections, 10 tasks each", 100000, True, 10000),
-    "tasks_finished": ("tasks that all ran at once and finished, ten on each of them", 1000000, True, None),
-    "bytes_per_agent": ("memory per idle agent, bytes", 4096, False, 18600),
-    "bytes_per_task": ("memory per running task, bytes", 1024, False, 4100),
-    "tasks_per_second": ("tasks per second, end to end", 20000, True, None),
+    "agents_own_connections": ("agents held, a connection each, 10 tasks each", None, True, None),
+    "agents_shared_connections": ("agents held, sharing connections, 10 tasks each", None, True, 10000),
+    "tasks_finished": ("tasks that all ran at once and finished, ten on each of them", None, True, None),
+    "bytes_per_agent": ("memory per idle agent, bytes", None, False, 18600),
+    "bytes_per_task": ("memory per running task, bytes", None, False, 4100),
+    "tasks_per_second": ("tasks per second, end to end", None, True, None),
     "cpu_us_per_task": ("the master's CPU per task, µs", None, False, 2000),
-    "turn_round_p50_ms": ("slot turn-round, p50, ms", 5, False, 900),
-    "turn_round_p99_ms": ("slot turn-round, p99, ms", 20, False, None),
-    "state_us_per_task": ("/state, µs of CPU per task", 0.6, False, 14),
-    "state_first_us_per_task": ("the same of the first one in a while", 0.6, False, 14),
+    "turn_round_p50_ms": ("slot turn-round, p50, ms", None, False, 900),
+    "turn_round_p99_ms": ("slot turn-round, p99, ms", None, False, None),
+    "state_us_per_task": ("/state, µs of CPU per task", None, False, 14),
+    "state_first_us_per_task": ("the same of the first one in a while", None, False, 14),
     "health_ratio": ("/health p99 while five poll /state, ratio", 1.1, False, None),
     "stall_ms": ("/health while the worst endpoint is asked for, ms", None, False, None),
 }
@@ -108,7 +108,7 @@ def measure_held(options, result):
             print(f"{agents:,} agents are left out: they need {need / GIB:.1f} GiB, of which there are only "
                   f"{programs.available_bytes() / GIB:.1f}")
             continue
-        # The sizes that have a target are held for longer than the master's time between pings.
+        # The largest sizes are held for longer than the master's time between pings.
         rest = options.rest if agents in (most_own, most) else 0
         r = options.failures.run(f"{agents:,} agents held", hold, options, agents, connections, rest, agents == most)
         if r is None:

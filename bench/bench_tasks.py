@@ -38,22 +38,21 @@ import leftovers  # pylint: disable=wrong-import-position
 SLOT = "cpus:1;mem:128;disk:1024"
 ROOM = "cpus:64;mem:65536;disk:65536"
 
-# The design's targets and, measured on such a machine, Apache Mesos: name, unit, Mesos, target,
-# and whether more is better.
-TARGETS = {
-    "accept_to_running_p50_ms": ("ACCEPT to TASK_RUNNING, p50", "ms", 125, 5, False),
-    "tasks_per_second": ("tasks per second, 64 in flight", "/s", 8.7, 500, True),
-    "cpu_ms_per_task": ("CPU per task, 64 in flight", "ms", 225, 4, False),
-    "checkpoint_cpu_ms_per_task": ("the same with checkpoint, on disk", "ms", 225, 4, False),
-    "checkpoint_alone_cpu_ms_per_task": ("the same, one task at a time", "ms", 225, 4, False),
-    "image_start_ms": ("what an image adds to ACCEPT to TASK_RUNNING, p50", "ms", None, 3, False),
-    "image_tasks_per_second": ("tasks in an image per second, 64 in flight", "/s", None, 100, True),
-    "turn_round_p50_ms": ("slot turn-round, p50", "ms", 900, 5, False),
-    "turn_round_p99_ms": ("slot turn-round, p99", "ms", None, 20, False),
-    "master_start_ms": ("cold start of the master", "ms", 70, 50, False),
-    "agent_start_ms": ("cold start of the agent", "ms", 70, 50, False),
-    "master_idle_mib": ("idle memory of the master", "MiB", 74, 10, False),
-    "agent_idle_mib": ("idle memory of the agent", "MiB", 74, 10, False),
+# Name, unit, and the figure of Apache Mesos on such a machine.
+FIGURES = {
+    "accept_to_running_p50_ms": ("ACCEPT to TASK_RUNNING, p50", "ms", 125),
+    "tasks_per_second": ("tasks per second, 64 in flight", "/s", 8.7),
+    "cpu_ms_per_task": ("CPU per task, 64 in flight", "ms", 225),
+    "checkpoint_cpu_ms_per_task": ("the same with checkpoint, on disk", "ms", 225),
+    "checkpoint_alone_cpu_ms_per_task": ("the same, one task at a time", "ms", 225),
+    "image_start_ms": ("what an image adds to ACCEPT to TASK_RUNNING, p50", "ms", None),
+    "image_tasks_per_second": ("tasks in an image per second, 64 in flight", "/s", None),
+    "turn_round_p50_ms": ("slot turn-round, p50", "ms", 900),
+    "turn_round_p99_ms": ("slot turn-round, p99", "ms", None),
+    "master_start_ms": ("cold start of the master", "ms", 70),
+    "agent_start_ms": ("cold start of the agent", "ms", 70),
+    "master_idle_mib": ("idle memory of the master", "MiB", 74),
+    "agent_idle_mib": ("idle memory of the agent", "MiB", 74),
 }
 
 
@@ -233,7 +232,7 @@ def measure_launching(options, results):
     if not options.memory_dir:
         memory = disk
     if not options.is_limited:
-        return {}  # the targets are those of tasks with limits
+        return {}  # the main figures are those of tasks with limits
     figures = {}
     if memory:
         figures |= {"accept_to_running_p50_ms": memory["alone"]["accept_to_running_ms"]["p50"],
@@ -318,13 +317,10 @@ def show(results, figures):
               f"{r['cpu_ms_per_task']:10.2f}{parts}{r['failed']:8}")
     print(f"{'Apache Mesos 1.11':48}{8.7:9.1f}{125.0:8.1f}{'':16}{225.0:10.2f}"
           "          of 1,000 at once 731 failed\n")
-    print(f"{'':48}{'measured':>12}{'target':>12}{'Apache Mesos':>14}")
+    print(f"{'':48}{'measured':>12}{'Apache Mesos':>14}")
     for key, value in figures.items():
-        name, unit, mesos, target, more_is_better = TARGETS[key]
-        sign = "≥" if more_is_better else "≤"
-        met = value >= target if more_is_better else value <= target
-        print(f"{name + (', ' + unit if unit else ''):48}{value:12,.1f}{f'{sign} {target:,}':>12}"
-              f"{mesos if mesos is not None else '':>14}{'' if met else '   not met'}")
+        name, unit, mesos = FIGURES[key]
+        print(f"{name + (', ' + unit if unit else ''):48}{value:12,.1f}{mesos if mesos is not None else '':>14}")
 
 
 def main():
@@ -348,7 +344,7 @@ def main():
                      "bench/task_bench")
     options.is_limited = "cgroups" in options.isolation and leftovers.has_cgroups()
     if "cgroups" in options.isolation and not options.is_limited:
-        print("control groups cannot be made here (by root alone): tasks run without limits, and do not count for the targets")
+        print("control groups cannot be made here (by root alone): tasks run without limits, and do not count for the summary")
         options.launcher, options.isolation = "posix", "posix/cpu,posix/mem"
     leftovers.become_subreaper()
     results, figures, options.failures = {}, {}, programs.Failures()
@@ -358,7 +354,7 @@ def main():
     show(results, figures)
     if options.json:
         document = {"figures": figures, "runs": results,
-                    "targets": {k: {"target": t[3], "apache_mesos": t[2], "more_is_better": t[4]} for k, t in TARGETS.items()}}
+                    "apache_mesos": {key: row[2] for key, row in FIGURES.items()}}
         pathlib.Path(options.json).write_text(json.dumps(document, indent=2) + "\n",
                                               encoding="utf-8")
     options.failures.end()

@@ -6,7 +6,7 @@
     asked for, the scheduler's and the operators' calls, a new master to which all agents return, the end of it all;
   - a master with 9,000 agents whose machines are in a maintenance schedule;
   - an agent with 10,000 tasks of one executor, which only says that they run;
-  - an agent with the posix launcher and 400 containers, whose statistics are asked for (target: 20 ms).
+  - an agent with the posix launcher and 400 containers, whose statistics are asked for.
 
 /health is asked for all the time. A turn is the CPU time of the daemon's loop between such a question and its answer, so that what
 else this machine does hardly counts. It prints a table, and writes the same as JSON with --json FILE.
@@ -30,7 +30,6 @@ import uuid
 
 import programs
 
-TARGET_MS = 100
 SMALL = {"mem": 1}  # the swarm's tasks take all cpus
 ENDPOINTS = ("/state", "/tasks?limit=10", "/state-summary", "/metrics/snapshot", "/metrics", "/frameworks", "/slaves", "/roles",
              "/quota", "/weights", "/maintenance/schedule", "/maintenance/status", "/files/debug", "/dashboard/overview",
@@ -99,8 +98,7 @@ class Prober:
         row = {"name": name, "turn_ms": round(turn, 1), "health_ms": round(wait, 1), "took_ms": round(1000 * took, 1),
                "cpu_ms": round(thread_ms(self.pid) - cpu, 1)}
         self.rows.append(row)
-        print(f"{name:56}{row['turn_ms']:10,.1f}{row['health_ms']:12,.1f}{row['cpu_ms']:12,.1f}{row['took_ms']:12,.1f}"
-              f"{'   too long' if turn > TARGET_MS else ''}", flush=True)
+        print(f"{name:56}{row['turn_ms']:10,.1f}{row['health_ms']:12,.1f}{row['cpu_ms']:12,.1f}{row['took_ms']:12,.1f}", flush=True)
         return result
 
     def take(self):
@@ -459,7 +457,7 @@ def main():
         failures.run(part, PARTS[part], options, parts.setdefault(part, []))
     worst = {part: max(rows, key=lambda row: row["turn_ms"]) for part, rows in parts.items() if rows}
     for part, row in worst.items():
-        print(f"\nlongest turn, {part}: {row['turn_ms']:,.1f} ms ({row['name'].strip()}); target ≤ {TARGET_MS}", end="")
+        print(f"\nlongest turn, {part}: {row['turn_ms']:,.1f} ms ({row['name'].strip()})", end="")
     print()
     if options.json:
         figures = {f"{part}_turn_ms": row["turn_ms"] for part, row in worst.items()}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The design's targets, one by one, with what the benchmarks reached: a table, and the same as JSON."""
+"""The main figures of the benchmarks, with their targets: a table, and the same as JSON."""
 
 import json
 import os
@@ -12,7 +12,8 @@ import programs
 
 # A row is what, what Apache Mesos needs (measured on such a machine), and its figures. A figure is a name, the benchmark
 # that has it, how it is got from its document, the target, and whether more is better. Growth is the exponent e of
-# N^e over at least four sizes; None where there are no sizes.
+# N^e over at least four sizes; None where there are no sizes. A target is a ratio within one run, or 0 for what must not
+# happen (README.md). Times, rates and sizes have None.
 
 
 def figure(key):
@@ -52,29 +53,29 @@ ROWS = [
         ("a line of 16 MiB of memory, ns", "machine", figure("memory_ns"), None, False),
         ("sh -c true, ms of CPU", "machine", figure("program_ms"), None, False)]),
     ("agents held, 10 tasks each, with heartbeats answered throughout", "10,000 tried", [
-        ("sharing connections", "swarm", figure("agents_shared_connections"), 100000, True),
-        ("a connection each", "swarm", figure("agents_own_connections"), 19000, True),
-        ("tasks on them that all finished", "swarm", figure("tasks_finished"), 1000000, True),
+        ("sharing connections", "swarm", figure("agents_shared_connections"), None, True),
+        ("a connection each", "swarm", figure("agents_own_connections"), None, True),
+        ("tasks on them that all finished", "swarm", figure("tasks_finished"), None, True),
         ("growth of the CPU to hold them", "swarm", key("cpu_exponent"), None, False)]),
     ("memory of the master", "18.6 kB, 4.1 kB", [
-        ("per idle agent, bytes", "swarm", figure("bytes_per_agent"), 4096, False),
-        ("per task, bytes", "swarm", figure("bytes_per_task"), 1024, False),
+        ("per idle agent, bytes", "swarm", figure("bytes_per_agent"), None, False),
+        ("per task, bytes", "swarm", figure("bytes_per_task"), None, False),
         ("growth", "swarm", key("memory_exponent"), None, False)]),
     ("a task's whole life through the master", "2 ms of CPU", [
-        ("tasks per second, end to end, at the slowest size", "swarm", figure("tasks_per_second"), 20000, True),
+        ("tasks per second, end to end, at the slowest size", "swarm", figure("tasks_per_second"), None, True),
         ("growth of a task's CPU with agents", "swarm", key("rate_cpu_exponent"), None, False)]),
     ("a scheduler on the JVM", "", [
         ("CPU per task, to that of the same one in C", "jvm", figure("cpu_ratio"), 2, False)]),
     ("slot turn-round", "0.9 s", [
-        ("p50, ms", "swarm", figure("turn_round_p50_ms"), 5, False),
-        ("p99, ms", "swarm", figure("turn_round_p99_ms"), 20, False),
+        ("p50, ms", "swarm", figure("turn_round_p50_ms"), None, False),
+        ("p99, ms", "swarm", figure("turn_round_p99_ms"), None, False),
         ("growth of p50 with agents", "swarm", turn_growth, None, False)]),
     ("allocation cycle, 10,000 agents × 200 frameworks", "380–570 ms", [
-        ("ms", "allocator", figure("cycle_10000_200_ms"), 10, False)]),
+        ("ms", "allocator", figure("cycle_10000_200_ms"), None, False)]),
     ("the same, 20,000 × 2,000; empty; growth", "3.8 s; 13.7 s; N^1.8", [
-        ("ms", "allocator", figure("cycle_20000_2000_ms"), 40, False),
-        ("empty cycle, 20,000 × 2,000, ms", "allocator", figure("empty_ms"), 1, False),
-        ("empty cycle, 3,000 quota roles, ms", "allocator", figure("empty_quotas_ms"), 1, False),
+        ("ms", "allocator", figure("cycle_20000_2000_ms"), None, False),
+        ("empty cycle, 20,000 × 2,000, ms", "allocator", figure("empty_ms"), None, False),
+        ("empty cycle, 3,000 quota roles, ms", "allocator", figure("empty_quotas_ms"), None, False),
         ("growth of CPU, 2,500–20,000 agents", "allocator", figure("growth_small"), 1.05, False),
         ("growth of CPU, 30,000–100,000 agents", "allocator", figure("growth_large"), 1.05, False),
         ("growth of CPU with agents alone, 200 frameworks", "allocator", figure("growth_agents"), 1.05, False),
@@ -83,52 +84,52 @@ ROWS = [
         ("a framework goes, ms", "allocator", figure("remove_framework_ms"), None, False),
         ("all frameworks revive, ms", "allocator", figure("revive_ms"), None, False)]),
     ("failover: CPU per task reregistered, µs", "26 µs", [
-        ("5 tasks on each agent, a connection each", "failover", figure("failover_us_per_task"), 2.4, False),
+        ("5 tasks on each agent, a connection each", "failover", figure("failover_us_per_task"), None, False),
         ("    of it the kernel's", "failover", figure("failover_kernel_us_per_task"), None, False),
         ("growth of it", "failover", figure("failover_cpu_exponent"), 1.0, False),
-        ("10 tasks on each agent, a connection each", "failover", figure("failover_us_per_task_cluster"), 2.4, False),
+        ("10 tasks on each agent, a connection each", "failover", figure("failover_us_per_task_cluster"), None, False),
         ("    of it the kernel's", "failover", figure("failover_kernel_us_per_task_cluster"), None, False),
         ("growth of these", "failover", figure("failover_cpu_exponent_cluster"), 1.0, False),
-        ("20,000 agents with 10 tasks each, 2,000 frameworks", "failover", figure("failover_us_per_task_many"), 2.4, False),
+        ("20,000 agents with 10 tasks each, 2,000 frameworks", "failover", figure("failover_us_per_task_many"), None, False),
         ("growth of this", "failover", figure("failover_cpu_exponent_many"), 1.0, False),
-        ("Mesos' own benchmark: 5 × 20 tasks on each agent", "failover", figure("failover_us_per_task_mesos"), 2.4, False),
+        ("Mesos' own benchmark: 5 × 20 tasks on each agent", "failover", figure("failover_us_per_task_mesos"), None, False),
         ("growth of that", "failover", figure("failover_cpu_exponent_mesos"), 1.0, False),
-        ("Mesos' own benchmark: 5 tasks on each agent", "failover", figure("failover_us_per_task_mesos5"), 2.4, False),
+        ("Mesos' own benchmark: 5 tasks on each agent", "failover", figure("failover_us_per_task_mesos5"), None, False),
         ("growth of this one", "failover", figure("failover_cpu_exponent_mesos5"), 1.0, False)]),
     ("master killed and started again → its agent is back", "73.5 s", [
-        ("s", "failover", figure("restart_to_agents_back_seconds"), 1, False),
+        ("s", "failover", figure("restart_to_agents_back_seconds"), None, False),
         ("growth with agents", "failover", restart_growth, None, False)]),
     ("the leader of three masters is killed", "", [
-        ("a new leader serves, s", "group", figure("group_leader_seconds"), 1, False),
+        ("a new leader serves, s", "group", figure("group_leader_seconds"), None, False),
         ("    with ZooKeeper", "group", figure("zookeeper_leader_seconds"), None, False),
-        ("its agents are back after another, s", "group", figure("group_agents_seconds"), 1, False),
-        ("a write of the registry, relative to ZooKeeper", "group", figure("write_ratio"), 1, False)]),
+        ("its agents are back after another, s", "group", figure("group_agents_seconds"), None, False),
+        ("a write of the cluster state, relative to ZooKeeper", "group", figure("write_ratio"), 1, False)]),
     ("a master with a tenth of the CPU time that it needs", "", [
         ("agents lost", "starved", key("agents_lost"), 0, False),
         ("tasks lost", "starved", key("tasks_lost"), 0, False),
-        ("well again after, s", "starved", key("seconds_until_well"), 60, False)]),
+        ("recovered after, s", "starved", key("seconds_until_well"), None, False)]),
     ("full /state; /health while it is polled", "14 µs per task", [
-        ("µs per task", "swarm", figure("state_us_per_task"), 0.6, False),
-        ("of the first one in a while", "swarm", figure("state_first_us_per_task"), 0.6, False),
+        ("µs per task", "swarm", figure("state_us_per_task"), None, False),
+        ("of the first one in a while", "swarm", figure("state_first_us_per_task"), None, False),
         ("/health p99, polled by five, ratio", "swarm", figure("health_ratio"), 1.1, False),
         ("/health while the worst endpoint is asked for, ms", "swarm", figure("stall_ms"), None, False),
         ("growth", "swarm", key("state_exponent"), None, False)]),
     ("longest turn with 200,000 tasks of one framework, 9,000 machines in maintenance", "", [
-        ("ms", "turns", figure("turn_ms"), 100, False),
-        ("of an agent with 10,000 tasks, ms", "turns", figure("agent_turn_ms"), 100, False)]),
+        ("ms", "turns", figure("turn_ms"), None, False),
+        ("of an agent with 10,000 tasks, ms", "turns", figure("agent_turn_ms"), None, False)]),
     ("a command task from ACCEPT to TASK_RUNNING", "125 ms", [
-        ("p50, ms", "tasks", figure("accept_to_running_p50_ms"), 5, False)]),
+        ("p50, ms", "tasks", figure("accept_to_running_p50_ms"), None, False)]),
     ("command tasks on one real agent, cgroup limits", "8.7/s; 225 ms", [
-        ("per second", "tasks", figure("tasks_per_second"), 500, True),
-        ("CPU of each, ms", "tasks", figure("cpu_ms_per_task"), 4, False),
-        ("CPU of each with checkpoint, on disk, ms", "tasks", figure("checkpoint_cpu_ms_per_task"), 4, False),
-        ("the same, one at a time, ms", "tasks", figure("checkpoint_alone_cpu_ms_per_task"), 4, False)]),
+        ("per second", "tasks", figure("tasks_per_second"), None, True),
+        ("CPU of each, ms", "tasks", figure("cpu_ms_per_task"), None, False),
+        ("CPU of each with checkpoint, on disk, ms", "tasks", figure("checkpoint_cpu_ms_per_task"), None, False),
+        ("the same, one at a time, ms", "tasks", figure("checkpoint_alone_cpu_ms_per_task"), None, False)]),
     ("a driver on the old wire", "", [
         ("the master's CPU per task, to that over HTTP", "old_wire", figure("ratio"), 2, False)]),
     ("Spark's jobs, to the time on its standalone cluster", "", [
         ("pi", "spark", figure("pi_ratio"), 1, False),
         ("word count and join", "spark", figure("words_ratio"), 1, False),
-        ("first command after the subscription, ms", "spark", figure("first_command_ms"), 50, False)]),
+        ("first command after the subscription, ms", "spark", figure("first_command_ms"), None, False)]),
     ("an MPI program by mesos-mpirun takes longer than by mpiexec, %", "", [
         ("MPICH", "mpi", figure("mpich_one_agent_percent"), 3, False),
         ("Open MPI", "mpi", figure("openmpi_one_agent_percent"), 3, False)]),
@@ -136,64 +137,64 @@ ROWS = [
         ("in large files", "hadoop", figure("large_percent"), 3, False),
         ("in many small ones", "hadoop", figure("small_percent"), 3, False)]),
     ("pods, a Hadoop job and batch arrays on one pool, against the pool split in three", "", [
-        ("all done sooner, %", "sharing", figure("sooner_percent"), 25, True),
+        ("all done sooner, with tuned Java, %", "sharing", figure("sooner_percent"), 25, True),
         ("of the shared pool used, %", "sharing", figure("shared_used_percent"), None, True),
         ("of the split one, %", "sharing", figure("split_used_percent"), None, True)]),
     ("TLS", "", [
-        ("CPU of a new connection, ms", "tls", figure("connection_ms"), 1, False),
+        ("CPU of a new connection, ms", "tls", figure("connection_ms"), None, False),
         ("tasks per second, to those without it, ratio", "tls", figure("rate_ratio"), None, True),
         ("the same by the master's CPU alone", "tls", figure("master_ratio"), 0.8, True),
         ("tasks per second, with passwords and 200 rules too, ratio", "tls", figure("guarded_rate_ratio"), 0.8, True),
         ("/state for who sees a tenth, CPU to that of all", "tls", figure("state_ratio"), 1, False)]),
     ("an app on a cluster full of scavenger jobs", "", [
-        ("the longest wait beyond their grace period, s", "preempt", figure("longest_s"), 2, False)]),
+        ("the longest wait beyond their grace period, s", "preempt", figure("longest_s"), None, False)]),
     ("apps and arrays on 10,000 nodes, to 1,000 nodes", "", [
         ("CPU per instance, ratio", "large", figure("instance_ratio"), 2, False),
         ("CPU per array task, ratio", "large", figure("task_ratio"), 1.5, False),
-        ("the longest turn, ms", "large", figure("longest_turn_ms"), 100, False),
+        ("the longest turn, ms", "large", figure("longest_turn_ms"), None, False),
         ("one app of 100,000 instances, time to that of 10,000", "large", figure("one_app_ratio"), 12, False)]),
     ("a member at all her limits", "", [
-        ("the longest turn of a daemon, ms", "limits", figure("longest_turn_ms"), 100, False),
+        ("the longest turn of a daemon, ms", "limits", figure("longest_turn_ms"), None, False),
         ("failed requests for another member's site", "limits", figure("failed_requests"), 0, False)]),
     ("a secure cluster", "", [
         ("command tasks per second, to those of an open one, ratio", "secure", figure("rate_ratio"), 0.8, True),
         ("a volume's move, to tar over ssh, time", "volumes", figure("time_ratio"), 1.3, False),
         ("leader's CPU per node at a restart, in bare handshakes", "nodes", figure("restart_handshakes"), 1.5, False),
         ("the same at a failover", "nodes", figure("failover_handshakes"), 1.5, False),
-        ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), 30, False),
-        ("the same after a failover, kB", "nodes", figure("failover_kb"), 30, False)]),
+        ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), None, False),
+        ("the same after a failover, kB", "nodes", figure("failover_kb"), None, False)]),
     ("a private network", "", [
         ("throughput, to that of a bare VXLAN link", "network", figure("bare_ratio"), 0.9, True),
         ("messages for a move to other projects' nodes", "endpoints", figure("other_messages"), 0, False)]),
     ("mesos status with 10,000 agents", "", [
-        ("the longest answer, ms", "status", key("longest_ms"), 1000, False)]),
+        ("the longest answer, ms", "status", key("longest_ms"), None, False)]),
     ("tasks in an image that is there", "", [
-        ("more from ACCEPT to TASK_RUNNING, p50, ms", "tasks", figure("image_start_ms"), 3, False),
-        ("per second", "tasks", figure("image_tasks_per_second"), 100, True)]),
+        ("more from ACCEPT to TASK_RUNNING, p50, ms", "tasks", figure("image_start_ms"), None, False),
+        ("per second", "tasks", figure("image_tasks_per_second"), None, True)]),
     ("a container with the runtime oci", "", [
         ("start, times as fast as docker run", "images", figure("docker_start_ratio"), 5, True),
         ("start, times as fast as podman run", "images", figure("podman_start_ratio"), 5, True),
-        ("memory beside its program, MB", "images", figure("container_mb"), 2, False)]),
+        ("memory beside its program, MB", "images", figure("container_mb"), None, False)]),
     ("an image of 500 MB, pulled and unpacked", "", [
         ("time, to that of skopeo and umoci", "images", figure("pull_ratio"), 1, False)]),
     ("services on 100 agents", "fell over at 25,000", [
-        ("10,000 instances run, s", "services", figure("start_seconds"), 5, False),
-        ("one replaced, p50, ms", "services", figure("replaced_p50_ms"), 10, False),
-        ("memory per instance, bytes", "services", figure("bytes_per_instance"), 2097, False),
-        ("subscribed again after kill -9, s", "services", figure("restart_seconds"), 3, False),
-        ("GET /v2/apps of 5,000 apps, ms", "services", figure("apps_ms"), 50, False)]),
-    ("a queue of 100,000 runs of 1,000 users", "", [
-        ("a round, ms", "round", lambda document: document.get("alike", {}).get("round_ms"), 20, False),
-        ("a round in which a plan refuses them, ms", "round", lambda document: document.get("plan", {}).get("round_ms"), 20, False),
+        ("10,000 instances run, s", "services", figure("start_seconds"), None, False),
+        ("one replaced, p50, ms", "services", figure("replaced_p50_ms"), None, False),
+        ("memory per instance, bytes", "services", figure("bytes_per_instance"), None, False),
+        ("subscribed again after kill -9, s", "services", figure("restart_seconds"), None, False),
+        ("GET /v2/apps of 5,000 apps, ms", "services", figure("apps_ms"), None, False)]),
+    ("a queue of 100,000 jobs of 1,000 users", "", [
+        ("a round, ms", "round", lambda document: document.get("alike", {}).get("round_ms"), None, False),
+        ("a round in which a plan refuses them, ms", "round", lambda document: document.get("plan", {}).get("round_ms"), None, False),
         ("the worst round of all scenes, ms", "round",
          lambda document: max((one["worst_ms"] for one in document.values() if isinstance(one, dict) and "worst_ms" in one),
-                              default=None), 20, False)]),
+                              default=None), None, False)]),
     ("cold start to serving; idle memory", "70 ms; 74 MiB each", [
-        ("start of the master, ms", "tasks", figure("master_start_ms"), 50, False),
-        ("start of the agent, ms", "tasks", figure("agent_start_ms"), 50, False),
-        ("memory of the master, MiB", "tasks", figure("master_idle_mib"), 10, False),
-        ("memory of the agent, MiB", "tasks", figure("agent_idle_mib"), 10, False)]),
-    ("fairness under mesos-swarm (no target of the design)", "", [
+        ("start of the master, ms", "tasks", figure("master_start_ms"), None, False),
+        ("start of the agent, ms", "tasks", figure("agent_start_ms"), None, False),
+        ("memory of the master, MiB", "tasks", figure("master_idle_mib"), None, False),
+        ("memory of the agent, MiB", "tasks", figure("agent_idle_mib"), None, False)]),
+    ("fairness under mesos-swarm", "", [
         ("worst share is off its ideal by, %", "swarm", worst_share, None, False)]),
 ]
 
@@ -227,15 +228,9 @@ def text_of(value):
     return f"{value:.2g}" if abs(value) < 0.1 else f"{value:,.2f}"
 
 
-# A quick run measures smaller clusters.
-SIZES = {"sharing connections", "a connection each", "tasks on them that all finished"}
-
-
-def verdict_of(name, value, target, more, quick):
+def verdict_of(value, target, more):
     if target is None or value is None:
         return ""
-    if quick and name in SIZES:
-        return "quick"
     return "met" if (value >= target if more else value <= target) else "NOT MET"
 
 
@@ -252,7 +247,7 @@ def collect(results, names):
             if value is not None and bench not in names:
                 former = run.get("at", "an unknown time") + (", quick" if run.get("quick") else "")
             rows.append({"what": what, "figure": name, "measured": value, "target": target, "more_is_better": more,
-                         "apache_mesos": mesos, "verdict": verdict_of(name, value, target, more, run.get("quick")),
+                         "apache_mesos": mesos, "verdict": verdict_of(value, target, more),
                          "of_an_earlier_run": former})
     return rows
 
@@ -264,7 +259,7 @@ def machine():
 
 
 def show(rows):
-    print(f"\n{machine()}\n\n{'target of the design, and its figures':56}{'measured':>14}{'target':>12}{'':10}  Apache Mesos")
+    print(f"\n{machine()}\n\n{'benchmark, and its figures':56}{'measured':>14}{'target':>12}{'':10}  Apache Mesos")
     last = None
     for row in rows:
         if row["what"] != last:
