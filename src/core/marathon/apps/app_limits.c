@@ -86,7 +86,7 @@ static void count_apps(const struct marathon *m, const struct change_set *set,
         map_put(&changed, change->id, &changed);
         if (change->definition == NULL)
             continue;
-        bool is_same = app != NULL && !change->sets_definition; // but for its number's digits
+        bool is_same = app != NULL && !change->sets_definition; // so it keeps its stored size
         count_app(m, after, set->owner, change->definition,
                   is_same ? app->current.stored_size
                           : strlen(definition_store(set->arena, change->definition)));

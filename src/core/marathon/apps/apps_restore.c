@@ -44,7 +44,7 @@ static void stop_change(struct marathon *m, const struct changed_app *changed)
 
 void apps_restore(struct marathon *m)
 {
-    // They have long ended. Going on would replace or roll back tasks that are newer.
+    // Cancel the backup's deployments: they have long ended, and would replace newer tasks.
     MAP_FOREACH (&m->apps->deployments, entry) {
         struct deployment *d = entry->value;
         if (d->version > m->epochs->loaded_version)
@@ -53,7 +53,7 @@ void apps_restore(struct marathon *m)
             stop_change(m, &d->changed[i]);
         deployment_cancel(m, d);
     }
-    // New instances take the places, so that no id of a task is given twice.
+    // Replace the waiting instances by new instances, so that no task id is used twice.
     MAP_FOREACH (&m->apps->by_id, entry) {
         struct app *app = entry->value;
         LIST_FOREACH (&app->instances, struct instance, in_app, i)

@@ -6,7 +6,7 @@
 #include "marathon/apps/former.h"
 #include "marathon/definition/rollout.h"
 
-enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
+enum { LOOK_AGAIN_MS = 250 }; // while only the master's answer can end a trial
 
 int64_t version_trial_ms(const struct marathon *m, const struct version *version)
 {
@@ -55,7 +55,7 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
         return trial - age;
     if (instance_proof_left_ms(i) > 0)
         return instance_proof_left_ms(i);
-    // It may have crashed while the master could not tell.
+    // The trial goes on until the master has answered, since the task may have crashed.
     return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
 }
 

@@ -21,8 +21,7 @@ struct census app_census(const struct app *app);
 size_t app_count_alive(const struct app *app); // the same as its `alive`, without a walk
 // Returns how long the trial of a new instance of that version lasts.
 int64_t version_trial_ms(const struct marathon *m, const struct version *version);
-// Returns how long a new instance of that version still has to run until it counts in a
-// replacement.
+// Returns how long a new instance of that version must still run to count in a replacement.
 int64_t instance_trial_left_ms(const struct instance *i, const struct version *version);
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);

@@ -178,7 +178,7 @@ static bool only_shrinks(const struct marathon *m, const struct change_set *set)
     return true;
 }
 
-// A member's deployment has only her own apps, so one of them tells.
+// Returns whether the user owns it. A member deploys only her own apps, so one app decides.
 static bool is_deployment_of(const struct deployment *d, const char *user)
 {
     for (size_t i = 0; i < d->changed_count; i++) {
@@ -204,7 +204,8 @@ static bool check_member(const struct marathon *m, const struct change_set *set,
 {
     size_t all = m->apps->deployments.count, own = 0;
     size_t most = m->options.deployments_max, places = change_places_for_members(m);
-    // She must be able to give resources back. That can get stuck too, so admins keep some places.
+    // Shrinking gets half of the admins' places, so that a member can always free resources.
+    // Such a deployment can get stuck too, so admins keep the other half.
     size_t extra = only_shrinks(m, set) ? (most - places) / 2 : 0;
     MAP_FOREACH (&m->apps->deployments, entry)
         own += is_deployment_of(entry->value, change_find_owner(m, set));
@@ -402,7 +403,7 @@ static bool is_restore(const struct marathon *m, const struct change_set *set)
         if (inherit_has_tasks(m, change->id))
             return true;
         if (change->is_copy && (set->groups != NULL || set->count > 1))
-            return true; // a single copy is more likely the model of a new app
+            return true; // several copies are a backup; one is probably a template
     }
     return false;
 }
@@ -502,7 +503,7 @@ static void pass_over_unfinished(const struct app *app, struct change *change, s
     if (json_tree_has(change->stored, "former"))
         return; // a canary is restored as it was
     if (has_ready(app, change->configured_at))
-        return; // it works
+        return; // that release has a ready instance after all
     while (kept > app->versions && version_is_unfinished(kept))
         kept--;
     Marathon__App *definition = app_parse(kept->text, arena);

@@ -290,7 +290,7 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         retire(i);
         return;
     }
-    // The id of its next task may have been given since the backup.
+    // After a restore, replace the instance: a lost state may have used its next task id.
     if (i->is_doubted && deployed(i->app)->change == NULL) {
         retire(i);
         return;

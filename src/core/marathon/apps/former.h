@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// During a change an app has two definitions. This is the former one, and how many instances keep
-// it.
+// An app's former definition during a change, and how many instances keep it.
 
 #pragma once
 

@@ -37,7 +37,7 @@ struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marath
     return paths;
 }
 
-// Replicas would share the volumes, and a service without a role has none.
+// Not for replicas, which would share the volumes, nor without a role, which volumes need.
 bool image_volumes_are_needed(const struct app *app, const struct version *version)
 {
     const Marathon__App *definition = version->definition;

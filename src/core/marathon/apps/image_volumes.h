@@ -11,8 +11,7 @@
 
 #include "marathon/instances/instance.h"
 
-// Returns a list of the paths that would lose their data. `lines` is an IMAGE_VOLUMES_LABEL, or
-// NULL.
+// Lists the paths that would lose their data. `lines` is an IMAGE_VOLUMES_LABEL, or NULL.
 struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marathon__App *app,
                                                const char *lines);
 // Whether the agent must refuse a task of this version that lacks a volume.

@@ -168,7 +168,7 @@ void move_follow(struct app *app, bool is_free)
     struct deployed *own = deployed(app);
     int64_t since = is_free ? find_start(app) : 0;
     if (since == 0 && own->move != NULL) {
-        // Without the move, nothing would hold back a replacement that is one too many.
+        // Drop the surplus waiting replacements, which only the move has held back.
         size_t total = app->instance_count - app->inactive_count;
         app_end_some(app->marathon, app, above(total, app->current.spec.instances), is_waiting,
                      true);

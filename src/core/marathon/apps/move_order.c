@@ -18,8 +18,8 @@ struct moves {
 
 // ---- dependencies ----
 
-// The apps that one app depends on, directly or not. Entries are only added, in the order of their
-// discovery.
+// The apps that one app depends on, directly or not, in the order of their discovery.
+// Entries are only added.
 struct search {
     const struct marathon *marathon;
     struct arena *arena;

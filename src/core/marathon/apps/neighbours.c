@@ -90,7 +90,7 @@ bool neighbours_count_old(struct placing *p)
 
 // ---- an update that cannot go on ----
 
-// An old instance goes when a new one gets ready.
+// Returns whether a new instance is starting. Once it is ready, an old instance frees its node.
 static bool is_getting_ready(const struct instance *i, const struct version *version)
 {
     if (i->state == INSTANCE_SCHEDULED || !instance_is_alive(i) || instance_differs(i, version))

@@ -211,7 +211,7 @@ static bool launch(struct placing *p, struct offer *o)
     }
     size_t at = o->task_count;
     placing_start(p, i, o, found);
-    // The task points into its version, which is freed before the offer is accepted.
+    // Copy the task, since it points into a version that is freed before the offer is accepted.
     if (at < o->task_count)
         o->tasks[at] = WIRE_COPY(o->arena, Mesos__V1__TaskInfo, o->tasks[at]);
     return true;
@@ -237,7 +237,7 @@ void prepull_place(struct app *app)
     const struct instance *old = find_endangered(app);
     if (old != NULL && !is_pulling(app))
         place(app, app->current.configured_at, old);
-    // A one-time step would kill its task for a second instance.
+    // No lookup while a one-time step runs: a second instance would make it kill its task.
     if (needs_lookup_task(app) && !(app_runs_once(app) && app->instance_count > 0))
         lookup->is_launched = place(app, lookup->configured_at, NULL);
 }

@@ -218,7 +218,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);
     warn_of_unknown(c, id != NULL ? id : "app", problems.unknown);
-    // A member would mend the problems in vain, such as the service's lack of a role.
+    // Tell a member first that she gets no volume, or she would fix the other errors in vain.
     if (problems.details != NULL && asker_is_member(c) && asks_for_first_volume(app, container))
         return asker_refuse(c, "ask for %s", MEMBER_VOLUME);
     if (rest_refuse(c, &problems))
@@ -301,7 +301,8 @@ static void warn_of_predecessor(struct rest_call *c, const struct change *change
                   change->id, id, id);
 }
 
-// A user who has pushed an image expects it, but the same file must not restart anything.
+// Warns that an unchanged definition keeps its image, since the user may expect her newer push.
+// Deploying the same file must not restart anything.
 static void warn_of_kept_images(struct rest_call *c, const struct change *changes, size_t count)
 {
     const char *id = NULL;

@@ -79,8 +79,7 @@ static const struct app *find_destroyed(const struct group_wish *wish)
     return NULL;
 }
 
-// An earlier state of a group lacks the apps that came later. That is no wish to destroy their
-// data.
+// An earlier version of a group lacks later apps. A rollback must not destroy their volumes.
 bool guard_volumes(const struct group_wish *wish)
 {
     const struct app *app = find_destroyed(wish);
@@ -105,8 +104,8 @@ static const char *find_loser(const struct group_wish *wish)
     return NULL;
 }
 
-// Clients also name the root group by "//", and some ids end with a slash. Both are enough unless
-// data would go. `own_id` is the body's.
+// Returns whether an empty part makes the path unsafe. Clients write the root group as "//", and
+// end ids with a slash, so both pass unless data would be destroyed. `own_id` is the body's.
 static bool has_empty_part(const struct group_wish *wish, const char *own_id)
 {
     if (!rest_has_empty_part(wish->call))

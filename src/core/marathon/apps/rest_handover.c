@@ -118,7 +118,7 @@ static void put_taking(const struct rest_call *c, const struct change *change,
                next != NULL ? next : c->marathon->options.user);
 }
 
-// The former maker's label would bar the new user's instances.
+// Removes the former maker's label, which could bar the new user's instances.
 static void drop_maker(struct rest_call *c, Marathon__App *next, const struct app *app)
 {
     const char *maker = definition_maker(app->current.definition);

@@ -38,8 +38,8 @@ bool rights_take_definition(struct rest_call *c, Marathon__App *definition,
         maker_set(c->arena, &definition->labels, &definition->n_labels, definition_maker(former));
         return true;
     }
-    // The admin may take the id for unused. The member would then read the admin's secrets, and
-    // her commands and variables would get the admin's privileges.
+    // Refuse, since the admin may believe that the id is free. The member would then read the
+    // admin's secrets, and her commands and variables would get the admin's privileges.
     marathon_answer_error(c->answer, 409,
                           "The member '%s' has made '%s'. To change her app, add \"user\": "
                           "\"%s\". To replace it, send the whole definition, with its `user`, by "
@@ -102,7 +102,8 @@ static bool check_dns_group(struct rest_call *c, const char *id, const char *own
     return true;
 }
 
-// A member may act for several owners, and one owner's app would close the group to the other.
+// Keeps a top-level group to one owner, also if the member acts for several owners. Otherwise
+// one owner's app would close the group to the other.
 static bool check_top(struct rest_call *c, const char *id, const char *owner)
 {
     const char *top = id_top(c->arena, id);
@@ -180,7 +181,7 @@ static bool check_lost_neighbours(struct rest_call *c, struct taken *taken, cons
                         id, other);
 }
 
-// A package chooses the ids of its apps, so its user needs another way out.
+// Refuses an id whose DNS name is taken. A package's ids are fixed, so it gets its own advice.
 static bool refuse_namesake(struct rest_call *c, const struct change *change,
                             const struct app *other)
 {
@@ -268,7 +269,7 @@ static bool check_lost_id(struct rest_call *c, const struct change *change,
     bool is_pod = definition_is_pod(change->definition); // each container may have another user
     if (former.kind == FORMER_NONE && inherit_has_tasks(c->marathon, id))
         return true;
-    if (former.kind == FORMER_NONE) // nothing may tell of an app whose tasks have ended
+    if (former.kind == FORMER_NONE) // its tasks may have ended without a trace
         return names_user || is_pod || loss_check_unowned(c, id);
     if (former.kind == FORMER_NEVER_TOLD && names_user)
         return true; // nothing will tell more than this definition

@@ -44,7 +44,7 @@ bool service_change_keeps_tasks(const struct app *app, const struct change *chan
     next->auto_volume = now->auto_volume;
     WIRE_SHARE(next, dependencies, now, dependencies);
     WIRE_SHARE(next, restart_with, now, restart_with);
-    // The first deploy after an upgrade shortens the grace period. The tasks are past it anyway.
+    // Ignore that 0.5.0 gave a longer grace period. The running tasks are past it anyway.
     if (now->n_health_checks == 1 && next->n_health_checks == 1 &&
         now->health_checks[0]->grace_period_seconds == FORMER_GRACE_SECONDS &&
         next->health_checks[0]->grace_period_seconds < FORMER_GRACE_SECONDS)

@@ -182,7 +182,7 @@ bool instance_is_idle(const struct instance *i)
     // It has had no health result since the service started, and may well be healthy.
     if (i->is_unheard && i->state == INSTANCE_RUNNING)
         return false;
-    // It was healthy when the change began. The service may be cut off, so its checks decide.
+    // Checks that began to fail during the change prove nothing yet: we may be cut off.
     return !health_fails_since(i, i->app->current.time);
 }
 
@@ -191,8 +191,7 @@ static bool is_old_and_idle(const struct instance *i)
     return instance_is_alive(i) && instance_is_outdated(i) && instance_is_idle(i);
 }
 
-// Selects outdated, inactive instances. If their agent came back after the change, they would stay
-// outdated.
+// Selects outdated, inactive instances, which would stay outdated if their agent returned later.
 static bool is_old_and_away(const struct instance *i)
 {
     return i->state == INSTANCE_INACTIVE && instance_is_outdated(i);
@@ -243,7 +242,7 @@ size_t app_count_unconfirmed(struct app *app)
     return cut_off;
 }
 
-// An agent with a full disk does not count as connected either, but its tasks serve.
+// Returns whether its agent is out of reach. One that a full disk has deactivated still serves.
 static bool is_cut_off(const struct instance *i)
 {
     if (is_connected(i))
@@ -301,8 +300,7 @@ static enum succession find_succession(struct app *app)
     return SUCCESSION_ANYWHERE;
 }
 
-// An instance that ends while the app is above its number gets no successor, so the surplus goes
-// first.
+// Ends the surplus first, since an instance that ends above the app's number gets no successor.
 static void stop_old_in_place(struct marathon *m, struct app *app, size_t count)
 {
     size_t wanted = app->current.spec.instances;
@@ -332,7 +330,7 @@ static void stop_old(struct marathon *m, struct app *app, size_t count, enum suc
         app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
 }
 
-// Preempting scavengers makes room too.
+// Returns whether some node could hold an extra instance, if scavenger jobs were preempted.
 static bool has_room_for_extra(const struct app *app)
 {
     const struct applicant applicant = applicant_of(app);
@@ -493,7 +491,8 @@ static size_t count_needed_inherited(const struct app *app)
     return above(least(low, wanted - 1), ready);
 }
 
-// No task ends for a successor that may not start. Nothing tells an app that its maker is back.
+// Returns whether the app must keep its tasks, because its maker may start no successors. It polls,
+// since no event tells that the maker's account is back.
 static bool waits_for_maker(struct app *app)
 {
     if (app->is_removed || !app_is_barred(app))

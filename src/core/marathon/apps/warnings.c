@@ -30,7 +30,7 @@ void warn_of_kept_unknown(struct rest_call *c, const struct app *app)
         warn_of_unknown(c, app->id, doc_parse(c->arena, deployed(app)->unknown));
 }
 
-// The list stays through a scaling, a restart, and a response that is sent back as it is.
+// Stores the unknown fields. A scaling, a restart, or a response that is sent back keeps them.
 void warnings_keep_unknown(struct app *app, const struct change *change)
 {
     struct deployed *own = deployed(app);
@@ -99,7 +99,7 @@ static void warn_of_held(struct rest_call *c, const Marathon__App **holders,
         if (other == NULL)
             continue;
         if (other->require_ports && definition->require_ports)
-            continue; // both mean a port of their hosts, as the servers of a group do
+            continue; // both mean a host port, as the replicas of a database do
         rest_warn(c,
                   "%s: %s has the service port %d too, and a load balancer serves only one app at "
                   "a port. Choose another one, or leave it out to get a free one",
@@ -149,7 +149,8 @@ static void warn_of_doubt(struct rest_call *c, const struct app *app)
                      app->id, count);
 }
 
-// This is no entry of `healthCheckResults`, because clients would take the task for unhealthy.
+// Warns of checks that fail in the grace period. In `healthCheckResults`, such a failure would make
+// clients take the task for unhealthy.
 static void warn_of_early_failures(struct rest_call *c, const struct app *app)
 {
     const struct instance *first = NULL;
@@ -221,7 +222,7 @@ static void warn_of_missing_volumes(struct rest_call *c, const struct instance *
                   i->app->id, reservation_agent_with_data(i), path);
 }
 
-// Only a person decides that an agent's volumes are lost.
+// Warns of instances that wait for their volumes. Only a person may give those volumes up.
 static void warn_of_absent_volumes(struct rest_call *c, const struct app *app)
 {
     if (app->current.spec.volume_count == 0)

@@ -89,7 +89,7 @@ void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *s
     describe_end(&outcome, all->how, sizeof(all->how));
 }
 
-// A new leader knows only the back-off.
+// Takes a long back-off for a crash loop, since a new leader has not seen the failures.
 static void note_long_delay(const struct app *app)
 {
     struct mishaps *all = get_mishaps(app);
@@ -235,7 +235,7 @@ static enum cause find_cause(const struct app *app, const struct look *look, int
         return look->is_looping || waited_ns >= PATIENCE_NS ? CAUSE_AWAY : CAUSE_NONE;
     if (look->is_looping && (has_just_failed || !lacks_room))
         return of_mishaps;
-    // The master has waited for a silent agent already. Failed checks are only an effect of it.
+    // Report a silent agent at once: the master has waited already, and failed checks are effects.
     if (look->silent > 0)
         return CAUSE_AWAY;
     if (look->replaced > 0 && lacks_room)
@@ -312,7 +312,7 @@ static const char *tell_lack(const struct app *app)
     }
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
-    // The checks have an order. The offers that got furthest are the nearest to a fit.
+    // Name the last check that an offer has failed, since that offer was the nearest to a fit.
     for (int why = WHY_PORTS; why > WHY_NOT; why--) {
         // An app may have given its reservation up, so only the last round tells of that.
         const uint64_t *offers = why == WHY_RESERVATION ? app->last_offers : app->offers;
@@ -526,7 +526,7 @@ static void examine_spread(struct findings *f, struct app *app)
         return;
     if (pile.free_host == NULL) {
         f->looks -= (int64_t)nodes_all(f->marathon)->count;
-        // A list that is not current has just been asked for.
+        // If the list of nodes is stale, a new list is on its way, so look again soon.
         bool is_sure = nodes_are_answered(f->marathon);
         watch->pile_due = f->marathon->now.mono + (is_sure ? PILE_LOOK_NS : NS_PER_S);
         return;
