@@ -85,7 +85,7 @@ void job_check_container(struct problems *p, const Marathon__Run *run)
 {
     definition_check_linux(p, WIRE_GET(WIRE_GET(run, container), linux_info),
                            PLACE(NULL, "run/container"));
-    // The data of other volumes would have no owner after the run.
+    // Refuse persistent and external volumes, whose data would have no owner after the job.
     WIRE_FOREACH (run, volumes, one)
         if (one->persistent != NULL || one->external != NULL)
             problem_add_member(

@@ -9,8 +9,7 @@
 
 #define MAKER_LABEL "MESOS_MEMBER"
 
-// Returns NULL if it names no user. So it does for a pod, whose executor runs as the service's
-// user.
+// Returns NULL if it names no user, or is a pod, whose executor runs as mesos-marathon's user.
 const char *definition_user(const Marathon__App *definition);
 const char *definition_maker(const Marathon__App *definition); // NULL: no member has made it
 // Sets that label in a copy of the list. A `principal` of NULL removes it.

@@ -4,7 +4,7 @@
 #include "marathon/definition/private_networks.h"
 #include "model/project.h"
 
-// No image's name has spaces. An agent quotes the name when it refuses the task.
+// A prefix that makes an image's name invalid (runtime.h). An agent's refusal quotes it.
 #define GUARD "(needs a newer mesos-marathon) "
 
 bool runtime_is_oci(const Marathon__Container *container)

@@ -2,8 +2,7 @@
 //
 // Secrets of apps and pods. Variables, volumes and images refer to them by name: {"secret": "db"}.
 // That is a stored secret of the task's user (model/stored_secret.h), unless `secrets` has the
-// name:
-// {"db": {"source": "shop/db"}} is for the agent's resolver. A task gets only references.
+// name, as in {"db": {"source": "shop/db"}} for the agent's resolver. A task gets only references.
 
 #pragma once
 
