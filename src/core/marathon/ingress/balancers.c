@@ -134,7 +134,7 @@ static void put_host(struct routing *r, const struct host *host, const struct ba
     json_object_close(w);
 }
 
-// They serve the dashboard.
+// Writes the masters' addresses and CAs, so that a balancer can route to the dashboard.
 static void put_masters(const struct roster *roster, struct json_writer *w)
 {
     const Meseta__Roster__Roster *message = roster_message(roster);

@@ -55,8 +55,8 @@ static const struct host *find_cover(struct rest_call *c, const char *domain)
     return host != NULL ? host : find_record(c->marathon, arena_printf(c->arena, "*.%s", domain));
 }
 
-// Whoever acts for a domain's owner may use it for her other owners too. A person may leave a
-// project, so that needs an admin who has given the project its domain.
+// Returns whether the asker may claim a name in this domain. She may use her owner's domain for her
+// other owners too, but a project's only if an admin gave it, since people leave projects.
 static bool consents(const struct rest_call *c, const struct host *host, const struct claim *claim)
 {
     if (!c->marathon->options.has_owned_domains)

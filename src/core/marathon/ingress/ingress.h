@@ -44,6 +44,6 @@ void ingress_exchange(struct marathon *m, const char *task_id, const char *prefi
 bool ingress_may_read_secret(const struct marathon *m, const char *task_id, const char *owner,
                              const char *name);
 
-// It has the balancers report at once. Marathon's clients fail at an unknown type, and never get
-// it.
+// The event that makes the balancers report at once. Marathon's clients never get it, because they
+// fail at an unknown type.
 #define INGRESS_EVENT "ingress_changed_event"

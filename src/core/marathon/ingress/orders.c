@@ -6,10 +6,10 @@
 #include "base/log.h"
 #include "marathon/ingress/parts.h"
 
-// That makes five tries in the first hour, which is what Let's Encrypt allows for one name.
+// The first retry delay. It makes five tries in an hour, Let's Encrypt's limit for one name.
 #define RETRY_FIRST_MS (2 * MINUTE_MS)
 #define RETRY_MAX_MS (6 * HOUR_MS)
-// It allows an account one order in 36 seconds. Names that keep failing may take half of those.
+// Let's Encrypt allows an account one order in 36 seconds. Failing names may take half of those.
 #define REPEAT_PAUSE_NS (72 * NS_PER_S)
 
 enum { PEM_SIZE_MAX = 64 * 1024 };

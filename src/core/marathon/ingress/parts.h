@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of this room share. Times are ms since 1970, and 0 means none.
+// What the files of this directory share. Times are ms since 1970, and 0 means none.
 
 #pragma once
 
@@ -14,8 +14,7 @@
 
 struct host {
     char *name, *owner;
-    // Without it, only labels have named the host. Admins write those, and may share it among
-    // users.
+    // False if only labels have named the host. Admins write those, and may share it among users.
     bool is_exclusive;
     bool is_given; // by an admin
     int64_t unused_since;
