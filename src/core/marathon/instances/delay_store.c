@@ -17,7 +17,7 @@ static char *write_delay(const struct marathon *m, const char *id)
                       (long long)until);
 }
 
-// A job may also wait for its former task (app_extend_delay).
+// Returns the longest valid delay. A job may also wait for its former task (app_extend_delay).
 static int64_t find_longest_wait_ns(const struct app *app)
 {
     if (!app->owner->has_progress)

@@ -142,7 +142,7 @@ bool app_awaits_digest(const struct app *app, const struct version *version)
 {
     if (!app_lacks_digest(app, version))
         return false;
-    // The last ones in the list were launched last, and the SCHEDULED ones come first.
+    // Walk from the newest launch backwards. The SCHEDULED instances are at the list's front.
     for (struct list *at = app->instances.previous; at != &app->instances; at = at->previous) {
         const struct instance *i = LIST_ENTRY(at, struct instance, in_app);
         if (i->state == INSTANCE_SCHEDULED)
@@ -197,7 +197,7 @@ bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status
     return is_launching && i->started_at == 0 && !i->is_killing;
 }
 
-// That takes a push, while the ranks of one job resolve the tag, or an agent that was cut off.
+// Tasks differ if a push came while a job's ranks resolved the tag, or an agent was cut off.
 void instance_repeat_launch(struct instance *i)
 {
     log_info("Launching instance %s again: %s has resolved its tag to another digest", i->id,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this room. When all health checks fail at once, the fault may be the service's own:
+// A private header. When all health checks fail at once, the fault may be the service's own:
 // it may be cut off from the tasks. So it kills one instance, and sees whether the successor
 // passes. It spares the others until some check passes, and tries another one every five minutes.
 //

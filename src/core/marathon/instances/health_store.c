@@ -73,6 +73,6 @@ void health_restore(struct instance *i, const struct json_tree *stored)
         };
         health_set_result(i, at++, &result);
         if (result.health == HEALTH_BAD && result.first_success != 0)
-            doubt_note_kill(i->app); // the former leader may have tried one, and spared this one
+            doubt_note_kill(i->app); // the former leader may have killed another as a test
     }
 }

@@ -7,7 +7,7 @@
 #include "auth/roster.h"
 #include "marathon/instances/fleet.h"
 
-// It exists from an app's first task on. Submitted runs have none.
+// What an app holds of its user's limits, from its first task on. Batch jobs have no holding.
 struct holding {
     char *user;          // whom it is counted for; NULL: nobody
     struct amounts held; // by its tasks
@@ -182,7 +182,7 @@ static struct allowance judge_limits(const struct app *app, const struct version
     return room;
 }
 
-// A silent instance does not count, so each gets a stand-in.
+// Counts the tasks that hold resources. Silent tasks are left out, so that each gets a stand-in.
 static size_t count_tasks(const struct app *app)
 {
     size_t count = 0;

@@ -148,8 +148,7 @@ void instance_kill_again(struct marathon *m, struct instance *i); // only if a k
 // Returns whether the instance counts towards the app's `instances`.
 bool instance_is_alive(const struct instance *i);
 bool instance_is_ready(const struct instance *i); // runs, and is healthy
-// The same by results that may be a former leader's. That is enough to show, but not to kill
-// others.
+// The same by results that may be a former leader's: enough to show it, but not to kill others.
 bool instance_seems_ready(const struct instance *i);
 // Returns whether it has a task with another configuration than that version's.
 bool instance_differs(const struct instance *i, const struct version *version);

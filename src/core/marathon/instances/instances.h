@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the core's top calls to create, step, load and free this room.
+// What the core's top level calls to create, step, load and free this directory's state.
 
 #pragma once
 

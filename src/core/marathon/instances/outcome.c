@@ -10,8 +10,8 @@
 #include "model/causes.h"
 #include "model/task_start.h"
 
-// A power cut or a cleanup may take all that an agent knew of a task. The master tells when the
-// agent returned.
+// Returns whether the task may have run, although its agent has no record of it after a power cut
+// or a cleanup. `unreachable_time` is when the agent returned.
 static bool may_be_lost_in_reboot(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     enum code cause = status_cause(status);
@@ -23,7 +23,8 @@ static bool may_be_lost_in_reboot(const struct instance *i, const Mesos__V1__Tas
     return i->staged_at <= status->unreachable_time->nanoseconds / NS_PER_MS;
 }
 
-// A drain or a shutdown replaces the reason of a kill, so only the cause tells.
+// Returns whether a drain killed the task before its executor got it. Only the cause tells that,
+// since a drain or a shutdown replaces the reason of a kill.
 static bool was_drained_undelivered(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state != TASK(KILLED) || !status_has_reason(status, REASON(AGENT_DRAINING)))
@@ -56,14 +57,14 @@ static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *sta
     if (i->state != INSTANCE_PROVISIONED)
         return false; // an agent has had it
     if (status_cause(status) == CODE_LATEST_STATE)
-        return false; // so it has, and its earlier updates are still to come
+        return false; // the agent has it, and earlier updates are still to come
     if (status->state == TASK(GONE) || status->state == TASK(LOST)) // the master has no such task
         return status_has_reason(status, REASON(RECONCILIATION));
     // The master does not know the agent, so it cannot tell. An element does not take that risk.
     return status->state == TASK(UNKNOWN) && !i->app->owner->is_planned;
 }
 
-// An executor's own word does not count: it may have started the command.
+// Returns whether the launch failed. An executor's report does not count: the command may have run.
 static bool was_not_started(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state != TASK(FAILED) || i->started_at != 0 || i->state == INSTANCE_STARTING)
@@ -179,7 +180,7 @@ static bool has_mark(const struct instance *i, const char *cause, enum start_mar
     return text_starts_with(cause, mark);
 }
 
-// An exit code proves nothing, since the program can end with any.
+// Finds the mark that proves that the program never began. An exit code cannot prove that.
 static void read_mark(const struct instance *i, struct outcome *outcome)
 {
     const char *colon = strstr(outcome->message, ": ");

@@ -30,7 +30,7 @@ enum outcome_kind {
 struct outcome {
     enum outcome_kind kind;
     bool is_lost; // the cluster ended it: neither the task itself nor a kill did
-    // Its command has not run, for a cause that may last: a missing user, image, file or folder.
+    // Its command has not run, for a cause that may last: a missing user, image or path.
     bool is_unstartable;
     bool may_linger; // its agent was only told to shut down, so it may be in its grace period
     enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Who decides about an app's instances. There are three owners: users' apps and pods, jobs, and
-// submitted runs. Each fills in one table. The rooms below them call them only through
+// submitted runs. Each fills in one table. The directories below call them only through
 // that table, and never ask which owner they are dealing with.
 
 #pragma once
@@ -60,8 +60,7 @@ struct owner {
     void (*lose_task)(struct instance *i);
 
     // ---- resources ----
-    // Returns whether it has work outside the queue that needs the declined offers back whenever a
-    // task ends.
+    // Returns whether work outside the queue needs the declined offers whenever a task ends.
     bool (*needs_all_offers)(const struct marathon *m);
     const struct yielder *yielder; // how it makes room for other roles (yield.h)
     // Returns when the task ends at the latest, in ms, or INT64_MAX. NULL: its tasks never end.

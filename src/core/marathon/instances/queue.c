@@ -116,7 +116,7 @@ static bool may_use_freed_room(const struct marathon *m)
     return false;
 }
 
-// One revival serves any number of removals.
+// Only sets a flag, so that one REVIVE serves any number of removals.
 void queue_note_freed_room(struct marathon *m)
 {
     m->queue->wants_revival = m->queue->wants_revival || may_use_freed_room(m);
