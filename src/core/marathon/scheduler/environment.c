@@ -131,7 +131,8 @@ static void set_own(struct variables *v, const struct launch *l, const char *tas
     set_labels(v, app->labels, app->n_labels, &labels);
 }
 
-// A package finds its tasks without DNS, and Kubernetes needs the node's own resolver.
+// Sets the variables that ask the agent for pipes, log rotation and DNS names. Packages get no DNS
+// names: they need none, and Kubernetes needs the node's own resolver.
 static void set_wishes(struct variables *v, const struct launch *l)
 {
     const struct marathon_options *options = &l->instance->marathon->options;

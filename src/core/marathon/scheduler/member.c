@@ -82,7 +82,7 @@ void member_sign(const struct rest_call *c, char **user, Marathon__TextEntry ***
 
 // ---- the task ----
 
-// Owners add only variables of the service, and a shell that runs as the task's user.
+// Completes a sample task. What real owners add gives no privilege, so it needs no check.
 static void add_nothing(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena)
 {
     (void)launch;
@@ -133,7 +133,7 @@ static bool starts_nocase(const char *text, const char *prefix)
     return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
-// A package's task gets a token, and a load balancer obeys its labels in everybody's name.
+// Returns what a label would give a member: a package's token, or routes in anybody's name.
 static const char *find_label(const Mesos__V1__TaskInfo *task)
 {
     WIRE_FOREACH (task->labels, labels, one) {

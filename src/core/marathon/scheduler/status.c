@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Task status updates and reconciliation. An update is acknowledged in the step that stores its
-// effect.
+// Status updates and reconciliation. An update is acknowledged in the step that stores its effect.
 
 #include "marathon/scheduler/status.h"
 
@@ -30,7 +29,7 @@
 #define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
 #define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
 #define LATE_MAX_NS (900 * NS_PER_S)   // agents may return to a new master for this long
-#define FORGOTTEN_NS (15 * NS_PER_S)   // an unknown agent is a trouble: it was asked for twice
+#define FORGOTTEN_NS (15 * NS_PER_S)   // then an unknown agent, asked for twice, is a problem
 
 enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
 
@@ -80,7 +79,7 @@ static const char *end_condition(Mesos__V1__TaskState state)
     }
 }
 
-// After the other terminal states a task may return with its agent.
+// Returns whether the task cannot come back. After other final states it may, with its agent.
 static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
 {
     return status->state == TASK(FINISHED) || status->state == TASK(FAILED) ||
@@ -172,7 +171,7 @@ int64_t status_time_ms(const Mesos__V1__TaskStatus *status)
     return is_sane ? (int64_t)(status->timestamp * 1000) : 0;
 }
 
-// The master's answers have the time of the question.
+// Records a job's start by its agent's clock. A status from the master has only the time of asking.
 static void take_start(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (!i->app->owner->is_planned || i->told_start != 0)
@@ -429,8 +428,8 @@ static void raise_forgotten(struct findings *f, const struct instance *i)
                              .since_ns = now.wall - (now.mono - i->unknown_since)});
 }
 
-// The master says TASK_UNKNOWN only if it lists the agent in no way, so it has no trouble of it.
-// Such tasks are asked for again and again. Without a recent answer, no instance needs a look.
+// Reports agents that the master does not know, and so cannot report itself. Their tasks get
+// TASK_UNKNOWN again and again, so the search is skipped without a recent TASK_UNKNOWN.
 bool status_find_troubles(struct findings *f)
 {
     const struct marathon *m = f->marathon;
