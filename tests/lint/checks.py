@@ -115,7 +115,7 @@ def check_purity_sees():
 
 
 def check_rooms():
-    """No room of the services core calls or includes what stands above it, or what is private to another, and no call cycle is large."""
+    """No directory of the services core uses a higher directory or another's private header, and no call cycle is large."""
     return rooms.find_faults(ROOT, os.path.join(ROOT, "build"))
 
 

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rooms of the services core call each other in one direction, and only through their doors. Within a room, only a
-few files call each other in a cycle.
+"""The directories of the services core call each other in one direction, and only through their public headers. Within a
+directory, only a few files call each other in a cycle.
 
 Calls are read from the objects' symbols, so a declaration in the wrong header hides none. The files at the top of
-src/core/marathon are in no room. They may use all rooms, and no room may call them.
+src/core/marathon may use all directories, and no directory may call them.
 """
 
 import glob
@@ -18,10 +18,10 @@ import purity
 CORE = "src/core/marathon"
 TOP = "the top"
 ALL = "*.h"
-# Each of these may use those before it. All other rooms may use them all.
+# Each of these may use those before it. All other directories may use them all.
 BASE = ["definition", "state", "instances", "agents", "volumes", "recovery", "scheduler", "placement"]
-# For each room: the rooms that it may use, and the headers that others may include.
-ROOMS = {
+# For each directory: the directories that it may use, and the headers that others may include.
+DIRECTORIES = {
     "definition": ([], ALL),
     "state": (BASE[:1], ALL),
     "instances": (BASE[:2], "amounts.h app.h digests.h health.h holding.h instance.h instances.h outcome.h owner.h pod_tasks.h queue.h "
@@ -41,52 +41,52 @@ ROOMS = {
     "batch/api": (BASE + ["batch/jobs", "batch/queue"], "runs_api.h"),
     "api": (BASE + ["ingress", "apps", "cron", "batch/jobs", "batch/queue", "batch/api"], "openapi.h routes.h schema.h"),
 }
-# Headers that only the rooms of BASE and the top may include.
+# Headers that only the directories of BASE and the top may include.
 BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "instances/lingering.h",
                 "agents/quarantine_parts.h", "volumes/reservation_parts.h"]
 # The most files that may call each other in a cycle.
 CYCLE_MAX = 15
-# The core's interface to its shell. Each room defines its own part of it.
+# The core's interface to its shell. Each directory defines its own part of it.
 INTERFACE = "marathon.h"
 
 
-def find_room(path):
-    """The room of a path below CORE."""
+def find_directory(path):
+    """The directory of a path below CORE."""
     return os.path.dirname(path) or TOP
 
 
-def may_use(room, other):
-    return room in (other, TOP) or other in ROOMS[room][0]
+def may_use(directory, other):
+    return directory in (other, TOP) or other in DIRECTORIES[directory][0]
 
 
-def is_door(header):
-    room, name = os.path.split(header)
-    return room == "" or ROOMS[room][1] == ALL or name in ROOMS[room][1].split()
+def is_public(header):
+    directory, name = os.path.split(header)
+    return directory == "" or DIRECTORIES[directory][1] == ALL or name in DIRECTORIES[directory][1].split()
 
 
 def list_core(root, pattern):
     return sorted(glob.glob("**/" + pattern, root_dir=os.path.join(root, CORE), recursive=True))
 
 
-def find_strangers(root):
-    """Folders that are no room, and rooms without their page."""
-    folders = {find_room(path) for path in list_core(root, "*.[ch]")} - {TOP}
-    found = ["%s/%s has no row in tests/lint/rooms.py" % (CORE, folder) for folder in sorted(folders - set(ROOMS))]
-    return found + ["%s/%s has no README.md" % (CORE, room) for room in sorted(folders)
-                    if not os.path.exists(os.path.join(root, CORE, room, "README.md"))]
+def find_unlisted(root):
+    """Directories that lack a row in the table, or their README."""
+    directories = {find_directory(path) for path in list_core(root, "*.[ch]")} - {TOP}
+    found = ["%s/%s has no row in tests/lint/rooms.py" % (CORE, directory) for directory in sorted(directories - set(DIRECTORIES))]
+    return found + ["%s/%s has no README.md" % (CORE, directory) for directory in sorted(directories)
+                    if not os.path.exists(os.path.join(root, CORE, directory, "README.md"))]
 
 
 def judge_include(path, header):
     """Why that file of src/ may not include that header of the core, or None."""
     own = os.path.relpath(path, CORE) if path.startswith(CORE + "/") else None
-    room, other = find_room(own) if own else None, find_room(header)
-    if room is not None and header != INTERFACE and not may_use(room, other):
-        return "%s may not use %s" % (room, other)
-    if is_door(header):
+    directory, other = find_directory(own) if own else None, find_directory(header)
+    if directory is not None and header != INTERFACE and not may_use(directory, other):
+        return "%s may not use %s" % (directory, other)
+    if is_public(header):
         return None
-    if room != other and not (header in BASE_HEADERS and room in (*BASE, TOP)):
+    if directory != other and not (header in BASE_HEADERS and directory in (*BASE, TOP)):
         return "it is private to %s" % other
-    return "it is private, and a door would show it to all" if own.endswith(".h") and is_door(own) else None
+    return "it is private, and a public header would show it to all" if own.endswith(".h") and is_public(own) else None
 
 
 def find_wrong_includes(root):
@@ -112,8 +112,8 @@ def read_calls(root, build):
 
 
 def find_wrong_calls(calls):
-    return ["%s uses %s of %s: %s may not use %s" % (path, symbol, home, find_room(path), find_room(home))
-            for path, used in calls.items() for symbol, home in used.items() if not may_use(find_room(path), find_room(home))]
+    return ["%s uses %s of %s: %s may not use %s" % (path, symbol, home, find_directory(path), find_directory(home))
+            for path, used in calls.items() for symbol, home in used.items() if not may_use(find_directory(path), find_directory(home))]
 
 
 def find_reachable(calls, start):
@@ -133,14 +133,15 @@ def find_cycles(calls):
 
 
 def describe_cycles(cycles):
-    """One line with the size of each room's largest cycle."""
-    sizes = {room: max((len(cycle) for cycle in cycles if room in map(find_room, cycle)), default=0) for room in [*ROOMS, TOP]}
+    """One line with the size of each directory's largest cycle."""
+    sizes = {directory: max((len(cycle) for cycle in cycles if directory in map(find_directory, cycle)), default=0)
+             for directory in [*DIRECTORIES, TOP]}
     return "files in the largest call cycle: " + ", ".join("%s %d" % size for size in sizes.items())
 
 
 def find_faults(root, build, report=print):
-    if strangers := find_strangers(root):
-        return strangers
+    if unlisted := find_unlisted(root):
+        return unlisted
     calls = read_calls(root, build)
     cycles = find_cycles(calls)
     report(describe_cycles(cycles))
@@ -158,7 +159,7 @@ SOUND = {
     "batch/jobs/run_fate.h": "int state(void);",
     "batch/jobs/runs.h": "int runs(void);",
     "batch/jobs/run.c": '#include "marathon/batch/jobs/run_fate.h"\nint runs(void) { return state(); }',
-    **{room + "/README.md": "" for room in ("state", "cron", "batch/jobs")},
+    **{directory + "/README.md": "" for directory in ("state", "cron", "batch/jobs")},
 }
 # Each is one file more or another text, and a part of what must be said about it.
 FAULTS = [
@@ -167,14 +168,14 @@ FAULTS = [
     ("batch/jobs/to_top.c", "int top(void);\nint (*const to_top)(void) = top;", "batch/jobs may not use the top"),
     ("state/up.h", '#include "marathon/batch/jobs/runs.h"', "state may not use batch/jobs"),
     ("store.h", '#include "marathon/batch/jobs/run_fate.h"', "it is private to batch/jobs"),
-    ("batch/jobs/runs.h", '#include "marathon/batch/jobs/run_fate.h"\nint runs(void);', "a door would show it"),
+    ("batch/jobs/runs.h", '#include "marathon/batch/jobs/run_fate.h"\nint runs(void);', "a public header would show it"),
     ("cron/job.h", '#include "marathon/instances/fleet.h"', "it is private to instances"),
     ("attic/old.h", "", "attic has no row"),
 ]
 
 
 def make_cycle(size):
-    """Files of a room, each of which calls the next."""
+    """Files of a directory, each of which calls the next."""
     return {"cron/link%d.c" % at: "int link%d(void);\nint link%d(void) { return link%d(); }" % ((at + 1) % size, at, (at + 1) % size)
             for at in range(size)}
 
@@ -196,7 +197,7 @@ def judge_sample(files, report=lambda line: None):
 
 
 def check_rooms_see():
-    """The check of the rooms passes a small sound core, and finds each fault that is put into it."""
+    """This check passes a small sound core, and finds each fault that is put into it."""
     reports = []
     found = ["in a sound core: " + line for line in judge_sample({**SOUND, **make_cycle(CYCLE_MAX)}, reports.append)]
     if not any("cron %d, batch/jobs 0," % CYCLE_MAX in line for line in reports):
