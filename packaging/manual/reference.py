@@ -162,6 +162,10 @@ def rest_api(api: dict[str, Any]) -> Pages:
     def json_of(message: dict[str, Any]) -> Any:
         return message.get("content", {}).get("application/json", {})
 
+    def describe_parameter(one: dict[str, Any]) -> list[str]:
+        meaning = one["schema"].get("description") or one.get("description", "")  # Only the schema's text has the default.
+        return [code(one["name"]), name_type(one["schema"], objects, "objects.md"), prose(meaning)]
+
     pages: dict[str, str] = {}
     objects: list[str] = []
     for path, operations in api["paths"].items():
@@ -170,8 +174,7 @@ def rest_api(api: dict[str, Any]) -> Pages:
             body = json_of(operation.get("requestBody", {}))
             contents = {"Body": body} | {f"Response {status}": json_of(one) for status, one in operation["responses"].items()}
             types = [f"{what}: {name_type(one['schema'], objects, 'objects.md')}." for what, one in contents.items() if one]
-            rows = [[code(one["name"]), name_type(one["schema"], objects, "objects.md"), prose(one.get("description", ""))]
-                    for one in operation.get("parameters", [])]
+            rows = [describe_parameter(one) for one in operation.get("parameters", [])]
             pages.setdefault(tag, f"# REST API: {tag}\n")
             pages[tag] += (f"\n## {method.upper()} {prose(path)}\n\n{' '.join([prose(operation['summary']), *types])}\n"
                            + table(["parameter", "type", "meaning"], rows)

@@ -80,6 +80,10 @@ def test_the_reference_has_each_command_flag_and_problem(site):
     assert len(kinds) > 60 and [kind for kind in kinds if 'id="%s"' % kind.replace("_", "-") not in text] == []
     assert "The problem clears below 94 %" in text
     assert "minimumHealthCapacity" in read_text(site / "reference/fields/app.html")
+    assert "%4a pads with zeros" in read_text(site / "reference/fields/submission.html")
+    text = read_text(site / "reference/rest-api/runs.html")
+    assert "Body: Submission. Response 201: RunStatus." in text and "Default: 1000." in text
+    assert "hasMoreIndices" in read_text(site / "reference/rest-api/objects.html")
     alerts = re.findall(r"- alert: (\w+)", pathlib.Path(ROOT, "packaging/monitoring/alerts.yml").read_text("utf-8"))
     assert alerts and set(alerts) <= set(read_text(site / "reference/metrics.html").split())
     assert "spare_nodes" in read_text(site / "reference/packages/kubernetes.html")
