@@ -26,7 +26,7 @@ static bool has_exited(const struct instance *i, const struct outcome *outcome)
 // The instances share their retries.
 static bool has_retry(const struct app *app, const struct exits *exits)
 {
-    const Marathon__RestartPolicy *policy = app->current.definition->restart_policy;
+    const Marathon__ExitPolicy *policy = app->current.definition->restart_policy;
     int64_t instances = app->current.spec.instances + exits->count;
     if (strcmp(policy->condition, "never") == 0)
         return false;
