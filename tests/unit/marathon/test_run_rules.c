@@ -69,6 +69,33 @@ static void test_a_task_that_seemed_unreachable_gets_its_grace_after_a_removal(v
     }
 }
 
+static void test_dependents_wait_for_the_grace_period_on_a_removed_agent(void **state)
+{
+    static const char *const conditions[] = {
+        ",'after':[{'run':1,'on':'end'}]", ",'after':[{'run':1,'on':'failure'}]",
+        ",'after':[{'run':1,'on':'end','index':0}]", ",'after':[{'run':1,'on':'end','each':true}]",
+        ",'singleton':true"};
+    for (size_t i = 0; i < ARRAY_COUNT(conditions); i++) {
+        struct world w;
+        open_world(&w, 2, state);
+        submit(&w, ",'taskKillGracePeriodSeconds':120", ",'array':'0'");
+        submit(&w, "", FORMAT(&w, ",'array':'0'%s", conditions[i]));
+        turn(&w, 3);
+        end_as(&w, task_of(&w, 1, 0), TASK(LOST), REASON(AGENT_REMOVED), NULL);
+        turn(&w, 3);
+        skip_time(&w, 110);
+        turn(&w, 5);
+        EXPECT(&w, 1, "N");
+        EXPECT(&w, 2, "d");
+        assert_string_equal(ask(&w, "state=PENDING,RUNNING"), "2");
+        assert_int_equal(post(&w, "/v1/runs/1/actions/update", "{'timeLimit':5}"), 409);
+        skip_time(&w, 20);
+        turn(&w, 5);
+        EXPECT(&w, 2, "R");
+        world_close(&w);
+    }
+}
+
 static void test_which_ends_are_retried(void **state)
 {
     struct world w;
@@ -798,6 +825,7 @@ int main(void)
         cmocka_unit_test(test_an_inherited_task_is_not_taken_for_a_new_one),
         cmocka_unit_test(test_nothing_starts_while_launches_are_held),
         TWICE(test_each_element_waits_only_for_its_own_former_task),
+        TWICE(test_dependents_wait_for_the_grace_period_on_a_removed_agent),
         cmocka_unit_test(test_a_task_that_seemed_unreachable_gets_its_grace_after_a_removal),
         TWICE(test_a_launched_task_may_have_run),
         TWICE(test_the_first_failure_gives_the_exit_code),

@@ -363,6 +363,7 @@ static void deactivate(struct run *run)
     timer_cancel(&run->marathon->timers, &run->delay_timer);
     timer_cancel(&run->marathon->timers, &run->start_timer);
     timer_cancel(&run->marathon->timers, &run->begin_timer);
+    timer_cancel(&run->marathon->timers, &run->linger_timer);
 }
 
 static void finish(struct run *run)
@@ -398,6 +399,10 @@ void run_begin(struct run *run)
     run_touch(run);
     for (uint32_t position = 0; position < run->indices.count; position++) {
         const struct element *e = run_element(run, position);
+        if (e->may_linger) {
+            int64_t ended_at = e->ended_at;
+            run_await_lingering(run, run->linger_ms - marathon_age_ms(run->marathon, &ended_at));
+        }
         if (e->flags & ELEMENT_IS_DELAYED)
             run_delay(run, position);
         if (e->state == ELEMENT_PENDING)
@@ -588,7 +593,7 @@ void runs_settle(struct marathon *m)
             continue;
         run_review(run);
         run_mail_note_review(run);
-        if (run->counts[ELEMENT_PENDING] + run_running(run) == 0)
+        if (run_has_ended(run) && !timer_is_set(&run->linger_timer))
             finish(run);
         else if (run_running(run) == 0 && !run->in_heads.is_in)
             run_drop_app(run);

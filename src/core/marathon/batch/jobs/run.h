@@ -186,6 +186,9 @@ struct run {
     int64_t stuck_since;                      // monotonic: no offer has fitted since; 0: one has
     struct timer pause_timer;                 // while it is set, nothing is launched
     struct timer delay_timer, start_timer, begin_timer;
+    // It is set while a task may be in its grace period on a removed agent. The run stays active
+    // meanwhile, and its dependents wait.
+    struct timer linger_timer;
     // Its part in the queue (batch/queue/queue_parts.h).
     struct share *share;     // while it is active
     struct line *line;       // while it is queued
@@ -265,6 +268,11 @@ static inline struct run *run_of(const struct app *app)
 static inline uint32_t run_running(const struct run *run)
 {
     return run->counts[ELEMENT_RUNNING] + run->counts[ELEMENT_COMPLETING];
+}
+
+static inline bool run_has_ended(const struct run *run)
+{
+    return run->counts[ELEMENT_PENDING] + run_running(run) == 0;
 }
 
 // Returns how many more elements may start, beside those for which room is being freed.
@@ -351,6 +359,7 @@ void run_tell_followers(struct run *run, uint32_t position); // that the element
 void run_review(struct run *run); // decides its verdict, and its place in its queue
 void run_delay(struct run *run, uint32_t position);          // the element has ELEMENT_IS_DELAYED
 void run_note_lingering(struct run *run, uint32_t position); // one of its tasks, from now on
+void run_await_lingering(struct run *run, int64_t left_ms);  // sets or extends `linger_timer`
 void run_pause(struct run *run);
 // Returns the first ready element after that one, or UINT32_MAX.
 uint32_t run_ready_after(const struct run *run, uint32_t position);

@@ -82,14 +82,16 @@ static unsigned outline_run(const struct run *run)
 {
     uint32_t ended = run->indices.count - run->counts[ELEMENT_PENDING] - run_running(run);
     return (run->begun_count == run->indices.count ? HAS_BEGUN : 0U) |
-           (ended == run->indices.count ? HAS_ENDED : 0U) |
+           (run_has_ended(run) && !timer_is_set(&run->linger_timer) ? HAS_ENDED : 0U) |
            (ended > run->counts[ELEMENT_COMPLETED] ? HAS_FAILED : 0U);
 }
 
-static unsigned outline_element(const struct element *e)
+static unsigned outline_element(const struct run *run, uint32_t position)
 {
+    const struct element *e = run_element(run, position);
+    bool lingers = e->may_linger && timer_is_set(&run->linger_timer);
     return (e->flags & ELEMENT_HAS_BEGUN ? HAS_BEGUN : 0U) |
-           (element_has_ended(e) ? HAS_ENDED : 0U) |
+           (element_has_ended(e) && !lingers ? HAS_ENDED : 0U) |
            (e->state > ELEMENT_COMPLETED ? HAS_FAILED : 0U);
 }
 
@@ -101,8 +103,7 @@ static enum verdict judge(const struct condition *c, int64_t index)
         return VERDICT_TRUE; // the child was requeued after the parent had expired
     if (index >= 0 && !indices_find(&c->parent->indices, (uint64_t)index, &position))
         return VERDICT_NEVER;
-    unsigned is =
-        index >= 0 ? outline_element(run_element(c->parent, position)) : outline_run(c->parent);
+    unsigned is = index >= 0 ? outline_element(c->parent, position) : outline_run(c->parent);
     if (c->on == ON_START)
         return is & HAS_BEGUN ? VERDICT_TRUE : VERDICT_OPEN;
     if (c->on == ON_SUCCESS && (is & HAS_FAILED))
@@ -344,8 +345,28 @@ static void on_delay_over(struct timer *timer, struct instant now)
     }
 }
 
+static void on_linger_over(struct timer *timer, struct instant now)
+{
+    struct run *run = CONTAINER_OF(timer, struct run, linger_timer);
+    run->marathon->now = now;
+    for (uint32_t at = 0; at < run->indices.count; at++)
+        if (run_element(run, at)->may_linger)
+            run_tell_followers(run, at);
+    run_touch(run);
+}
+
+void run_await_lingering(struct run *run, int64_t left_ms)
+{
+    struct marathon *m = run->marathon;
+    int64_t due = time_add(m->now.mono, time_from_ns((double)left_ms * NS_PER_MS));
+    run->linger_timer.run = on_linger_over;
+    if (left_ms > 0 && (!timer_is_set(&run->linger_timer) || due > run->linger_timer.deadline))
+        timer_set(&m->timers, &run->linger_timer, due);
+}
+
 void run_note_lingering(struct run *run, uint32_t position)
 {
+    run_await_lingering(run, run->linger_ms);
     char key[16];
     text_format(key, sizeof(key), "%u", position);
     int64_t *until = mem_zalloc(sizeof(*until));
