@@ -667,6 +667,11 @@
       "Give it another reservation, or none, with `mesos job update --reservation`. `mesos job "   \
       "cancel` gives the job up, and also kills its running tasks.",                               \
       "mesos job info run:{0}")                                                                    \
+    K(RUN_REACHES_MAINTENANCE, "run_reaches_maintenance", WARNING, "run",                          \
+      "Job {0} of {1} may still run on {2} when its maintenance begins at {3}.",                   \
+      "Move the window with `mesos maintenance schedule`, or lower the job's time limit with "     \
+      "`mesos job update --time`. Otherwise `mesos maintenance start` kills the job.",             \
+      "mesos job info run:{0}")                                                                    \
     K(RUN_BARRED, "run_barred", WARNING, "run",                                                    \
       "Job {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
       "Give that account its role back. `mesos job cancel` gives the job up, and also kills its "  \

@@ -101,6 +101,9 @@ int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
                       body, &answer, err);
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, r, "Invalid job id specified");
+    if (r == 0 && strcmp(action, "update") == 0)
+        JSON_TREE_FOREACH (json_tree_get(answer, "warnings"), warning)
+            slurm_say(s, "warning: %s", cli_clean(arena, warning->text));
     return r != 0 ? r : (int)json_tree_integer(answer, "changed");
 }
 

@@ -455,6 +455,32 @@ static void runs_that_can_never_start_are_named(void **state)
     finish(&w);
 }
 
+static void a_run_that_reaches_into_a_maintenance_window_is_named(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'x','maxCompletionTime':3600}}", 201, "");
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'x','maxCompletionTime':9000}}", 201, "");
+    expect_answer(&w, "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201, "");
+    play(&w, 5);
+    world_set_window(&w, 0, 7200, 600);
+    play(&w, 5);
+    NAMES(&w, "run_reaches_maintenance 2, run_reaches_maintenance 3");
+    act(&w, "2", "cancel", "{}");
+    play(&w, 5);
+    NAMES(&w, "run_reaches_maintenance 3");
+    world_set_window(&w, 0, 7 * 24 * 3600, 600); // a run without a limit counts as a day
+    play(&w, 10);
+    NAMES(&w, "");
+    world_set_window(&w, 0, 600, 600);
+    play(&w, 10);
+    NAMES(&w, "run_reaches_maintenance 1, run_reaches_maintenance 3");
+    world_set_window(&w, 0, 0, 0);
+    play(&w, 10);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void a_run_that_needs_a_deactivated_agent_is_named(void **state)
 {
     struct world w;
@@ -672,6 +698,7 @@ int main(void)
         cmocka_unit_test(a_handler_of_errors_is_no_trouble_but_a_stranded_element_is),
         cmocka_unit_test(a_pipeline_is_no_trouble_while_its_parent_runs),
         cmocka_unit_test(a_held_array_is_not_walked),
+        cmocka_unit_test(a_run_that_reaches_into_a_maintenance_window_is_named),
         cmocka_unit_test(stakes_trust_only_what_a_drain_would),
         cmocka_unit_test(no_command_of_the_service_starts_or_ends_work),
     };

@@ -261,6 +261,8 @@ export default {
     'Corrija o outro job e repita-o com `mesos job requeue --failed`. `mesos job cancel` desiste do job que espera e também encerra as tarefas que estão rodando.'],
   run_reservation_over: ['O job {0} de {1} espera em vão: a reserva {2} acabou, não é para esse usuário, ou não lhe deixa tempo.',
     'Dê-lhe outra reserva, ou nenhuma, com `mesos job update --reservation`. `mesos job cancel` desiste do job e também encerra as tarefas que estão rodando.'],
+  run_reaches_maintenance: ['O job {0} de {1} ainda pode estar rodando em {2} quando a manutenção começar, em {3}.',
+    'Mova a janela com `mesos maintenance schedule`, ou reduza o limite de tempo do job com `mesos job update --time`. Senão, `mesos maintenance start` encerra o job.'],
   run_barred: ['O job {0} de {1} espera em vão: a conta que o enviou perdeu a permissão.',
     'Devolva o nível a essa conta. `mesos job cancel` desiste do job e também encerra as tarefas que estão rodando.'],
   run_held_by_restore: ['O job {0} de {1} tem tarefas retidas por uma restauração. Elas podem ter rodado depois do backup.',

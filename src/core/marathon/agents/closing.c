@@ -255,6 +255,17 @@ int64_t closing_since(const struct marathon *m, const char *agent_id)
     return c != NULL ? c->since : 0;
 }
 
+bool closings_have_any(const struct marathon *m)
+{
+    return m->closings->by_agent.count > 0;
+}
+
+int64_t closing_window_start(const struct marathon *m, const char *agent_id)
+{
+    const struct closing *c = map_get(&m->closings->by_agent, agent_id);
+    return c != NULL && marathon_now_ms(m) < c->window.end ? c->window.start : 0;
+}
+
 bool closing_forbids(const struct marathon *m, const struct node *node)
 {
     if (node->window_end != 0 && is_near(m, (struct window){node->window_start, node->window_end}))

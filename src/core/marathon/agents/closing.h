@@ -29,5 +29,8 @@ void closings_restore(struct marathon *m); // forgets those of an older copy of 
 bool closings_exist(const struct marathon *m); // false: no agent is closed
 // Returns since when the agent is closed, in ms since 1970, or 0 if it is open.
 int64_t closing_since(const struct marathon *m, const char *agent_id);
+bool closings_have_any(const struct marathon *m); // false: no drain or window is known
+// Returns the start of the agent's coming or current window, in ms since 1970, or 0 without one.
+int64_t closing_window_start(const struct marathon *m, const char *agent_id);
 // Also looks at the node's own window, because an agent without our tasks has no inverse offer.
 bool closing_forbids(const struct marathon *m, const struct node *node);

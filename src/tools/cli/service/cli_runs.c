@@ -455,6 +455,8 @@ int cli_run_change_all(struct cli *cli, size_t first, const char *body, struct j
             r = cli->word_count > first + 1 ? cli_wrap(err, code, "Job %s", id) : code;
             continue;
         }
+        if (strcmp(action, "update") == 0)
+            cli_app_warn(cli, answer);
         json_tree_set(change, "run", json_tree_new(cli->arena, JSON_TREE_TEXT, id));
         json_tree_set(change, "changed",
                       json_tree_new_integer(cli->arena, json_tree_integer(answer, "changed")));

@@ -256,7 +256,7 @@ static bool can_take_effect(struct rest_call *c, const struct run *run,
     unsigned long long number = run->number;
     const char *field = find_field_of_start(run, update);
     bool only_lowers = update->has_priority && field == NULL && field_count == 1;
-    if (!run->in_active.is_in && !only_lowers) {
+    if (run_has_ended(run) && !only_lowers) {
         marathon_answer_error(c->answer, 409, "Job %llu has ended. %s", number,
                               run_forbids_requeue(run_load_given(run, c->arena))
                                   ? "Submit it anew, since it may not be requeued"
@@ -345,6 +345,8 @@ void run_update(struct rest_call *c, struct run *run)
         run_spread_limit(run);
         order_note_new_ends(c->marathon);
     }
+    if (update->has_time_limit)
+        queue_warn_of_window(c, run);
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", run->counts[ELEMENT_PENDING] + run_running(run));
     json_object_close(&w);

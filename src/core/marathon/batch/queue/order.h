@@ -44,6 +44,9 @@ struct amounts shares_find_allowance(const struct marathon *m, const char *user)
 // Returns false after it has answered provisionally, since the user's groups are not known yet.
 bool groups_await_user(struct rest_call *c, const char *user);
 
+// ---- troubles.c ----
+void queue_warn_of_window(struct rest_call *c, const struct run *run); // that it runs into
+
 // ---- frameworks.c ----
 void frameworks_count(struct marathon *m);  // in each step, before any round
 void frameworks_follow(struct marathon *m); // and after it

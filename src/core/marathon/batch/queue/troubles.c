@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The troubles of batch jobs: jobs that can never start as things are, and jobs that a restore
-// holds. A job that only waits for its turn has no trouble, however long that takes.
+// The troubles of batch jobs: jobs that can never start as things are, jobs that a restore holds,
+// and running jobs that maintenance would kill. A job that only waits for its turn has no trouble,
+// however long that takes.
 
 #include "base/text.h"
+#include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/batch/jobs/run_partition.h"
 #include "marathon/batch/queue/round.h"
 #include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
+#include "model/trouble_machine.h"
 
 #define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
 
@@ -98,6 +101,45 @@ static bool is_held_by_restore(struct findings *f, struct run *run)
     return false;
 }
 
+// Returns a task of the run that may still run when its node's maintenance window begins, or NULL.
+// The limit counts from the launch, as in the queue's decision. Scavengers expect to be killed.
+static const struct instance *find_in_window(const struct run *run, char start[TROUBLE_TIME_SIZE])
+{
+    if (run->app == NULL || run->is_scavenger || !closings_have_any(run->marathon))
+        return NULL;
+    const struct want want = {.length_ms = run_length_ms(run)};
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, i) {
+        int64_t window = i->agent_id != NULL ? closing_window_start(i->marathon, i->agent_id) : 0;
+        int64_t from = want.length_ms > 0 ? i->staged_at : marathon_now_ms(i->marathon);
+        if (window != 0 && !i->is_killing && from + want_length_for_closures(&want) > window) {
+            trouble_time_text(window / 1000, start);
+            return i;
+        }
+    }
+    return NULL;
+}
+
+void queue_warn_of_window(struct rest_call *c, const struct run *run)
+{
+    char start[TROUBLE_TIME_SIZE];
+    const struct instance *i = find_in_window(run, start);
+    if (i != NULL)
+        rest_warn(c, "Job %llu may still run on %s when its maintenance begins at %s",
+                  (unsigned long long)run->number, instance_node_name(i), start);
+}
+
+static void examine_windows(struct findings *f, const struct run *run, const char *number)
+{
+    char start[TROUBLE_TIME_SIZE];
+    const struct instance *i = find_in_window(run, start);
+    f->looks -= closings_have_any(f->marathon) ? run_running(run) : 0;
+    if (i != NULL)
+        findings_raise(f, &(struct trouble){.kind = TROUBLE_RUN_REACHES_MAINTENANCE,
+                                            .subject = number,
+                                            .user = run->user,
+                                            .values = {run->user, instance_node_name(i), start}});
+}
+
 static void examine(struct findings *f, struct run *run)
 {
     struct work_figures *figures = &f->figures;
@@ -108,6 +150,7 @@ static void examine(struct findings *f, struct run *run)
     figures->elements_pending += run->counts[ELEMENT_PENDING];
     text_format(number, sizeof(number), "%llu", (unsigned long long)run->number);
     member_report_node_access(f, "job", number, run->user, run->node_access);
+    examine_windows(f, run, number);
     if (run->counts[ELEMENT_PENDING] == 0)
         return;
     if (is_held_by_restore(f, run)) {
