@@ -84,6 +84,11 @@ void contain_fill_sandbox(const char *sandbox, const char *inside);
 // The second step, in the container's final root, after /proc, /sys and /dev.
 void contain_show_volumes(void);
 
+// ---- contain_acl.c ----
+
+// Lets that user write to the mount's source, if it is a directory. A failure is only a warning.
+void contain_add_writer(const struct contain_mount *mount, uid_t uid);
+
 // ---- namespaces of other kinds ----
 
 // From now on, root refuses a namespace that a task has made.

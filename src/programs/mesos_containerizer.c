@@ -319,6 +319,9 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         add_volume(&plan->mount, number_of(record, 0));
         plan->mount.sub_path = NULL;
         return true;
+    case ORDER_MOUNT_WRITER:
+        contain_add_writer(&plan->mount, (uid_t)number_of(record, 0));
+        return true;
     case ORDER_SECRET_OWNER:
         plan->mount.is_read_only = number_of(record, 0) != 0;
         plan->secret_uid = (uid_t)number_of(record, 1);

@@ -3,12 +3,15 @@
 
 import json
 import os
+import subprocess
 
 import pytest
 
+import imaged
 from cli import FAILED, NOT_FOUND, Cli
 from harness import find_task_ports, get, wait_for
 from marathon_service import Marathon
+from registry import save
 
 # One serves the shared directory, the other asks it for what it wrote there, and ends when it finds "stop".
 WEB = "cd data && exec python3 -m http.server --bind 127.0.0.1 $ENDPOINT_HTTP"
@@ -185,3 +188,33 @@ def test_limits_of_their_own(cluster, master):
     end = wait_for(lambda: marathon.get("/v2/pods/limits::status")["terminationHistory"], 30, "the end")[0]
     states = {one["containerId"].split(".")[-2]: one["lastKnownState"] for one in end["containers"]}
     assert states == {"big": "TASK_KILLED", "greedy": "TASK_FAILED"}
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("kind", ["posix/cpu", "filesystem/linux", "image"])
+def test_containers_of_different_users_write_to_the_volumes(cluster, master, kind):
+    os.chmod(cluster.directory, 0o755)
+    if kind == "image":
+        save(cluster.path("images"), "plain:1", [imaged.make_base()])
+        agent = imaged.start_agent(cluster, master, cluster.path("images"))
+    else:
+        agent = cluster.start_agent(master, isolation=kind, resources="cpus:4;mem:2048;disk:1024")
+    image = {"image": {"kind": "DOCKER", "id": "plain:1"}} if kind == "image" else {}
+    marathon = Marathon(cluster, master, mesos_role="keep").start()
+    users = ["daemon", "nobody", "bin"]
+    mounts = [{"name": name, "mountPath": name} for name in ("shared", "kept")]
+    containers = [{"name": user, "user": user, "resources": SMALL, "volumeMounts": [{**one, "readOnly": user == "bin"} for one in mounts],
+                   "exec": {"command": {"shell": "true >shared/%s; true >kept/%s; exec sleep 1000" % (user, user)}}, **image} for user in users]
+    change(marathon, "POST", "/v2/pods", {"id": "/shop/pair", "containers": containers,
+                                          "volumes": [{"name": "shared"}, {"name": "kept", "persistent": {"size": 16}}]}, 201)
+
+    def find(user):
+        return [os.path.join(at, user) for at, _, files in os.walk(agent.flags["work_dir"]) if user in files]
+
+    wait_for(lambda: [len(find(user)) for user in users] == [2, 2, 0], 20, "the files of both writers")
+    for path in find("nobody"):  # The descriptor leads past the closed directories above the volume.
+        fd = os.open(os.path.dirname(path), os.O_RDONLY)
+        may_write = [subprocess.run(["touch", "/proc/self/fd/%d/by-%s" % (fd, user)], user=user, group="nogroup", extra_groups=[], pass_fds=[fd],
+                                    stderr=subprocess.DEVNULL, check=False).returncode == 0 for user in users]
+        os.close(fd)
+        assert may_write == [True, True, False]

@@ -113,6 +113,8 @@ enum order_tag {
     ORDER_MOUNT_SUB_PATH, // text: the next ORDER_MOUNT shows only this directory of its source
     ORDER_TMPFS,          // two numbers: bytes or 0, and the mode; mounted like ORDER_MOUNT
     ORDER_UPLOAD,         // a bundle: it is copied into the volume at ORDER_MOUNT_TARGET
+    // number: this uid may write to the directory that the last ORDER_MOUNT_SOURCE has named
+    ORDER_MOUNT_WRITER,
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 

@@ -22,6 +22,7 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/features/resolver.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
@@ -276,9 +277,29 @@ static void find_parents_volume(struct container *container, struct container_mo
             continue;
         longest = strlen(parent->volumes[i].target);
         mount->from = CONTAINER_MOUNT_KEPT;
+        mount->is_granted &= !parent->volumes[i].is_read_only;
         // The dot lets the directory itself be a link, as a disk's root may be.
         mount->volume = arena_printf(container->spec->arena, "%s/.", parent->volumes[i].source);
         mount->source = rest;
+    }
+}
+
+// The parent's sandbox is closed to other users. So a container of another user cannot follow a
+// link to its volumes, and needs a right to write to them.
+static void arrange_for_other_user(struct container *container)
+{
+    const char *user = container->spec->user;
+    if (container->parent == NULL || user == NULL || container->is_oci || geteuid() != 0)
+        return;
+    if (strcmp(user, "root") == 0 || text_is_equal(user, container->parent->spec->user))
+        return;
+    for (size_t i = 0; i < container->mount_count; i++) {
+        struct container_mount *mount = &container->mounts[i];
+        if (mount->from != CONTAINER_MOUNT_PARENT || mount->is_read_only)
+            continue;
+        mount->is_granted = strcmp(mount->source, ".") != 0;
+        mount->is_link = false;
+        container->has_mounts = true;
     }
 }
 
@@ -346,6 +367,7 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
 static int arrange(struct container *container, struct error *err)
 {
     (void)err;
+    arrange_for_other_user(container);
     container->has_mounts |= resolver_needs_mount(container);
     return places_are_known(container) ? 0 : 1;
 }
@@ -404,6 +426,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
                             (mount->is_link ? ORDER_MOUNT_LINKED : 0) |
                             (places_is_of_owner(container, mount) ? ORDER_MOUNT_OF_OWNER : 0) |
                             (is_filled(container, mount) ? ORDER_MOUNT_FILLED : 0));
+        if (mount->is_granted && container->user != NULL)
+            order_put_number(order, ORDER_MOUNT_WRITER, container->user->uid);
     }
     return 0;
 }
