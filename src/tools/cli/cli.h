@@ -459,6 +459,10 @@ bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)
 // size. Appends nothing at the end of the file.
 int cli_sandbox_read(struct cli_sandbox *sandbox, const char *file, uint64_t offset,
                      struct buf *out, uint64_t *ret_next, uint64_t *ret_size, struct error *err);
+struct cli_lines; // cli_lines.h
+// Prints all bytes of a file. The caller ends `out`.
+int cli_sandbox_print(struct cli_sandbox *sandbox, const char *file, struct cli_lines *out,
+                      struct error *err);
 
 // ---- a container's input and output (cli_io.c) ----
 
@@ -466,10 +470,11 @@ struct cli_io_options {
     const struct address *agent;
     const Mesos__V1__Agent__Call *call; // LAUNCH_..._SESSION or ATTACH_CONTAINER_OUTPUT
     const Mesos__V1__ContainerID *container_id;
-    bool takes_input; // forward standard input to the container
-    bool ends_input;  // without takes_input: close the container's input at once
-    bool is_terminal; // use raw mode, and forward window size changes
-    bool may_detach;  // ctrl-p ctrl-q
+    bool takes_input;              // forward standard input to the container
+    bool ends_input;               // without takes_input: close the container's input at once
+    bool is_terminal;              // use raw mode, and forward window size changes
+    bool may_detach;               // ctrl-p ctrl-q
+    const struct cli_lines *lines; // names standard output in JSON; NULL: as "stdout"
 };
 enum cli_io_end { CLI_IO_ENDED, CLI_IO_DETACHED, CLI_IO_SIGNALLED };
 // Runs until the output ends, the user detaches, or a signal arrives (see `ret_signal`).

@@ -632,7 +632,7 @@ int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_i
 {
     struct io io = {.cli = cli, .options = options, .input_fd = -1, .end = CLI_IO_ENDED};
     io.is_json = cli->output == CLI_JSON;
-    io.lines[0].file = "stdout";
+    io.lines[0] = options->lines != NULL ? *options->lines : (struct cli_lines){.file = "stdout"};
     io.lines[1].file = "stderr";
     cli_progress_end();
     cli_flush();

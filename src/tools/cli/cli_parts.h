@@ -33,6 +33,7 @@ struct cli_exec {
     bool is_interactive, is_terminal;
     const char *user, *directory;      // in a container with the runtime oci; NULL: its own
     const struct json_tree *variables; // an object with more of them; may be NULL
+    const struct cli_lines *lines;     // as in struct cli_io_options
 };
 // `mesos task exec` in that container. Returns the program's exit status, or an error.
 int cli_task_exec_in(struct cli *cli, const struct address *agent,

@@ -96,6 +96,12 @@ static int print_file(struct cli_log *log, struct cli_lines *out, struct error *
                            &(struct download){log->sandbox->cli, out}, &answer, err);
 }
 
+int cli_sandbox_print(struct cli_sandbox *sandbox, const char *file, struct cli_lines *out,
+                      struct error *err)
+{
+    return print_file(&(struct cli_log){.sandbox = sandbox, .file = file}, out, err);
+}
+
 // Returns true if the task has ended or the master has forgotten it. An unknown task counts only if
 // its agent is registered, because a new master learns of tasks from their agents.
 static bool has_ended(struct cli *cli, const struct cli_sandbox *sandbox)

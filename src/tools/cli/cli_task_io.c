@@ -117,6 +117,7 @@ int cli_task_exec_in(struct cli *cli, const struct address *agent,
         .takes_input = exec->is_interactive,
         .ends_input = !exec->is_interactive && !exec->is_terminal,
         .is_terminal = exec->is_terminal,
+        .lines = exec->lines,
     };
     enum cli_io_end end;
     int signal = 0;

@@ -67,7 +67,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'service/cli_app_deploy.c', 'service/cli_app_rollback.c', 'service/cli_app_wait.c', 'service/cli_app_warnings.c',
   'service/cli_job_commands.c', 'service/cli_service.c',
   'service/cli_apps.c', 'service/cli_jobs.c', 'service/cli_loss.c', 'service/cli_pods.c', 'service/cli_ports.c', 'service/cli_queue.c', 'service/cli_rests.c',
-  'service/cli_run_dependents.c', 'service/cli_run_endings.c', 'service/cli_run_logs.c', 'service/cli_run_report.c', 'service/cli_run_wait.c', 'service/cli_run_words.c',
+  'service/cli_run_dependents.c', 'service/cli_run_endings.c', 'service/cli_run_logs.c', 'service/cli_run_remote.c', 'service/cli_run_report.c', 'service/cli_run_wait.c', 'service/cli_run_words.c',
   'service/cli_run_fetch.c', 'service/cli_run_upload.c',
   'secret/secret_ask.c', 'secret/secret_commands.c', 'secret/secret_input.c', 'secret/secret_users.c',
   'ingress/ingress_apps.c', 'ingress/ingress_commands.c',

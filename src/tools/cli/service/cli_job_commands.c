@@ -278,9 +278,11 @@ const struct cli_command cli_job_commands[] = {
      .run = cli_job_runs},
     {.name = "job logs",
      .summary = "Print a job's output.",
-     .help = "RUN defaults to the newest run. With --follow, the command prints new output until "
-             "the run's task ends. JOB may also be a batch job or one of its array tasks. The "
-             "output of an array's tasks comes in the order of their indices.",
+     .help =
+         "RUN defaults to the newest run. With --follow, the command prints new output until "
+         "the run's task ends. JOB may also be a batch job or one of its array tasks. The "
+         "output of an array's tasks comes in the order of their indices. If only the node has the "
+         "output file of your finished job or array task, a small job fetches it.",
      .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
      .flags = {AT_SERVICE,
                {'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `mesos job logs` for submitted runs. Their output is in sandboxes, or in files that they name.
-// Such a file is read on this machine. Without a shared file system, a command in the running job's
-// container reads it. After the job's end nothing has its user's rights there, so the error names
-// the node.
+// Such a file is read on this machine. Without a shared file system, cli_run_remote.c gets it.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_lines.h"
+#include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
@@ -26,9 +25,7 @@
 
 enum {
     TROUBLES_SHOWN = 10,
-    SIGNAL_BASE = 128,
-    PADDING_MAX = 20,     // as at the service
-    CLOCKS_APART_S = 300, // those of the file system and the service
+    PADDING_MAX = 20,                                          // as at the service
     HINT_SIZE_MAX = sizeof(((struct error *)NULL)->text) - 80, // leaves room for the fixed words
     SBATCH_PADDING_MAX = 10,
     SBATCH_LAUNCH_FAILURE = 53, // A job that could not start reports this signal.
@@ -215,7 +212,7 @@ static int open_output(const struct json_tree *run, const struct json_tree *elem
                          path);
     if (user == NULL || user->pw_uid != file.st_uid)
         return point_to_node(host, path, "and that of this machine is not the job's user's", err);
-    if ((double)file.st_mtime + CLOCKS_APART_S < since_ms / 1000)
+    if ((double)file.st_mtime + CLI_CLOCKS_APART_S < since_ms / 1000)
         return point_to_node(host, path, "and that of this machine is older than the job", err);
     return TAKE_FD(fd);
 }
@@ -226,24 +223,21 @@ int cli_run_open_output(const struct json_tree *run, const struct json_tree *ele
     return open_output(run, element, 0, path, err);
 }
 
-// Returns 0 if the file was printed, or the exit status after a signal. Any failure is negative.
-static int print_from_container(struct cli *cli, const struct json_tree *element, const char *path)
+// Prints a file that this machine lacks. `err` says so, and stays if no other way works. A whole
+// array is not fetched by jobs, since each of its tasks would take one.
+static int print_from_node(struct cli *cli, const struct json_tree *run,
+                           const struct json_tree *element, int rank, struct cli_lines *lines,
+                           struct error *err)
 {
-    static char shell[] = "sh", option[] = "-c", script[] = "test -f \"$0\" && exec cat -- \"$0\"";
-    char *words[] = {shell, option, script, arena_strdup(cli->arena, path), NULL};
-    const struct app_task task = {.id = json_tree_text(element, "taskId")};
-    struct app_places places = {0};
-    struct app_place place;
-    struct error ignored;
-    int r = cli_app_find_place(cli, &places, &task, true, &place, &ignored);
-    if (r == 0 && !place.agent->sandbox.has_address)
-        r = CLI_ERROR_UNREACHABLE;
-    cli_flush();
-    if (r == 0)
-        r = cli_task_exec_in(cli, &place.agent->sandbox.agent, place.container,
-                             &(struct cli_exec){.words = words}, &ignored);
-    cli_app_places_free(&places);
-    return r > 0 && r <= SIGNAL_BASE ? CLI_ERROR_FAILED : r;
+    const char *node = host_of_rank(element, rank);
+    bool has_container = rank == 0 && strcmp(json_tree_text(element, "state"), "RUNNING") == 0;
+    bool is_own = strcmp(json_tree_text(run, "user"), cli_membership_user(cli)) == 0;
+    int r = has_container ? cli_run_print_from_container(cli, element, lines) : CLI_ERROR_FAILED;
+    if (r >= 0)
+        return r;
+    if (!has_container && is_own && node != NULL && json_tree_get(run, "elements")->count == 1)
+        r = cli_run_print_by_job(cli, run, element, node, lines, err);
+    return r == 0 ? 0 : cli_wrap(err, CLI_ERROR_FAILED, "The output cannot be read");
 }
 
 static int print_file(struct cli *cli, const struct json_tree *run, const struct json_tree *element,
@@ -256,12 +250,8 @@ static int print_file(struct cli *cli, const struct json_tree *run, const struct
     ssize_t size;
     if (!cli_run_shares_output(run, cli_has_flag(cli, "stderr")))
         lines.index = &index;
-    bool has_container = rank == 0 && strcmp(json_tree_text(element, "state"), "RUNNING") == 0;
-    if (fd < 0) {
-        int r = has_container && cli->output != CLI_JSON ? print_from_container(cli, element, path)
-                                                         : fd;
-        return r >= 0 ? r : cli_wrap(err, fd, "The output cannot be read");
-    }
+    if (fd < 0)
+        return print_from_node(cli, run, element, rank, &lines, err);
     while ((size = read(fd, piece, sizeof(piece))) > 0)
         cli_lines_print(cli, &lines, piece, (size_t)size);
     int r = size < 0 ? error_set(err, CLI_ERROR_FAILED, "Cannot read %s: %s", path, strerror(errno))

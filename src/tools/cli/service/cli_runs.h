@@ -9,6 +9,8 @@
 
 struct app_places; // cli_app.h
 
+enum { CLI_CLOCKS_APART_S = 300 }; // those of a file system and the service
+
 // What "failed" stands for, in each list, filter and action.
 #define CLI_FAILED_STATES "FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL"
 
@@ -118,6 +120,15 @@ bool cli_run_is_anothers(struct cli *cli, const char *id);
 void cli_run_read_endings(struct cli *cli, struct app_places *places, struct json_tree *run);
 // Appends a text that is equal for lists of lines that tell of the same error.
 void cli_run_put_error_key(const struct json_tree *lines, struct buf *out);
+
+// ---- cli_run_remote.c: these print the file that `lines` names from an element's node ----
+// For a running element's first node. Returns 0, the exit status after a signal, or below 0.
+int cli_run_print_from_container(struct cli *cli, const struct json_tree *element,
+                                 const struct cli_lines *lines);
+// Submits a job to `node`. Returns 1 and leaves `err` as it is if that job cannot run.
+int cli_run_print_by_job(struct cli *cli, const struct json_tree *run,
+                         const struct json_tree *element, const char *node, struct cli_lines *lines,
+                         struct error *err);
 
 // ---- cli_run_logs.c ----
 int cli_run_logs(struct cli *cli, struct error *err); // of the run that the first word names
