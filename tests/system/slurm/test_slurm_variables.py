@@ -64,6 +64,7 @@ DIFFERENCES = [
     ({EXTRA}, "CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK", ".*", "The agent sets them for GPUs of any vendor."),
     ({EXTRA}, "CUDA_VISIBLE_DEVICES", "(?!gpus|gres|srun-nodes).*", "An empty list keeps a job off the GPUs of others."),
     ({EXTRA}, "SLURM_GPUS_ON_NODE|SLURM_STEP_GPUS", "exclusive-step", "A step shares all GPUs of its job, also those from --exclusive."),
+    ({EXTRA}, "HYDRA_ENV", "gpus-per-.*|srun-nodes", "MPICH's ranks keep the GPUs of their own nodes."),
     ({EXTRA}, "SLURM_GPUS_PER_TASK", "gpus-per-task.*", "Slurm 22.05 sets it, and srun reads it."),
     ({EXTRA}, "SLURM_JOB_QOS", ".*", "Slurm sets it only with a database."),
     ({EXTRA}, "SLURM_JOB_(GPUS|.ID|USER|.*_TIME)|SLURM_MEM_PER_CPU|HOSTNAME|TMPDIR", "srun.*|salloc.*", "sbatch has them, too."),
