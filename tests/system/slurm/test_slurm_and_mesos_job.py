@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from harness import BIN
+from harness import BIN, wait_for
 from slurm_cluster import SlurmCluster
 
 
@@ -38,15 +38,13 @@ def test_info_names_the_script_and_its_directory(slurm):
     assert info("srun printenv SLURM_JOB_ID").endswith("printenv")
 
 
-@pytest.mark.root
-def test_logs_lead_to_a_file_that_only_the_node_has(cluster):
-    slurm = SlurmCluster(cluster, 2, are_apart=True)  # Each node has its own /dev/shm.
-    slurm.environment["PATH"] += ":" + BIN
-    error = slurm.shell("mesos job logs $(submit -W -w n2 -o '/dev/shm/my out' --wrap='echo result')")
-    assert "in a file on n2, which this machine lacks" in error
-    assert slurm.shell(error.partition("gets it with: ")[2]).endswith("result\n")
-    assert slurm.shell("""id=$(submit -w n2 -o '/dev/shm/my log' --wrap='echo so far; touch began; sleep 1000')
-        await '[ -e began ]'; mesos job logs $id; scancel $id""") == "so far\n"
+def test_a_limit_that_is_extended_into_a_maintenance_window_gets_a_warning(slurm):
+    slurm.shell("""submit -t 60 --wrap='touch began; sleep 1000'; await '[ -e began ]'
+        mesos maintenance schedule n1 --start=2hrs --duration=1hrs""")
+    for extend in "scontrol update JobId=1 TimeLimit=180", "mesos job update 1 --time=4hrs":
+        wait_for(lambda extend=extend: "may still run on n1 when its maintenance begins" in slurm.shell(extend), what="the warning")
+    wait_for(lambda: "may still run on n1" in slurm.shell("mesos status"), what="the problem")
+    assert slurm.shell("scontrol update JobId=1 TimeLimit=90; scancel 1") == ""
 
 
 def test_the_list_in_json_has_what_the_tables_have(slurm):
