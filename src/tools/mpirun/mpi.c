@@ -285,7 +285,7 @@ static bool is_in_the_way(const char *variable)
 {
     static const char *const names[] = {
         "HYDRA_LAUNCHER",  "HYDRA_HOST_FILE=", "HYDRA_RMK=",  "HYDRA_BOOTSTRAP", "PMI_",
-        "PMIX_NAMESPACE=", "PMIX_RANK=",       "PMIX_SERVER", "MESOS_",          "HYDRA_ENV="};
+        "PMIX_NAMESPACE=", "PMIX_RANK=",       "PMIX_SERVER", "MESOS_"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (text_starts_with(variable, names[i]))
             return true;

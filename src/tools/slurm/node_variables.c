@@ -167,19 +167,6 @@ static void make_facts(struct node *node, const struct words *addresses)
         words_addf(all, "SLURM_RESTART_COUNT=%s", node_getenv("MESOS_JOB_ATTEMPT"));
 }
 
-// By default, MPICH's mpiexec overwrites each node's variables with the first node's, and so its
-// GPUs. Without that, ranks inherit from their daemon, to which srun passes the same variables. A
-// launcher such as ssh passes none.
-static void keep_gpus_of_ranks(const struct node *node, struct words *environment)
-{
-    static const char *const choices[] = {"HYDRA_ENV", "HYDRA_LAUNCHER", "HYDRA_BOOTSTRAP"};
-    for (size_t i = 0; i < ARRAY_COUNT(choices); i++)
-        if (words_get(environment, choices[i]) != NULL)
-            return;
-    if (node->count > 1 && node->devices.count > 0)
-        words_add(environment, "HYDRA_ENV=none");
-}
-
 void node_make_environment(struct node *node, const struct words *addresses)
 {
     struct words *all = &node->environment, given = words_select(&node->spec, "env");
@@ -194,7 +181,6 @@ void node_make_environment(struct node *node, const struct words *addresses)
     WORDS_FOREACH (&node->own, pair)
         words_put(all, pair);
     slurm_put_script_ports(words_get(&node->own, LAUNCH_PORTS_VARIABLE), all);
-    keep_gpus_of_ranks(node, all);
     // Scripts call srun and scontrol, whatever PATH they have got.
     AUTO_FREE char *folder = path_own_directory();
     const char *path = words_get(all, "PATH"),

@@ -50,23 +50,6 @@ static void put_launcher(const struct slurm_step *step, struct words *v)
         words_remove(v, "HOSTNAME");
 }
 
-// Whether the step starts MPICH's daemons, and their ranks get no variables from mpiexec.
-static bool passes_variables_to_ranks(const struct slurm *s)
-{
-    return strcmp(basename(s->options.words.items[0]), "hydra_pmi_proxy") == 0 &&
-           text_is_equal(words_get(&s->environment, "HYDRA_ENV"), "none");
-}
-
-// The ranks need the number of ranks, and not that of the daemons.
-static void keep_counts_of_ranks(const struct slurm *s, struct words *v)
-{
-    static const char *const names[] = {"SLURM_NTASKS", "SLURM_STEP_NUM_TASKS",
-                                        "SLURM_STEP_TASKS_PER_NODE"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (words_get(&s->environment, names[i]) != NULL)
-            words_putf(v, "%s=%s", names[i], words_get(&s->environment, names[i]));
-}
-
 struct words slurm_step_variables(const struct slurm_step *step)
 {
     const struct slurm *s = step->s;
@@ -94,8 +77,6 @@ struct words slurm_step_variables(const struct slurm_step *step)
         words_putf(&v, "SLURM_JOB_NAME=%s", slurm_option(&s->options, "job-name"));
     if (words_get(&v, "TMPDIR") == NULL)
         words_add(&v, "TMPDIR=/tmp");
-    if (passes_variables_to_ranks(s))
-        keep_counts_of_ranks(s, &v);
     if (slurm_is_mpi_daemon(s->options.words.items[0])) // its ranks belong to the step of mpiexec
         return v;
     // Tasks are always numbered node by node. With one on each node, Slurm calls that cyclic.
@@ -144,7 +125,7 @@ static void take_chosen_devices(struct slurm_step *step, const char *program)
         return;
     if (chosen == NULL || all == NULL || strcmp(chosen, all) == 0)
         return;
-    if ((step->count == 1 && step->parts[0].node == here) || passes_variables_to_ranks(s))
+    if (step->count == 1 && step->parts[0].node == here)
         step->devices = chosen;
     else if (!slurm_is_mpi_daemon(program))
         slurm_say(s, "warning: CUDA_VISIBLE_DEVICES has no effect on a step with other nodes than "
