@@ -37,6 +37,7 @@ class Backend(NamedTuple):
     timeout: int = 0  # in seconds, for its servers' silence; 0: the option's
     is_sticky: bool = False
     location: str = ""  # the origin to which it redirects all requests, or ""
+    owner: str = ""  # of its routes
 
 
 class Setup(NamedTuple):
@@ -94,6 +95,8 @@ frontend names
 backend unknown
   mode http
   http-request return status 404
+backend patient
+  stick-table type string len 16 size 100k expire 2h store conn_cur
 """
 # A host gets a wildcard's routes only if it has none of its own, and no other owner.
 WILDCARDS = "http-request set-var(txn.site) var(txn.host),regsub(^[^.]+,*) if !{{ var(txn.host) -m str -f {files}/exact }}"
@@ -131,8 +134,10 @@ HTTP = """  option http-server-close
   http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
   http-request set-header X-Forwarded-Port %[dst_port]
 """
-# Requests that wait long must not take all of the balancer's connections from the other sites.
-PATIENT = "  http-request return status 503 if {{ be_conn gt {share} }}\n"
+# Requests that wait long must not take all of the balancer's connections from the other sites. All such routes of an owner count together.
+PATIENT = """  http-request track-sc0 str({key}) table patient
+  http-request return status 503 if {{ sc0_conn_cur gt {share} }}
+"""
 # The cookie's value is a hash of the server's address, so it is the same at all balancers. Apps may share a host, so each has its own name.
 STICKY = """  cookie meseta_{key} insert indirect nocache httponly dynamic attr SameSite=Lax{secure}
   dynamic-cookie-key {key}
@@ -175,7 +180,7 @@ def make_backend(backend: Backend) -> str:
     if backend.timeout:
         text += f"  timeout server {backend.timeout}s\n"
     if backend.timeout > int(ENV["TIMEOUT"]):
-        text += PATIENT.format(share=math.ceil(int(ENV["CONNECTIONS"]) / 4))
+        text += PATIENT.format(key=hashlib.sha256(backend.owner.encode()).hexdigest()[:16], share=math.ceil(int(ENV["CONNECTIONS"]) / 4))
     if backend.is_sticky:
         text += STICKY.format(key=hashlib.sha256(backend.name.encode()).hexdigest()[:12], secure=" secure" if backend.redirect else "")
     if backend.location:

@@ -59,10 +59,10 @@ def name_backend(host: Json, route: Json) -> str:
     return f"route:{words}:{hashlib.sha256((key + settings).encode()).hexdigest()[:32]}" + (":tls" if route["tls"] else "")
 
 
-def read_route(name: str, prefixes: tuple[str, ...], route: Json) -> Backend:
+def read_route(name: str, prefixes: tuple[str, ...], host: Json, route: Json) -> Backend:
     location = make_origin(route["redirect"]["host"], route["redirect"]["tls"]) if "redirect" in route else ""
     return Backend(name, prefixes, 308 if route["tls"] else 0, timeout=route.get("timeout", 0), is_sticky="sticky" in route,
-                   location=location)
+                   location=location, owner=host["owner"] if "timeout" in route else "")
 
 
 def read_routes(answer: Json) -> list[Wish]:
@@ -74,8 +74,9 @@ def read_routes(answer: Json) -> list[Wish]:
     for own, (host, route) in sorted(pairs.items()):
         name = name_backend(host, route)
         prefixes[name] += own
-        samples[name] = host["name"], route
-    return [Wish(who, read_route(name, tuple(prefixes[name]), route), route["tasks"]) for name, (who, route) in samples.items()]
+        samples[name] = host, route
+    return [Wish(host["name"], read_route(name, tuple(prefixes[name]), host, route), route["tasks"])
+            for name, (host, route) in samples.items()]
 
 
 def list_exact(answer: Json, backends: list[Backend]) -> tuple[str, ...]:

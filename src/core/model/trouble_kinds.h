@@ -722,7 +722,8 @@
     K(HOST_NOT_SERVED, "host_not_served", CRITICAL, "app",                                         \
       "The ingress does not serve the host name {0}.",                                             \
       "The list says why. For a certificate, the name must lead to port 80 of the balancers. "     \
-      "After a fix, `mesos ingress renew` orders it at once.",                                     \
+      "After a fix, `mesos ingress renew` orders it at once. A route with `tls: false` needs no "  \
+      "certificate.",                                                                              \
       "mesos ingress list")                                                                        \
     K(HOST_NOT_RENEWED, "host_not_renewed", WARNING, "app",                                        \
       "The certificate of {0} was not renewed or replaced. It expires at {1}.",                    \

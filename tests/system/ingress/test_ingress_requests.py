@@ -48,7 +48,9 @@ class Site:
         secure.mesos("ann", "secret", "set", "tls", stdin=pathlib.Path(self.anns).read_text(encoding="ascii"))
         self.deploy("ann", "web", {"host": "shop.test"}, {"host": "www.shop.test", "redirect": "shop.test"},
                     {"host": "slow.shop.test", "timeoutSeconds": 600}, {"host": "slow.test", "timeoutSeconds": 600, "tls": False},
-                    {"host": "cart.shop.test", "sticky": True})
+                    {"host": "cart.shop.test", "sticky": True},
+                    *({"host": f"slow{at}.test", "timeoutSeconds": 601 + at, "tls": False} for at in range(4)))
+        self.deploy("bob", "patient", {"host": "patient.test", "timeoutSeconds": 600, "tls": False})
 
     def deploy(self, who: str, name: str, *routes: dict[str, Any]) -> None:
         app = {"id": name, "args": ["python3", "-c", ECHO], "cpus": 0.1, "mem": 32, "ingress": routes}
@@ -104,11 +106,19 @@ def wait_long(site: Site) -> None:
     assert site.show("http_code", "https://shop.test/sleep/600") == "504"
     assert site.show("http_code", "https://slow.shop.test/sleep/4") == "200"
     with contextlib.ExitStack() as stack:
-        for _ in range(CONNECTIONS):
+        for at in range(CONNECTIONS):
             client = stack.enter_context(socket.create_connection((site.ingress.ip, site.ingress.http_port)))
-            client.sendall(b"GET /sleep/600 HTTP/1.0\r\nHost: slow.test\r\n\r\n")
-        assert site.show("http_code", "https://shop.test/", "--max-time", "100") == "200"
-        wait_for(lambda: site.show("http_code", "http://slow.test/") == "503", 60, "the limit of that route")
+            client.sendall(b"GET /sleep/600 HTTP/1.0\r\nHost: slow%d.test\r\n\r\n" % (at % 4))
+        assert site.show("http_code", "https://shop.test/", "--max-time", "30") == "200"
+        wait_for(lambda: site.show("http_code", "http://slow.test/") == "503", 60, "the limit of that owner")
+        assert site.show("http_code", "http://patient.test/") == "200"
+
+
+def find_plain_http(site: Site) -> None:
+    app = {"id": "bare", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "ingress": [{"host": "bare.test"}]}
+    site.secure.mesos("ann", "app", "deploy", "-", stdin=json.dumps(app))
+    wait_for(lambda: "`tls: false`" in site.secure.run("ann", "mesos", "ingress", "list").stdout, 30, "the hint")
+    site.secure.mesos("ann", "app", "delete", "bare", "--yes", "--wait")
 
 
 def redirect(site: Site) -> None:
@@ -150,5 +160,5 @@ def serve_a_wildcard(site: Site) -> None:
 
 def test_requests(secure: Any) -> None:
     site = Site(secure)
-    for step in forge_headers, speak_http_2, read_the_log, wait_long, redirect, stick, serve_a_wildcard:
+    for step in forge_headers, speak_http_2, read_the_log, wait_long, find_plain_http, redirect, stick, serve_a_wildcard:
         step(site)

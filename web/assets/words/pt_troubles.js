@@ -278,7 +278,7 @@ export default {
   undefined_app_down: ['{0} está fora do ar: a sua última tarefa de um estado perdido terminou ou está inalcançável, e ele não tem definição.',
     'Se o agente dele está ausente, traga-o de volta primeiro: a tarefa pode ainda estar rodando, e os volumes estão lá. Senão, implante-o de novo. Um administrador precisa indicar o dono em `user`. Se ninguém precisa dele, implante-o com 0 instâncias, o que não inicia nada.'],
   host_not_served: ['O ingress não atende o nome de host {0}.',
-    'A lista diz o motivo. Para um certificado, o nome deve levar à porta 80 dos balanceadores. Depois da correção, `mesos ingress renew` o pede na hora.'],
+    'A lista diz o motivo. Para um certificado, o nome deve levar à porta 80 dos balanceadores. Depois da correção, `mesos ingress renew` o pede na hora. Uma rota com `tls: false` dispensa o certificado.'],
   host_not_renewed: ['O certificado de {0} não foi renovado nem substituído. Ele expira em {1}.',
     'A lista diz o motivo. Para um certificado, o nome deve levar à porta 80 dos balanceadores. Depois da correção, `mesos ingress renew` o pede na hora.'],
   routes_do_not_fit: ['O balanceador em {1} deixa de fora rotas de {0}, porque não tem memória para elas.',

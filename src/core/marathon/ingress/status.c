@@ -92,6 +92,9 @@ static struct status judge_balancer(const struct balancer *b, const struct host 
     struct status status = {.state = READY};
     if (served == NULL || served->route->tls)
         status = judge_certificate(host, told, arena);
+    if (status.state == FAILED && served != NULL)
+        status.message =
+            arena_printf(arena, "%s. For plain HTTP, give the route `tls: false`", status.message);
     if (status.state == READY && json_tree_has(route, "problem")) {
         status.state = PENDING;
         status.message =
