@@ -168,7 +168,7 @@ static const char *find_flag_hint(const char *command, const char *flag)
         {"mesos app run", "-d --detach -v --volume", "use `mesos job submit --image`"},
         {"mesos app deploy", "-d --detach", "without --wait, it returns at once"},
         {"mesos app deploy", "--build", "run `docker compose build --push` first"},
-        {"mesos app deploy", "--pull --force-recreate", "use `mesos app restart APP`"},
+        {"mesos app deploy", "--force-recreate", "use `mesos app restart APP`"},
         {"mesos app deploy", "--remove-orphans", "--yes deletes the services that the file lacks"},
         {"mesos app deploy", "--project-name", "--stack names the stack"},
         {"mesos app delete", "-v --volumes", "`mesos volume remove` destroys a volume"},
@@ -193,6 +193,17 @@ static int unknown_flag(const struct parse *p, const char *word)
                      text_starts_with(word, "--") ? guess(p, names, word) : "");
 }
 
+// Docker's --pull has a policy as its value, and the flag here is its "always".
+static int take_pull(struct parse *p, const struct cli_flag *flag, const char *policy)
+{
+    if (policy == NULL && *p->at != NULL && words_have("always missing never", *p->at))
+        policy = *p->at++;
+    if (policy == NULL || strcmp(policy, "always") == 0)
+        return set_flag(p, flag, NULL);
+    return error_set(p->err, CLI_ERROR_USAGE,
+                     "--pull takes only 'always'. To keep the images, leave it out");
+}
+
 // --name, --name=value, --name value
 static int take_long(struct parse *p, char *word)
 {
@@ -201,6 +212,8 @@ static int take_long(struct parse *p, char *word)
     const struct cli_flag *flag = find_flag(p, word + 2, size, 0);
     if (flag == NULL)
         return unknown_flag(p, arena_strndup(p->cli->arena, word, size + 2));
+    if (strcmp(flag->name, "pull") == 0 && text_is_equal(command_name(p), "mesos app deploy"))
+        return take_pull(p, flag, equals != NULL ? equals + 1 : NULL);
     if (flag->value == NULL) {
         return equals == NULL
                    ? set_flag(p, flag, NULL)
@@ -273,7 +286,7 @@ static const char *find_synonym(const char *line)
         {"mesos app cp",
          "app exec APP cat FILE >COPY` or `mesos app exec APP sh -c 'cat >FILE' <COPY"},
         {"mesos app top", "app stats APP` or `mesos app exec APP ps"},
-        {"mesos app pull", "app restart APP"},
+        {"mesos app pull", "app deploy --pull"},
         {"mesos app port", "app info APP"},
         {"mesos job delete", "job remove"},
         {"mesos job rerun", "job requeue"},
@@ -363,11 +376,32 @@ static int take_word(struct parse *p, char *word)
     return 0;
 }
 
+// Docker names a service apart from its stack: `logs web`, `scale web=2`. Returns a hint, or NULL.
+static const char *find_service_hint(const struct cli *cli)
+{
+    const struct cli_word *words = cli->command->words;
+    if (cli->word_count == 0 || cli->word_count > 2 || !text_is_equal(words[0].name, "APP"))
+        return NULL;
+    const char *last = cli->words[cli->word_count - 1], *equals = strchr(last, '=');
+    if (strcmp(cli->command->name, "app scale") == 0 && equals != NULL)
+        return arena_printf(cli->arena, "mesos app scale %s/%.*s %s",
+                            cli->word_count > 1 ? cli->words[0] : "STACK", (int)(equals - last),
+                            last, equals + 1);
+    return words[1].name == NULL && cli->word_count > 1 && strchr(cli->words[0], '/') == NULL
+               ? arena_printf(cli->arena, "mesos %s %s/%s", cli->command->name, cli->words[0], last)
+               : NULL;
+}
+
 static int check_words(const struct parse *p)
 {
     const struct cli *cli = p->cli;
     const struct cli_word *words = cli->command->words;
+    const char *hint = find_service_hint(cli);
     size_t i = 0;
+    if (hint != NULL)
+        return error_set(p->err, CLI_ERROR_USAGE,
+                         "`%s` does not take '%s'; for a stack's service, write `%s`",
+                         command_name(p), cli->words[cli->word_count - 1], hint);
     for (; i < CLI_WORDS_MAX && words[i].name != NULL; i++) {
         if (i >= cli->word_count) {
             return words[i].is_optional ? 0

@@ -61,6 +61,12 @@ int cli_volume_match(struct cli *cli, const struct json_tree *rows,
     struct cli_match match = {.wanted = word, .what = "volume"};
     JSON_TREE_FOREACH (rows, row)
         cli_match_offer(&match, cli->arena, rank_row(row, word), json_tree_text(row, "id"), row);
+    JSON_TREE_FOREACH (rows, row) { // a stack's volume has its owner before Docker's name
+        const char *name = json_tree_text(row, "name");
+        if (match.count == 0 && text_ends_with(name, arena_printf(cli->arena, ".%s", word)))
+            return error_set(err, CLI_ERROR_NOT_FOUND, "There is no volume '%s'; is '%s' meant?",
+                             word, name);
+    }
     if (match.count == 0)
         return error_set(err, CLI_ERROR_NOT_FOUND,
                          "There is no volume '%s'. `mesos volume list` shows the volumes that you "
