@@ -29,6 +29,8 @@
     X(21, MEMORY_LIMIT, "memory_limit")                                                            \
     X(22, NAMESPACE_REFUSED, "namespace_refused")         /* the parent container has made it */   \
     X(23, UNKNOWN_AFTER_CLEANUP, "unknown_after_cleanup") /* as after a reboot */                  \
+    X(24, NO_SUCH_IMAGE, "no_such_image")                 /* its registry has answered so */       \
+    X(25, PULL_FAILED, "pull_failed")                     /* of its image, for another cause */    \
     /* The ERROR event of a scheduler. */                                                          \
     X(30, FRAMEWORK_FAILED_OVER, "framework_failed_over")                                          \
     X(31, FRAMEWORK_REMOVED, "framework_removed")                                                  \

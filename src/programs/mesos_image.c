@@ -274,5 +274,7 @@ int main(int argc, char **argv)
         say("%s", err.text);
     if (r == -EACCES && is_of_agent)
         return EX_NOPERM;
+    if (r == -ENOPKG && is_of_agent)
+        return EX_NOINPUT;
     return r == -EHOSTDOWN && is_of_agent ? EX_TEMPFAIL : r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -233,6 +234,8 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     if (image == NULL && !want_stored_image(container, err)) {
         AUTO_FREE char *named = mem_printf("image '%s'", container->pulling);
         const char *way_out = suggest_login(container, err);
+        if (!container->end.has_reason)
+            container->end.cause = err->code == -ENOPKG ? CODE_NO_SUCH_IMAGE : CODE_PULL_FAILED;
         if (strstr(err->text, named) != NULL)
             container_fail(container, "%s%s", err->text, way_out);
         else

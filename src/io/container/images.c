@@ -443,6 +443,8 @@ static bool take_end(struct progress *progress, const struct program_result *res
         err->code = -EHOSTDOWN; // as from image_pull
     if (!is_done && WIFEXITED(result->status) && WEXITSTATUS(result->status) == EX_NOPERM)
         err->code = -EACCES;
+    if (!is_done && WIFEXITED(result->status) && WEXITSTATUS(result->status) == EX_NOINPUT)
+        err->code = -ENOPKG;
     return is_done;
 }
 

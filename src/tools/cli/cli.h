@@ -455,6 +455,7 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
 // For CLI_ERROR_NOT_FOUND of a file: rewrites the error and returns true if all the sandbox is
 // gone.
 bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err);
+void cli_sandbox_explain_unstarted(const char *why, int code, struct error *err);
 // Appends one piece of a file from `offset` to `out`, and returns the next offset and the file's
 // size. Appends nothing at the end of the file.
 int cli_sandbox_read(struct cli_sandbox *sandbox, const char *file, uint64_t offset,

@@ -151,6 +151,11 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     return cli_sandbox_ask(sandbox, target.data, on_data, ctx, ret_answer, err);
 }
 
+void cli_sandbox_explain_unstarted(const char *why, int code, struct error *err)
+{
+    error_set(err, code, "The task was never started, so it has no output. %s", why);
+}
+
 bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)
 {
     struct cli_answer answer;
@@ -158,6 +163,14 @@ bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)
     if (cli_sandbox_get(sandbox, "browse", "", "", NULL, NULL, &answer, &ignored) !=
         CLI_ERROR_NOT_FOUND)
         return false;
+    for (size_t i = 0; i < sandbox->task->n_statuses; i++) {
+        const Mesos__V1__TaskStatus *one = sandbox->task->statuses[i];
+        if (one->reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED &&
+            one->message != NULL) {
+            cli_sandbox_explain_unstarted(one->message, CLI_ERROR_NOT_FOUND, err);
+            return false;
+        }
+    }
     error_set(err, CLI_ERROR_NOT_FOUND,
               "The agent has no sandbox of this task. It removes that of an ended task after "
               "--gc_delay, and sooner when its disk fills");

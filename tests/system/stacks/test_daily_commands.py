@@ -215,6 +215,21 @@ def test_times_outlast_a_rotation_and_leave_the_log_as_it_is(lab):
     app(lab, "delete", "/ann/ticks", "--yes", "--wait")
 
 
+def test_logs_say_that_older_instances_are_left_out(lab):
+    def read_ended():
+        return lab.request("ann", "GET", "/v2/apps/ann/loop?embed=app.endedTasks", to=lab.service).json()["app"].get("endedTasks", [])
+
+    definition = {"id": "/ann/loop", "cmd": "echo once", "cpus": 0.1, "instances": 4, "backoffSeconds": 0}
+    lab.mesos("ann", "app", "deploy", "-", stdin=json.dumps(definition))
+    first = harness.wait_for(read_ended, 60, "an end")[-1]["taskId"]
+    harness.wait_for(lambda: first not in str(read_ended()), 200, "a full list")
+    app(lab, "stop", "/ann/loop", "--wait")
+    done = lab.run("ann", "mesos", "app", "logs", "--since=1h", "/ann/loop")
+    assert (done.returncode, "are left out" in done.stderr, done.stdout.count("| once") > 30) == (0, True, True), done.stderr
+    assert "left out" not in lab.run("ann", "mesos", "app", "logs", "--since=" + read_ended()[5]["timestamp"], "/ann/loop").stderr
+    app(lab, "delete", "/ann/loop", "--yes", "--wait")
+
+
 def test_stats_show_what_each_service_uses(lab):
     deploy(lab, """
 name: load

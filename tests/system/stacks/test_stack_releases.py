@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 
 import pytest
@@ -11,6 +12,7 @@ import pytest
 import harness
 import imaged
 import netns
+from cli import USAGE
 from lib import new_cluster
 from registry import Registry, make_layer
 from secure import run_secure
@@ -263,3 +265,97 @@ def test_a_wait_never_succeeds_on_a_crash_loop(team):
     assert "keeps failing" in team.deploy(loop, "--wait", "--watch=1", status=1, COMMAND=crashes)
     assert "keeps failing" in team.deploy(loop, "--wait", "--watch=1", status=1, COMMAND=crashes)
     team.run("delete", "loop", "--yes", "--wait")
+
+
+def test_a_rollback_passes_over_releases_that_crashed_after_their_deployment(team):
+    text = """name: shop
+services:
+  web: {image: base, init: true, command: [sh, -c, "${COMMAND}"]}"""
+    good, late = "exec sleep 1000", "sleep 6; exit 1"
+
+    def await_crash(service):
+        harness.wait_for(lambda: "Last failure" in team.run("info", "shop/" + service), 60, "a crash")
+
+    team.deploy(text, "--wait", COMMAND=good)
+    team.deploy(text, COMMAND=late)
+    await_crash("web")
+    team.deploy(text + f"\n  added: {{image: base, init: true, command: [sh, -c, '{late}']}}", COMMAND=good + "1")
+    await_crash("added")
+    team.deploy(text, "--wait", "--yes", COMMAND=good + "2")
+    assert re.findall("current|given up|earlier", team.run("versions", "shop")) == ["current", "given up", "given up", "earlier"]
+    team.run("rollback", "shop", "--wait")
+    assert team.list_apps("shop")[0]["args"][-1] == good
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_a_mistyped_tag_is_refused_or_named(team):
+    team.push("9")
+    text = """name: shop
+services:
+  db: {image: base, init: true, command: [sleep, "1000"], environment: [COLOUR]}
+  web: {image: "${IMAGE}", init: true, command: [sleep, "1000"]}"""
+    team.deploy(text, "--wait", IMAGE="base")
+    tasks = team.list_tasks()
+    added = text + "\n  added: {image: 'my:lates'}"
+    for file, image in (text, "my:lates"), (added, "base"):
+        assert "does not have my:lates" in team.deploy(file, "--wait", "--watch=1", status=1, IMAGE=image, COLOUR="red")
+    assert (team.list_tasks().keys(), len(team.run("versions", "shop", "-q").split())) == (tasks.keys(), 1)
+    assert team.lab.request("bob", "POST", "/v2/images/ann/shop/web?image=my", to=team.lab.service).status == 403
+    assert team.lab.request("ann", "POST", "/v2/images/ann/shop/web?image=a%0Ab", to=team.lab.service).status == 422
+    team.deploy(text, "--wait", IMAGE="my")
+
+    os.kill(team.registry.process.pid, signal.SIGSTOP)
+    try:
+        assert "does not have" not in team.deploy(text, "--dry-run", "--wait", IMAGE="my:next")
+    finally:
+        os.kill(team.registry.process.pid, signal.SIGCONT)
+
+    assert "Warning: The registry does not have my:lates" in team.deploy(added, IMAGE="my")  # a script keeps its exit status
+    harness.wait_for(lambda: "its image is not in the registry" in team.lab.run("ann", "mesos", "status").stdout, 90, "the cause")
+    task = team.lab.request("ann", "GET", "/v2/apps/ann/shop/added", to=team.lab.service).json()["app"]["lastTaskFailure"]["taskId"]
+    for words in ("app", "logs", "shop/added"), ("app", "logs", "shop"), ("task", "logs", task):
+        said = team.lab.run("ann", "mesos", *words).stderr
+        assert "never started" in said and "does not have it" in said and "gc_delay" not in said, said
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_a_failed_step_of_an_inactive_profile_does_not_run_again(team):
+    text = """name: shop
+services:
+  web: {image: base, init: true, command: [sleep, "1000"], environment: [COLOUR]}
+  seed: {image: base, x-once: true, profiles: [seed], command: [sh, -c, exit 1], depends_on: [web]}"""
+    team.deploy(text, "--wait", COLOUR="red")
+    assert "has failed" in team.deploy(text, "--wait", "--profile=seed", status=1, COLOUR="red")
+    assert "/ann/shop/seed" in team.deploy(text, "--wait", COLOUR="blue")
+    assert team.lab.request("ann", "GET", "/v2/deployments", to=team.lab.service).json() == []
+    assert re.findall("current|given up|earlier", team.run("versions", "shop")) == ["current", "given up", "earlier"]
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_a_stopped_stack_on_a_full_node_gets_a_way_out(team):
+    text = """name: shop
+services: {db: {image: base, init: true, command: sleep 1000, mem_limit: 5g, volumes: [data:/data]}}
+volumes: {data: {}}"""
+    team.deploy(text, "--wait")
+    team.run("stop", "shop", "--wait")
+    team.deploy("name: hog\nservices: {web: {image: base, init: true, command: sleep 1000, mem_limit: 5g}}", "--wait")
+    team.run("start", "shop")
+    said = team.deploy(text, "--wait", "--watch=1", status=1)
+    assert "mesos volume move" in said.splitlines()[-1] and "mesos volume move" in team.run("info", "shop/db")
+    team.deploy(text.replace("5g", "1g"), "--wait")
+    for name in "shop", "hog":
+        team.run("delete", name, "--yes", "--wait")
+
+
+def test_habits_from_docker_work_or_get_a_hint(team):
+    team.deploy("name: shop\nservices: {web: {image: base, init: true, command: [sh, -c, 'echo up; exec sleep 1000'], volumes: [data:/d]}}"
+                "\nvolumes: {data: {}}", "--wait")
+    assert "| up" in team.run("logs", "--tail", "all", "shop")
+    for words in ("compose.yaml", "--pull", "always"), ("--pull", "always"), ("--pull=always",):
+        team.run("deploy", "--dry-run", *words)
+    for line, hint in (("logs shop web", "shop/web"), ("restart shop web", "shop/web"), ("scale web=2", "mesos app scale STACK/web 2"),
+                       ("scale shop web=2", "mesos app scale shop/web 2"), ("deploy --pull missing", "leave it out")):
+        assert hint in team.run(*line.split(), status=USAGE)
+    assert "is 'ann.shop_data' meant?" in team.lab.run("ann", "mesos", "volume", "export", "shop_data", "x.tar").stderr
+    assert "ann." not in team.lab.run("bob", "mesos", "volume", "export", "shop_data", "x.tar").stderr
+    team.run("delete", "shop", "--yes", "--wait")

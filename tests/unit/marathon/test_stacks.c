@@ -54,7 +54,7 @@ static void test_a_stop_goes_backwards_and_keeps_the_numbers(void **state)
         world_pass(w, 30);
         world_crash(w);
         expect_answer(w, "GET", look, "", 200, "\"instancesBeforeStop\":22");
-        assert_int_equal(json_tree_get(json_tree_get(w->json, "app"), "endedTasks")->count, 20);
+        assert_int_equal(json_tree_get(json_tree_get(w->json, "app"), "endedTasks")->count, 22);
     }
     expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':1}", 200, "");
     expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");

@@ -156,6 +156,8 @@ export default {
   'registry': 'estado do cluster',
   'service': 'mesos-marathon',
   'it could not be started': 'não foi possível iniciá-la',
+  'its image is not in the registry': 'a imagem não está no registro',
+  'its image cannot be pulled': 'não foi possível baixar a imagem',
   'out of memory': 'sem memória',
   'Memory limit exceeded: it asked for {0} MB': 'Limite de memória excedido: pediu {0} MB',
   'no exit status': 'sem status de saída',

@@ -191,9 +191,9 @@ const struct route marathon_routes[] = {
      .handler = rest_images, .verbs = " ", .section = "apps",
      OPERATIONS({"lookUpImage", "POST", "/v2/images/{appId}",
                  "Has a node ask the registry for an app's tag. The app stays as it is.",
-                 ANSWER(image_lookup), .errors = "422"},
+                 ANSWER(image_lookup), QUERY(image_query), .errors = "422"},
                 {"getImageLookup", "GET", "/v2/images/{appId}", "Shows the result of that.",
-                 ANSWER(image_lookup)})},
+                 ANSWER(image_lookup), QUERY(image_query)})},
 
     {"/v2/rests", "Not in Marathon. Agents that are quarantined, because tasks keep failing there.",
      FOR_READERS, .handler = rest_rests, .section = "agents",

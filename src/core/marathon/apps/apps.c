@@ -26,6 +26,7 @@ static void free_deployed(struct app *app)
     autoscale_end(app);
     move_free(app);
     once_clear(&own->once);
+    mem_free(own->lookup.image);
     mem_free(own->lookup.failure);
     mem_free(own->unknown);
     mem_free(own->undone);

@@ -350,6 +350,19 @@ static bool removes_service(const struct marathon *m, const struct change_set *s
     return false;
 }
 
+// Call before a service's definition is replaced or deleted. The app's versions end with the app,
+// so the text for the stack's history gets the mark of a release that was given up too.
+static void note_outcome(struct app *app, char **stored)
+{
+    if (watch_has_failed_release(app))
+        app_mark_unfinished(app, app->current.configured_at);
+    const struct kept_version *kept = app_version_find(app, app->current.time);
+    if (kept == NULL || !version_is_unfinished(kept))
+        return;
+    AUTO_FREE char *plain = *stored;
+    *stored = mem_printf(UNFINISHED_MARK "%s", plain + 1);
+}
+
 static void make_change(struct marathon *m, struct deployment *d, struct change *change)
 {
     struct app *app = deployed_find(m, change->id);
@@ -358,7 +371,6 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
     bool is_scaling = was_there && change->definition != NULL && !change->sets_definition;
     if (is_service(change->definition) && !is_scaling)
         history_open_stack(m, change->id);
-    history_note(m, change->id, before, is_scaling ? HISTORY_SCALING : HISTORY_APP);
     d->changed[d->changed_count++] = (struct changed_app){
         .id = mem_strdup(change->id),
         .deployment = d,
@@ -366,12 +378,15 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
         .sets_definition = change->sets_definition,
         .sets_number = change->sets_number,
         .before =
-            was_there && deployed(app)->former != NULL ? app_store_whole(app) : TAKE_PTR(before),
+            was_there && deployed(app)->former != NULL ? app_store_whole(app) : mem_strdup(before),
     };
     if (app != NULL) {
         make_way(m, app, change);
         mem_free(TAKE_PTR(deployed(app)->undone));
     }
+    if (was_there && !is_scaling && is_service(app->current.definition))
+        note_outcome(app, &before);
+    history_note(m, change->id, before, is_scaling ? HISTORY_SCALING : HISTORY_APP);
     marathon_keep(m, &stored_app, change->id);
     if (change->definition != NULL) {
         define(m, d, change);

@@ -29,8 +29,10 @@ struct apps {
 // The last request to resolve the app's tag anew (prepull.h). Not stored.
 struct tag_lookup {
     int64_t configured_at; // of its task, and so of its digest; no definition has it. 0: none
+    char *image;           // NULL: the app's own
     bool is_launched;
-    char *failure; // NULL: none
+    char *failure;  // NULL: none
+    unsigned cause; // of that, in base/codes.h
 };
 
 struct deployed {

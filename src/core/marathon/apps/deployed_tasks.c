@@ -173,6 +173,7 @@ static struct task_failure describe_end(const struct instance *i,
         .node_name = instance_node_name(i),
         .agent_id = i->agent_id,
         .version = i->version,
+        .never_started = outcome_of(i, status).is_unstartable,
     };
 }
 
@@ -237,6 +238,7 @@ static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct deployed *own = deployed(i->app);
     if (i->configured_at == own->lookup.configured_at) {
+        own->lookup.cause = status_cause(status);
         mem_free(own->lookup.failure);
         own->lookup.failure = mem_strdup(
             doc_filled(status->message) != NULL ? status->message : task_state_name(status->state));

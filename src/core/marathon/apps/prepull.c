@@ -82,14 +82,23 @@ static bool is_looking_up(const struct instance *i)
     return i->configured_at == deployed(i->app)->lookup.configured_at && has_open_lookup(i->app);
 }
 
-void prepull_look_up(struct app *app)
+bool prepull_has_lookup(const struct app *app, const char *image)
+{
+    const struct tag_lookup *lookup = &deployed(app)->lookup;
+    return lookup->configured_at > app->current.configured_at &&
+           (image == NULL ? lookup->image == NULL : text_is_equal(image, lookup->image));
+}
+
+void prepull_look_up(struct app *app, const char *image)
 {
     struct tag_lookup *lookup = &deployed(app)->lookup;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (is_looking_up(i))
+        if (is_looking_up(i) && prepull_has_lookup(app, image))
             return;
+    mem_free(lookup->image);
     mem_free(lookup->failure);
-    *lookup = (struct tag_lookup){.configured_at = marathon_next_version(app->marathon)};
+    *lookup = (struct tag_lookup){.configured_at = marathon_next_version(app->marathon),
+                                  .image = mem_strdup(image)};
     marathon_keep(app->marathon, &stored_newest, "");
     app_reset_delay(
         app); // a delayed app gets no offers, and the push may be the fix of its crashes
@@ -156,9 +165,9 @@ bool prepull_settle(struct app *app)
 // ---- the task ----
 
 // For a lookup, the agent may not fall back on its own copy of the image.
-static void define_task(const struct version *next, int64_t configured_at,
-                        struct version *ret_version)
+static void define_task(const struct app *of, int64_t configured_at, struct version *ret_version)
 {
+    const struct version *next = &of->current;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Marathon__App *app = next->definition;
     Marathon__Network network = MARATHON__NETWORK__INIT;
@@ -168,6 +177,8 @@ static void define_task(const struct version *next, int64_t configured_at,
     Marathon__Docker docker = *app->container->docker;
     if (configured_at != next->configured_at)
         WIRE_SET(&docker, force_pull_image, true);
+    if (configured_at != next->configured_at && deployed(of)->lookup.image != NULL)
+        docker.image = deployed(of)->lookup.image;
     container.docker = &docker;
     container.entrypoint = (char *[]){TEXT("true")};
     container.n_entrypoint = 1;
@@ -222,7 +233,7 @@ static bool place(struct app *app, int64_t configured_at, const struct instance 
 {
     struct version version;
     struct placing p;
-    define_task(&app->current, configured_at, &version);
+    define_task(app, configured_at, &version);
     placing_begin(&p, app, &version);
     struct offer *o = old != NULL ? choose_offer(&p, old->agent_id) : placing_choose(&p);
     bool is_launched = o != NULL && launch(&p, o);

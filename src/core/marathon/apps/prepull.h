@@ -4,8 +4,8 @@
 // If such an update may bring another image, a small task pulls that image first. So a mistyped tag
 // or a silent registry stops nothing, and the app is not down during the pull.
 //
-// The same task makes a lookup: it resolves the app's tag for a user who has not changed anything
-// yet, and is killed as soon as the digest is known.
+// The same task makes a lookup: it resolves the app's tag, or a new image's, for a user who has not
+// changed anything yet, and is killed as soon as the digest is known.
 //
 // The task has no volumes, ports or variables, and runs `true`. Its instance is stopping from the
 // start, so it never counts as alive. Its result is the image's digest (instances/digests.h).
@@ -16,5 +16,7 @@
 
 // Call whenever the app is settled. Returns whether its update must wait for the pull.
 bool prepull_settle(struct app *app);
-void prepull_look_up(struct app *app); // starts a lookup, unless one is under way
-void prepull_place(struct app *app);   // launches the task, if it is due and an offer fits
+// Starts a lookup, unless the same is under way. `image` is NULL for the app's own.
+void prepull_look_up(struct app *app, const char *image);
+bool prepull_has_lookup(const struct app *app, const char *image); // since the app's last change
+void prepull_place(struct app *app); // launches the task, if it is due and an offer fits

@@ -144,6 +144,11 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     json_array_close(w);
     JSON_KEY(w, "pods");
     put_old(c, contents, id, true, w);
+    bool is_given_up = false;
+    for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next)
+        is_given_up |= text_starts_with(at->value, UNFINISHED_MARK);
+    if (is_given_up)
+        JSON_KEY_BOOL(w, "givenUp", true);
     JSON_KEY_STRING(w, "id", id);
     DOC_KEY_TIME(w, "version", version);
     json_object_close(w);

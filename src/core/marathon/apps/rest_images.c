@@ -2,12 +2,16 @@
 //
 // /v2/images/APP: has a node ask the registry what the app's tag stands for now (prepull.h).
 
+#include "base/ascii.h"
+#include "base/codes.h"
 #include "marathon/apps/prepull.h"
 #include "marathon/apps/rest_change.h"
 #include "marathon/apps/rest_rights.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 #include "marathon/state/asker.h"
+
+enum { IMAGE_SIZE_MAX = 512 };
 
 static bool was_rolled_back(const struct app *app, const char *digest)
 {
@@ -22,29 +26,35 @@ static bool was_rolled_back(const struct app *app, const char *digest)
     return false;
 }
 
-static void show_lookup(struct rest_call *c, const struct app *app)
+static void show_lookup(struct rest_call *c, const struct app *app, const char *image)
 {
     const struct tag_lookup *lookup = &deployed(app)->lookup;
     const char *digest = app_digest(app, lookup->configured_at);
     struct json_writer w;
-    if (lookup->configured_at <= app->current.configured_at) {
+    if (!prepull_has_lookup(app, image)) {
         marathon_answer_error(
             c->answer, 404,
             "Nobody has asked for the image of '%s' since its last change. POST does", app->id);
         return;
     }
     answer_open(c->answer, 200, &w);
-    JSON_KEY_STRING(&w, "image", app->current.definition->container->docker->image);
+    JSON_KEY_STRING(&w, "image",
+                    image != NULL ? image : app->current.definition->container->docker->image);
     DOC_KEY_OPTIONAL(&w, "digest", digest);
     if (digest != NULL && was_rolled_back(app, digest))
         JSON_KEY_BOOL(&w, "wasRolledBack", true);
     DOC_KEY_OPTIONAL(&w, "failure", digest == NULL ? lookup->failure : NULL);
+    DOC_KEY_OPTIONAL(&w, "code", digest == NULL ? code_name(lookup->cause) : NULL);
     json_object_close(&w);
 }
 
 // The task has the app's login for the registry, so it needs the rights of a restart.
-static bool may_look_up(struct rest_call *c, const struct app *app)
+static bool may_look_up(struct rest_call *c, const struct app *app, const char *image)
 {
+    if (image != NULL && !ascii_is_word(image, ASCII_ALNUM "._-:/", IMAGE_SIZE_MAX)) {
+        marathon_answer_error(c->answer, 422, "'image' must be an image's name, without a digest");
+        return false;
+    }
     struct change change = {.id = app->id,
                             .definition = definition_copy(c->arena, app->current.definition),
                             .is_restart = true};
@@ -63,6 +73,7 @@ void rest_images(struct rest_call *c)
         rest_refuse_method(c, "GET, POST");
         return;
     }
+    const char *image = rest_query(c, "image");
     struct app *app = rest_find_app(c, c->id);
     if (app == NULL)
         return;
@@ -71,9 +82,9 @@ void rest_images(struct rest_call *c)
         return;
     }
     if (!rest_is_get(c)) {
-        if (!may_look_up(c, app))
+        if (!may_look_up(c, app, image))
             return;
-        prepull_look_up(app);
+        prepull_look_up(app, image);
     }
-    show_lookup(c, app);
+    show_lookup(c, app, image);
 }

@@ -24,6 +24,7 @@
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
 #include "model/broken_parts.h"
+#include "model/causes.h"
 #include "model/project.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)       // without headway, if a cause is known
@@ -47,9 +48,13 @@ static struct watch *watch_of(const struct app *app)
 
 // ---- mishaps ----
 
-static void describe_end(const struct outcome *outcome, char *how, size_t size)
+static void describe_end(const struct outcome *outcome, enum code cause, char *how, size_t size)
 {
-    if (outcome->is_unstartable)
+    if (cause == CODE_NO_SUCH_IMAGE)
+        text_format(how, size, "its image is not in the registry");
+    else if (cause == CODE_PULL_FAILED)
+        text_format(how, size, "its image cannot be pulled");
+    else if (outcome->is_unstartable)
         text_format(how, size, "it could not be started");
     else if (outcome->kind == OUTCOME_OUT_OF_MEMORY)
         text_format(how, size, "out of memory");
@@ -86,7 +91,22 @@ void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *s
     all->is_health = is_health;
     if (!is_health && life_ms > all->longest_ms)
         all->longest_ms = life_ms;
-    describe_end(&outcome, all->how, sizeof(all->how));
+    enum code cause = status_cause(status);
+    all->is_image = cause == CODE_NO_SUCH_IMAGE || cause == CODE_PULL_FAILED;
+    describe_end(&outcome, cause, all->how, sizeof(all->how));
+    if (i->incarnation <= 1 && i->version == i->configured_at && outcome.kind != OUTCOME_FINISHED)
+        watch_of(i->app)->failed_release = i->configured_at;
+}
+
+bool watch_has_failed_release(const struct app *app)
+{
+    if (watch_of(app)->failed_release != app->current.configured_at || app_runs_once(app) ||
+        !definition_is_of_stack(app->current.definition))
+        return false;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (!instance_is_outdated(i) && instance_seems_ready(i) && instance_proof_left_ms(i) == 0)
+            return false;
+    return true;
 }
 
 // A new leader knows only the back-off.
@@ -188,6 +208,8 @@ static void review_mishaps(const struct app *app, struct look *look)
     bool has_lasted = look->unproven == 0;
     if (app->current.spec.is_daemon) // its spare instance always waits
         has_lasted = look->unproven <= 1 && quiet_ns > proof_ms(all) * NS_PER_MS;
+    if (has_lasted && look->ready > 0)
+        watch_of(app)->failed_release = 0;
     if (has_lasted || quiet_ns > LONG_PATIENCE_NS) {
         *all = (struct mishaps){.configured_at = all->configured_at};
         look->is_looping = false;
@@ -308,7 +330,8 @@ static const char *tell_lack(const struct app *app)
         if (volumes_find_obstacle(app->marathon, &app->current, arena) != NULL)
             return "a volume that it mounts is not ready, as `mesos volume list` shows";
         if (volumes_lacking_disk(app->marathon, &app->current.spec) == 0)
-            return "the node of its volume is full or closed, or does not meet its constraints";
+            return "the node of its volume is full or closed, or does not meet its constraints; "
+                   "`mesos volume move` takes a volume to another node";
     }
     if (app->lacks_part)
         return "an agent with room lacks a disk, a plugin or image support that it needs";
@@ -506,6 +529,8 @@ static void examine_deployment(struct findings *f, const struct app *app, const 
         return;
     struct trouble trouble = {.kind = TROUBLE_DEPLOYMENT_STUCK,
                               .values = {changed->deployment->id, texts[cause]}};
+    if (cause == CAUSE_CRASHES && watch->mishaps.is_image)
+        trouble.values[1] = watch->mishaps.how;
     if (cause == CAUSE_SLOW && app->stopping_count > 0)
         trouble = (struct trouble){.kind = TROUBLE_DEPLOYMENT_NOT_ENDING,
                                    .values = {changed->deployment->id}};

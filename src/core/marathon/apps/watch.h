@@ -14,6 +14,7 @@ struct mishaps {
     int64_t last_at;
     int64_t longest_ms; // the longest life among those that crashed
     bool is_health;     // the last one was killed for it
+    bool is_image;      // the last one could not get it
     char how[40];       // it has ended otherwise
 };
 
@@ -29,8 +30,10 @@ struct watch {
     bool has_served;  // this leader has seen an instance ready, and the app was not stopped since
     int64_t pile_due; // a well app with a pile is examined again then; 0: it has none
     struct mishaps mishaps;
-    int64_t short_since;     // 0: it has its number
-    struct headway ready;    // towards its number
+    int64_t
+        failed_release;   // a configuration whose first task has crashed, and none has lasted; or 0
+    int64_t short_since;  // 0: it has its number
+    struct headway ready; // towards its number
     struct headway renewed;  // in a deployment, while it is below its number
     struct headway replaced; // in a deployment
     int64_t deployment;      // the version of that
@@ -38,5 +41,8 @@ struct watch {
 
 // Call for an end that counts against the app, before its back-off grows.
 void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Returns whether a stack's service has only crashed since its definition was released. Its
+// deployment may have finished all the same, in the seconds before the first crash.
+bool watch_has_failed_release(const struct app *app);
 // Returns why the app waits in the queue, or NULL if the counts of its declined offers must tell.
 const char *watch_tell_wait(const struct app *app);

@@ -145,6 +145,7 @@ size_t app_drop_version(struct app *app, size_t at); // not the newest; returns 
 void app_mark_unfinished(struct app *app, int64_t time);
 void app_mark_finished(struct app *app); // clears that mark for the current configuration
 int64_t version_read_configured(const struct kept_version *version); // its `configured_at`
+#define UNFINISHED_MARK "{\"unfinished\":true," // begins the text of a release that was given up
 bool version_is_unfinished(const struct kept_version *version);
 const struct kept_version *app_version_find(const struct app *app, int64_t time); // or NULL
 // Returns the newest version that is not later than `time`, or NULL.
@@ -159,6 +160,7 @@ struct task_failure {
     const char *task_id, *state, *message, *host, *agent_id;
     const char *node_name; // NULL: the same as `host`
     int64_t version;
+    bool never_started; // its agent could not start it, so it has no output
 };
 void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`
 void app_note_ended(struct app *app, const struct task_failure *end);       // `endedTasks`

@@ -38,8 +38,9 @@ const char *app_digest(const struct app *app, int64_t configured_at)
 const char *app_image_volumes(const struct app *app)
 {
     const struct resolved_tag *tag = find_tag(app, app->current.configured_at);
-    if (tag == NULL && app->digest_count > 0)
-        tag = &app->digests[app->digest_count - 1];
+    for (size_t at = app->digest_count; tag == NULL && at-- > 0;)
+        if (app_version_find(app, app->digests[at].configured_at) != NULL) // and not a lookup
+            tag = &app->digests[at];
     return tag != NULL ? tag->volumes : NULL;
 }
 

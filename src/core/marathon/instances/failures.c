@@ -8,7 +8,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
-enum { EARLIER_COUNT_MAX = 9, ENDED_COUNT_MAX = 20, LIST_SIZE_MAX = 16 * 1024 };
+enum { EARLIER_COUNT_MAX = 9, ENDED_COUNT_MAX = 40, LIST_SIZE_MAX = 16 * 1024 };
 
 // Puts the object first, and drops the oldest ones that do not fit.
 static void push(char **list, const char *object, int count_max)
@@ -30,7 +30,8 @@ static void push(char **list, const char *object, int count_max)
     *list = buf_take(&text);
 }
 
-static char *print_end(const struct app *app, const struct task_failure *end)
+// With `has_earlier` in the last entry of a list, a reader knows that older entries were dropped.
+static char *print_end(const struct app *app, const struct task_failure *end, bool has_earlier)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -45,6 +46,10 @@ static char *print_end(const struct app *app, const struct task_failure *end)
     DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(app->marathon));
     DOC_KEY_TIME(&w, "version", end->version);
     JSON_KEY_STRING(&w, "slaveId", end->agent_id);
+    if (end->never_started)
+        JSON_KEY_BOOL(&w, "neverStarted", true);
+    if (has_earlier)
+        JSON_KEY_BOOL(&w, "hasEarlier", true);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -56,13 +61,13 @@ void app_note_failure(struct app *app, const struct task_failure *failure)
         marathon_keep(app->marathon, &stored_earlier, app->id);
     }
     mem_free(app->failure);
-    app->failure = print_end(app, failure);
+    app->failure = print_end(app, failure, false);
     marathon_keep(app->marathon, &stored_failure, app->id);
 }
 
 void app_note_ended(struct app *app, const struct task_failure *end)
 {
-    AUTO_FREE char *object = print_end(app, end);
+    AUTO_FREE char *object = print_end(app, end, app->ended_tasks != NULL);
     push(&app->ended_tasks, object, ENDED_COUNT_MAX);
     marathon_keep(app->marathon, &stored_ended_tasks, app->id);
 }

@@ -8,8 +8,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
-#define SCALING_MARK ",\"scaling\":true}"       // ends the text of a version that only scaled
-#define UNFINISHED_MARK "{\"unfinished\":true," // begins the text of a release that was given up
+#define SCALING_MARK ",\"scaling\":true}" // ends the text of a version that only scaled
 #define CONFIGURED_KEY ",\"configured\":"
 
 // ---- a parsed version ----

@@ -104,6 +104,8 @@ static int visit(struct search *s, const char *version, bool is_unnamed, struct 
                          "Its first %d manifests and indexes have none for linux on %s",
                          MANIFESTS_MAX, s->machine.architecture);
     int r = registry_get_manifest(s->registry, version, &text, err);
+    if (r == -ENOENT && s->count == 1 && err != NULL)
+        r = err->code = -ENOPKG;
     if (r < 0)
         return r;
     if (s->count == 1)

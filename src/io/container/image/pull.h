@@ -27,6 +27,7 @@ struct image_pull {
 };
 
 // -EHOSTDOWN: the registry has not answered, or has said that it is out of order.
+// -ENOPKG: the registry has answered that it has no such manifest.
 int image_pull(const struct image_store *store, const struct image_pull *pull, struct error *err);
 // Asks for the digest of a name that has its registry, and pulls nothing. The digest is in `arena`.
 int image_resolve(const struct image_pull *pull, struct arena *arena, const char **ret_digest,

@@ -50,6 +50,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
 const char *cli_app_image(const struct json_tree *app);         // its name, or ""
 const char *cli_app_digest(const struct json_tree *app);        // of its tag; NULL: none is known
 const char *cli_app_configured_at(const struct json_tree *app); // its last change of definition
+bool cli_app_has_data(const struct json_tree *app);             // in a named or a persistent volume
 enum cli_lookup_need {
     CLI_LOOKUP_REQUIRED,   // a failure is an error
     CLI_LOOKUP_WANTED,     // a failure is a warning, and gives NULL
@@ -60,6 +61,10 @@ enum cli_lookup_need {
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
 int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lookup_need need,
                        const char **ret_digest, struct error *err);
+// Has a node ask the registry for another image, with the app's login. Returns true only if the
+// registry answers before `deadline` that it lacks the image.
+bool cli_app_is_image_missing(struct cli *cli, const struct json_tree *app, const char *image,
+                              double deadline);
 // Adds the digest to the target of a restart. At a terminal, it asks before a new image gets data.
 int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **target,
                                  struct error *err);
@@ -92,6 +97,8 @@ struct app_task {
     const char *message, *ended, *version; // of a failure; each may be ""
     const struct json_tree *ports;         // on its host; NULL in a pod
     bool is_of_stopped;                    // it has ended, and its app has 0 instances
+    bool never_started;                    // of a failure
+    bool hides_earlier;                    // the service has forgotten those that ended before it
 };
 
 struct app_view {

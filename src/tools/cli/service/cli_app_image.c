@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codes.h"
 #include "base/text.h"
 #include "cli/cli_progress.h"
 #include "cli/service/cli_app.h"
@@ -17,7 +18,7 @@ struct lookup {
     const char *path, *image;
     double deadline; // 0: none
     char digest[80];
-    bool was_rolled_back;
+    bool was_rolled_back, is_missing;
 };
 
 const char *cli_app_image(const struct json_tree *app)
@@ -54,6 +55,7 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
     *ret_is_over = true;
     text_format(lookup->digest, sizeof(lookup->digest), "%s", json_tree_text(json, "digest"));
     lookup->was_rolled_back = json_tree_is_true(json, "wasRolledBack");
+    lookup->is_missing = code_of_name(json_tree_text(json, "code")) == CODE_NO_SUCH_IMAGE;
     if (lookup->digest[0] != '\0')
         return 0;
     if (json_tree_has(json, "failure"))
@@ -99,7 +101,25 @@ int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lo
     return 0;
 }
 
-static bool has_data(const struct json_tree *app)
+bool cli_app_is_image_missing(struct cli *cli, const struct json_tree *app, const char *image,
+                              double deadline)
+{
+    AUTO_BUF struct buf query = BUF_INIT;
+    struct error ignored; // the image's first task tells of any other failure
+    buf_puts(&query, "?image=");
+    text_percent_encode(&query, image);
+    struct lookup lookup = {
+        .path = cli_app_path(cli, "/v2/images", json_tree_text(app, "id"), query.data),
+        .image = cli_clean(cli->arena, image),
+        .deadline = deadline,
+    };
+    if (cli_now() < deadline && cli_app_ask(cli, "POST", lookup.path, NULL, NULL, &ignored) == 0)
+        (void)cli_app_look_on(cli, look, &lookup, &ignored);
+    cli_progress_hide();
+    return lookup.is_missing;
+}
+
+bool cli_app_has_data(const struct json_tree *app)
 {
     JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one)
         if (json_tree_has(one, "volume"))
@@ -125,7 +145,7 @@ int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **t
     if (r != 0 || digest == NULL) // mesos-marathon then resolves the tag before it stops a task
         return r;
     *target = arena_printf(cli->arena, "%s%cimageDigest=%s", *target, separator, digest);
-    if (text_is_equal(digest, cli_app_digest(view.shown)) || !has_data(view.shown) ||
+    if (text_is_equal(digest, cli_app_digest(view.shown)) || !cli_app_has_data(view.shown) ||
         !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
         return 0;
     return cli_confirm(cli, err,

@@ -50,9 +50,10 @@ struct stream {
 struct source {
     struct arena *arena; // has this struct, its streams and its texts
     struct app_task task;
-    struct app_place place; // `agent` is NULL until it is found
-    struct stream *streams; // older files come first
-    struct error err;       // of this round
+    struct app_place place;    // `agent` is NULL until it is found
+    struct stream *streams;    // older files come first
+    struct error err;          // of this round
+    const char *why_unstarted; // NULL: it has started
     unsigned colour;
     bool is_listed;  // in the service's last answer
     bool is_past;    // it is one of the app's ended tasks, so its files may be gone
@@ -189,6 +190,8 @@ static struct source *add_source(struct reader *r, const struct app_task *task, 
         .host = arena_strdup(arena, task->host),
         .node = arena_strdup(arena, task->node),
     };
+    if (task->never_started)
+        s->why_unstarted = arena_strdup(arena, cli_app_gist(r->cli->arena, task->message));
     s->colour = colours[r->sources.count % ARRAY_COUNT(colours)];
     for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
         // Each flag has the name of its file. Without either, both files are read.
@@ -375,9 +378,17 @@ static void add_ended(struct reader *r, const struct app_view *view, uint64_t li
         const struct app_task *task = &view->ended[i - 1];
         int64_t ended_us = INT64_MAX;
         (void)cli_times_parse_moment(task->ended, 0, &ended_us);
-        if ((r->wants_past || is_named || task->is_of_stopped) && ended_us >= r->since_us &&
-            cli_app_selects(r->cli, task) && !map_has(&r->sources, task->id))
-            add_source(r, task, lines)->is_past = true;
+        if (!(r->wants_past || is_named || task->is_of_stopped) || ended_us < r->since_us ||
+            !cli_app_selects(r->cli, task) || map_has(&r->sources, task->id))
+            continue;
+        struct source *s = add_source(r, task, lines);
+        s->is_past = true;
+        if (task->hides_earlier && r->wants_past && !is_named)
+            note(r, s,
+                 arena_printf(r->cli->arena,
+                              "the instances that ended before this instance, at %s, are left "
+                              "out. `mesos task list --all` may show their tasks",
+                              task->ended));
     }
 }
 
@@ -470,7 +481,9 @@ static int read_once(struct reader *r, struct error *err)
         int code = s != NULL ? s->err.code : 0;
         if (code == 0)
             continue;
-        if (code == CLI_ERROR_NOT_FOUND && s->place.agent != NULL)
+        if (s->why_unstarted != NULL && (code == CLI_ERROR_NOT_FOUND || code == CLI_ERROR_DENIED))
+            cli_sandbox_explain_unstarted(s->why_unstarted, code, &s->err);
+        else if (code == CLI_ERROR_NOT_FOUND && s->place.agent != NULL)
             cli_sandbox_explain_absence(enter_sandbox(s), &s->err);
         // For a member, a sandbox that was removed is one that is not hers.
         if ((code == CLI_ERROR_DENIED && !s->is_past) || count == 1)
@@ -605,7 +618,9 @@ static int read_flags(struct reader *r, uint64_t *ret_lines, struct error *err)
     r->shows_times = cli_has_flag(cli, "timestamps");
     r->wants_past = has_span || cli_has_flag(cli, "all");
     *ret_lines = r->follows && !r->wants_past ? FOLLOW_LINES : ALL_LINES;
-    if (lines != NULL && text_parse_u64(lines, ret_lines, NULL) < 0)
+    if (text_is_equal(lines, "all"))
+        *ret_lines = ALL_LINES;
+    else if (lines != NULL && text_parse_u64(lines, ret_lines, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--lines: '%s' is no number of lines", lines);
     if (r->follows && cli_has_flag(cli, "failed"))
         return error_set(err, CLI_ERROR_USAGE,

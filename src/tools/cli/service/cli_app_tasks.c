@@ -126,6 +126,7 @@ static struct app_task read_app_task(struct arena *arena, const struct json_tree
     task.version = json_tree_text(json, "version");
     task.ports = json_tree_get(json, "ports");
     task.is_current = strcmp(task.version, configured) >= 0;
+    task.never_started = json_tree_is_true(json, "neverStarted");
     task.awaits_port = json_tree_is_true(json, "awaitsPort");
     task.is_ready = strcmp(task.state, "TASK_RUNNING") == 0 && is_healthy(app, json) &&
                     !task.awaits_port && !json_tree_is_true(json, "awaitsProof");
@@ -165,6 +166,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     JSON_TREE_FOREACH (ended, one) {
         struct app_task task = read_app_task(arena, app, one, "taskId");
         task.is_of_stopped = view->instances == 0 && !json_tree_has(app, "runOnceState");
+        task.hides_earlier = one->next == NULL && json_tree_is_true(one, "hasEarlier");
         view->ended[view->ended_count++] = task;
     }
 }

@@ -182,6 +182,12 @@ static int check_placement(struct cli *cli, struct newcomer *n, const struct app
     cli_progress_hide();
     fprintf(stderr, "%s: %s\n", cli_clean(cli->arena, view->id), why);
     cli_stack_warn(cli, view);
+    if (cli_app_has_data(view->shown))
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "%s finds no node, and can start only where its volumes are. Make room there, "
+            "ask for less, or use `mesos volume move`. `mesos node list` shows what is in use",
+            view->id);
     return error_set(err, CLI_ERROR_FAILED,
                      "%s finds no node, and starts as soon as a node can take it. Make room, or "
                      "deploy a file that asks for less. `mesos node list` shows what is in use",

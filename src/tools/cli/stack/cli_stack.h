@@ -30,8 +30,9 @@ int cli_stack_read_apps(struct cli *cli, struct cli_stack *stack, struct error *
 void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, const char *owner,
                        struct cli_stack *ret_stack);
 // Returns the file's group, and in it the deployed services whose profiles are off, as they are.
-struct json_tree *cli_stack_keep_inactive(struct arena *arena, const struct cli_stack *stack,
-                                          const struct compose_stack *file);
+// A deploy would run a failed step again, so without `keeps_failed` it is left out, with a warning.
+struct json_tree *cli_stack_keep_inactive(struct cli *cli, const struct cli_stack *stack,
+                                          const struct compose_stack *file, bool keeps_failed);
 
 // ---- stack_uploads.c ----
 
@@ -47,6 +48,9 @@ void cli_stack_prune(struct cli *cli, const struct cli_stack *stack,
 
 // ---- stack_images.c ----
 
+// Fails or warns if the registry answers that it lacks an image that is new to the stack.
+int cli_stack_check_new_images(struct cli *cli, const struct cli_stack *stack,
+                               const struct json_tree *group, struct error *err);
 // Sets `imageDigests` in the group that a deploy will send.
 int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct json_tree *group,
                          struct error *err);

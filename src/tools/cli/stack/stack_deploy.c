@@ -176,7 +176,8 @@ static int undo(struct cli *cli, struct cli_stack *stack, int code, struct error
 static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
                  const struct cli_change *change, struct error *err)
 {
-    int r = cli_app_confirm_group(cli, change->body, err);
+    const struct json_tree *whole = cli_stack_keep_inactive(cli, stack, file, true);
+    int r = cli_app_confirm_group(cli, cli_json_text(cli, whole), err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), next)
@@ -218,12 +219,14 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
         r = check_binds(&stack, file, err);
     if (r == 0 && !cli_has_flag(cli, "force"))
         r = cli_app_check_sizes(cli, json_tree_get(file->group, "apps"), err);
+    if (r == 0 && !cli_has_flag(cli, "force"))
+        r = cli_stack_check_new_images(cli, &stack, file->group, err);
     if (r == 0)
         r = cli_stack_pin_images(cli, &stack, file->group, err);
     if (r != 0)
         return r;
     struct cli_change change =
-        cli_stack_change(cli, &stack, cli_stack_keep_inactive(cli->arena, &stack, file),
+        cli_stack_change(cli, &stack, cli_stack_keep_inactive(cli, &stack, file, false),
                          json_tree_get(file->group, "apps"));
     if (cli_has_flag(cli, "no-restart"))
         change.target = arena_printf(cli->arena, "%s&restart=false", change.target);

@@ -3,12 +3,17 @@
 // Chooses one digest for each image that a stack already runs, before a deploy changes anything.
 // A tag is resolved anew with --pull, with `pull_policy: always`, and if a service that names it
 // starts anew anyway. All services that name it then get that digest, in the order of their
-// dependencies. A name that is new to the stack is resolved by its first task.
+// dependencies. A name that is new to the stack is resolved by its first task, and only checked
+// here.
 
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "cli/stack/cli_stack.h"
+
+enum { CHECK_PATIENCE_S = 10 }; // for all new images together
 
 // Returns a service that has resolved the image, or NULL. A one-time step comes last, since it can
 // make no lookup while it runs.
@@ -64,6 +69,46 @@ static void keep_digests(struct cli *cli, const struct cli_stack *stack,
             json_tree_set(digests, id,
                           json_tree_new(cli->arena, JSON_TREE_TEXT, cli_app_digest(app)));
     }
+}
+
+// Returns a service that can ask the registry in the place of `next`, or NULL.
+static const struct json_tree *find_asker(const struct cli_stack *stack,
+                                          const struct json_tree *next)
+{
+    const struct json_tree *own = cli_stack_find_app(stack->apps, json_tree_text(next, "id"));
+    if (own != NULL && cli_app_digest(own) != NULL && !json_tree_has(own, "runOnce"))
+        return own;
+    JSON_TREE_FOREACH (stack->apps, app)
+        if (cli_app_digest(app) != NULL)
+            return find_holder(stack, cli_app_image(app));
+    return NULL;
+}
+
+// A script that neither waits nor pulls may push after its deploy, so it gets only a warning.
+int cli_stack_check_new_images(struct cli *cli, const struct cli_stack *stack,
+                               const struct json_tree *group, struct error *err)
+{
+    struct json_tree *seen = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    double deadline = cli_now() + CHECK_PATIENCE_S;
+    JSON_TREE_FOREACH (json_tree_get(group, "apps"), next) {
+        const char *image = cli_app_image(next);
+        const struct json_tree *asker = find_asker(stack, next);
+        if (asker == NULL || find_holder(stack, image) != NULL || json_tree_has(seen, image) ||
+            (json_tree_has(next, "instances") && json_tree_integer(next, "instances") == 0))
+            continue;
+        json_tree_set(seen, image, json_tree_new_bool(cli->arena, true));
+        if (!cli_app_is_image_missing(cli, asker, image, deadline))
+            continue;
+        if (cli_has_flag(cli, "wait") || cli_has_flag(cli, "pull") ||
+            (isatty(STDIN_FILENO) && isatty(STDERR_FILENO)))
+            return error_set(err, CLI_ERROR_FAILED,
+                             "Nothing was changed, since the registry does not have %s. Correct "
+                             "the name, or add --force if that image will come",
+                             image);
+        fprintf(stderr, "Warning: The registry does not have %s, so %s cannot start yet\n",
+                cli_clean(cli->arena, image), cli_clean(cli->arena, json_tree_text(next, "id")));
+    }
+    return 0;
 }
 
 int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct json_tree *group,

@@ -39,6 +39,8 @@ static struct json_tree *find_definitions(struct cli *cli, const struct json_tre
 // Whether the deployment of one of the group's definitions was given up.
 static bool is_unfinished(struct cli *cli, const struct json_tree *group)
 {
+    if (json_tree_is_true(group, "givenUp"))
+        return true;
     JSON_TREE_FOREACH (json_tree_get(group, "apps"), app) {
         const char *path = cli_app_path(cli, "/v2/apps", json_tree_text(app, "id"),
                                         "/versions?skipUnfinished=true");
