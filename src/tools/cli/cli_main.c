@@ -212,7 +212,7 @@ static int take_long(struct parse *p, char *word)
     const struct cli_flag *flag = find_flag(p, word + 2, size, 0);
     if (flag == NULL)
         return unknown_flag(p, arena_strndup(p->cli->arena, word, size + 2));
-    if (strcmp(flag->name, "pull") == 0 && text_is_equal(command_name(p), "mesos app deploy"))
+    if (strcmp(flag->name, "pull") == 0 && strcmp(p->cli->command->name, "app deploy") == 0)
         return take_pull(p, flag, equals != NULL ? equals + 1 : NULL);
     if (flag->value == NULL) {
         return equals == NULL
