@@ -233,10 +233,17 @@ static void set_account(struct framework *f, const Mesos__V1__FrameworkInfo *nex
 
 void master_framework_take_account(struct framework *f, const Mesos__V1__FrameworkInfo *info)
 {
-    if (!acls_has_roster(f->master->options.acls))
-        return;
     Mesos__V1__FrameworkInfo next = *f->info;
     wire_unpin(&next.base);
+    if (!acls_has_roster(f->master->options.acls)) {
+        // In an open cluster, only a service's user changes, so that --mesos_user applies at once.
+        next.user = info->user;
+        if (framework_is_service(f->info) && framework_is_service(info) &&
+            text_is_equal(f->info->principal, info->principal) &&
+            strcmp(next.user, f->info->user) != 0)
+            set_account(f, &next);
+        return;
+    }
     next.principal = info->principal;
     // Services may differ in their settings. Only an admin gets here with another principal.
     bool is_service = framework_is_service(f->info) && !master_framework_is_unsettled(f);

@@ -10,6 +10,7 @@ import shutil
 import pytest
 
 from harness import wait_for
+from marathon_service import Marathon
 from secure import run_secure
 
 secure = pytest.fixture(run_secure, name="secure")
@@ -75,3 +76,17 @@ def test_another_mesos_user_counts_at_once(secure):
                         "volumeMounts": [{"name": "pages", "mountPath": "pages"}, {"name": "data", "mountPath": "data"}]}]}, 201)
     volumes = pathlib.Path(secure.agent.flags["work_dir"], "volumes", "roles", "svc")
     assert wait_for(lambda: "".join(path.read_text() for path in volumes.glob("*/f")), 30, "the pod's task") == "0 nobody\n"
+
+
+def test_another_mesos_user_counts_at_once_in_an_open_cluster(cluster, master, agent):
+    service = Marathon(cluster, master, mesos_user="root").start()
+    app = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32}
+    service.change("POST", "/v2/apps", {"id": "/old", **app}, 201)
+    service.kill()
+    service.flags["mesos_user"] = "nobody"
+    service.start()
+    service.change("POST", "/v2/pods", {"id": "/new", "containers": [
+        {"name": "main", "resources": {"cpus": 0.1, "mem": 32}, "exec": {"command": {"shell": "id -un >who; exec sleep 1000"}}}]}, 201)
+    sandboxes = pathlib.Path(agent.flags["work_dir"], "slaves")
+    assert wait_for(lambda: "".join({path.read_text() for path in sandboxes.rglob("who")}), 30, "the pod's task") == "nobody\n"
+    assert len(service.tasks("old")) == 1
