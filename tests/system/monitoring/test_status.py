@@ -192,6 +192,22 @@ def test_in_a_secure_cluster(secure):
 
 @pytest.mark.rest
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
+def test_it_finds_the_standby_while_zookeeper_names_a_lost_leader(cluster):
+    zk = zookeeper.ZooKeeper()
+    try:
+        flags = {"zk": zk.url(), "quorum": 1, "registry": "replicated_log", "zk_session_timeout": "10secs"}
+        leader = cluster.start_master(**flags)
+        wait_for(lambda: leader.metrics()["master/elected"] == 1, 20, "a leader")
+        standby = cluster.start_master(**flags)
+        status = Status(cluster, zk.url())
+        wait_for(lambda: len(status.ask()[1]["masters"]) == 2, what="both masters")
+        leader.kill()
+        assert len(status.ask()[1]["masters"]) == 2 and standby.address in json.dumps(status.last["masters"])
+    finally:
+        zk.close()
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
 def test_with_zookeeper(cluster):
     zk = zookeeper.ZooKeeper()
     try:

@@ -373,6 +373,14 @@ static void add_daemon(struct asking *a, const struct address *address, bool is_
     ask(a, daemon, arena_printf(roll->cli->arena, "%s%s", list, roll->limit_query), take_troubles);
 }
 
+static void add_candidate(void *ctx, const char *name, bool is_mesos)
+{
+    (void)is_mesos;
+    struct address address;
+    if (address_parse(name, 0, &address, NULL) == 0)
+        master_list_add(ctx, &address);
+}
+
 static int find_elected(struct roll_call *roll, struct master_list *ret_list, struct error *err)
 {
     struct cli *cli = roll->cli;
@@ -385,10 +393,14 @@ static int find_elected(struct roll_call *roll, struct master_list *ret_list, st
     if (cli_membership_start(NULL, 0, err) < 0 || tls_start_client(environ, false, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
     *ret_list = (struct master_list){0};
-    if (election_find(cli->master, roll->timeout_ns, leader.host, &leader.port, &why) == 0)
-        master_list_add(ret_list, &leader);
-    else
+    if (election_find(cli->master, roll->timeout_ns, leader.host, &leader.port, &why) != 0) {
         roll->election_error = arena_strdup(cli->arena, why.text);
+        return 0;
+    }
+    // ZooKeeper names a lost leader until its session expires, and that leader names no standbys.
+    election_list(cli->master, roll->timeout_ns, add_candidate, ret_list, &why);
+    ret_list->items[0] = leader; // the first candidate, by the address that other commands use
+    ret_list->count = MAX(ret_list->count, 1);
     return 0;
 }
 
