@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -232,13 +233,10 @@ static bool resolves_only_to(const char *host, const struct map *nodes)
 }
 
 // Returns a host name that resolves to these nodes, or NULL. DNS does not follow a balancer's move.
-static const char *find_bound_host(struct cli *cli, const struct cli_drain *drain)
+static const char *find_bound_host(struct cli *cli, const struct cli_drain *drain,
+                                   const struct json_tree *json)
 {
-    struct json_tree *json;
     struct error ignored;
-    if (cli_app_ask(cli, "GET", "/v2/ingress", NULL, &json, &ignored) != 0 ||
-        json_tree_get(json, "hosts")->count == 0)
-        return NULL;
     struct map nodes = MAP_INIT;
     for (size_t at = 0; at < drain->count; at++) {
         Mesos__V1__Master__Response__GetAgents__Agent *agent;
@@ -256,6 +254,47 @@ static const char *find_bound_host(struct cli *cli, const struct cli_drain *drai
             found = json_tree_text(host, "host");
     map_free(&nodes);
     return found;
+}
+
+static bool ends_balancer(const struct cli_drain *drain, const struct json_tree *ingress)
+{
+    JSON_TREE_FOREACH (json_tree_get(ingress, "balancers"), agent)
+        for (size_t at = 0; at < drain->count; at++)
+            if (text_is_equal(agent->text, drain->agents[at]))
+                return true;
+    return false;
+}
+
+// Refuses if a site would be down. DNS does not show where NAT or a floating IP leads, so the sites
+// of a balancer that ends are named in any case.
+static int check_sites(struct cli *cli, const struct cli_drain *drain, struct error *err)
+{
+    struct json_tree *json;
+    struct error ignored;
+    AUTO_BUF struct buf sites = BUF_INIT;
+    bool accepts_downtime = drain->abandons_volumes || cli_has_flag(cli, "allow-downtime");
+    if (cli_app_ask(cli, "GET", "/v2/ingress", NULL, &json, &ignored) != 0 ||
+        json_tree_get(json, "hosts")->count == 0)
+        return 0;
+    const char *host = accepts_downtime ? NULL : find_bound_host(cli, drain, json);
+    if (host != NULL)
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "Not drained, since %s resolves to no other node, so its site would be "
+            "down; --allow-downtime accepts that. First point the name at another node "
+            "of the ingress",
+            cli_clean(cli->arena, host));
+    JSON_TREE_FOREACH (json_tree_get(json, "hosts"), one)
+        if (words_have("ready pending", json_tree_text(one, "state")))
+            buf_printf(&sites, "%s%s", sites.size > 0 ? ", " : "", json_tree_text(one, "host"));
+    if (sites.size == 0 || !ends_balancer(drain, json))
+        return 0;
+    fprintf(stderr,
+            "Warning: a balancer of the ingress ends. If NAT or a floating IP leads only to its "
+            "node, these sites will be down: %s\n",
+            cli_clean(cli->arena, sites.data));
+    bool can_ask = isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    return can_ask && !accepts_downtime ? cli_confirm(cli, err, "Go on?") : 0;
 }
 
 // ---- the whole ----
@@ -296,16 +335,10 @@ static int move(struct cli *cli, struct cli_drain *drain, struct waiting *w, str
 {
     const Mesos__V1__FrameworkInfo *other;
     bool is_over = false;
-    bool accepts_downtime = drain->abandons_volumes || cli_has_flag(cli, "allow-downtime");
-    const char *host = accepts_downtime ? NULL : find_bound_host(cli, drain);
-    if (host != NULL)
-        return error_set(
-            err, CLI_ERROR_FAILED,
-            "Not drained, since %s resolves to no other node, so its site would be "
-            "down; --allow-downtime accepts that. First point the name at another node "
-            "of the ingress",
-            cli_clean(cli->arena, host));
-    int r = look(cli, w, &is_over, err);
+    int r = check_sites(cli, drain, err);
+    if (r != 0)
+        return r;
+    r = look(cli, w, &is_over, err);
     drain->is_begun = w->framework_id != NULL;
     if (r != 0 && !drain->is_begun)
         return do_without(cli, drain, r, err);

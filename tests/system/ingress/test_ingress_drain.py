@@ -19,4 +19,5 @@ def test_a_drain_names_the_site_that_it_would_stop(secure):
     secure.mesos("admin", "app", "deploy", "-", stdin=json.dumps(site))
     done = secure.run("admin", "mesos", "node", "drain", "a1", "--timeout=5secs")
     assert done.returncode == 1 and "localhost resolves to no other node" in done.stderr
-    secure.mesos("admin", "node", "drain", "a1", "--allow-downtime", "--grace=1secs")
+    done = secure.run("admin", "mesos", "node", "drain", "a1", "--allow-downtime", "--grace=1secs")
+    assert done.returncode == 0 and "NAT or a floating IP" in done.stderr and "localhost" in done.stderr, done.stderr

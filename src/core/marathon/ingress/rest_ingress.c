@@ -30,6 +30,12 @@ static void list_hosts(struct rest_call *c)
             status_show_host(c->marathon, host, &w);
     }
     json_array_close(&w);
+    DOC_OPEN_ARRAY(&w, "balancers");
+    MAP_FOREACH (&c->marathon->ingress->installed, entry)
+        LIST_FOREACH (&((struct app *)entry->value)->instances, struct instance, in_app, i)
+            if (instance_is_ready(i))
+                json_string(&w, i->agent_id);
+    json_array_close(&w);
     json_object_close(&w);
 }
 
