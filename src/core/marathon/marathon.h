@@ -247,8 +247,9 @@ struct marathon_request {
     const char *query;  // not decoded, without the question mark; NULL: none
     const void *body;
     size_t size;
-    const char *client; // its address, for events
-    const char *login;  // its user; NULL: none
+    const char *if_match; // that header; NULL: none
+    const char *client;   // its address, for events
+    const char *login;    // its user; NULL: none
     enum marathon_rights rights;
     const char *user; // a member's Unix account
     struct marathon_job job;

@@ -124,7 +124,8 @@ struct http_client *forward_connect(const struct marathon_server *server)
 void forward_request(struct marathon_server *server, struct http_request *r)
 {
     static const char *const passed[] = {"Accept",          "Authorization", "Content-Type",
-                                         "Idempotency-Key", "User-Agent",    JOB_HEADER};
+                                         "Idempotency-Key", "If-Match",      "User-Agent",
+                                         JOB_HEADER};
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     struct http_header headers[ARRAY_COUNT(passed) + 2];
     struct http_call_options options = {.method = http_method(r), .target = http_raw_target(r)};

@@ -271,6 +271,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
         .method = http_method(r),
         .path = http_own_path(r),
         .query = query != NULL ? query + 1 : NULL,
+        .if_match = http_get_header(r, "If-Match"),
         .client = peer,
         .wants_text = wants_text(r),
         .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),

@@ -270,7 +270,7 @@ static size_t copy_request_headers(const struct http_request *r, struct http_hea
         "Accept",          "Accept-Encoding", "Authorization",        "Content-Type",
         "If-None-Match",   "Last-Event-ID",   "Meseta-Cluster",       "Mesos-Stream-Id",
         "Message-Accept",  "Range",           "Message-Content-Type", "User-Agent",
-        "Idempotency-Key",
+        "Idempotency-Key", "If-Match",
     };
     _Static_assert(ARRAY_COUNT(passed) + 2 <= HEADERS_MAX, "they fit, and two more");
     size_t count = 0;

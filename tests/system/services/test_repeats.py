@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes that come again with the same Idempotency-Key."""
+"""Changes that come again with the same Idempotency-Key, and changes with If-Match."""
 
 import concurrent.futures
 import os
@@ -72,3 +72,21 @@ def test_repeats_that_nobody_reads(cluster, master):
         deaf.recv(1)
         answer = marathon.ask("POST", "/v2/apps", headers=key("k"))
         assert answer.status == 503 and "--max_answers_size" in answer.text
+
+
+def test_a_change_with_if_match_needs_that_version(cluster, master):
+    marathon = Marathon(cluster, master).start()
+    marathon.change("POST", "/v2/apps", {"id": "/shop/web", "instances": 0, **WORK}, 201)
+
+    def ask(method, path, version, body=None):
+        return marathon.ask(method, path, body, headers={"If-Match": f'"{version}"'}).status
+
+    first = marathon.get("/v2/apps/shop/web")["app"]["version"]
+    group = marathon.get("/v2/groups/shop")["version"]
+    assert ask("PUT", "/v2/apps/shop/web", first, {"mem": 64}) == 200
+    assert ask("PUT", "/v2/apps/shop/web", first, {"mem": 96}) == 412
+    assert ask("DELETE", "/v2/groups/shop", group) == 412
+    assert ask("PUT", "/v2/apps/other", first, WORK) == 412
+    assert ask("POST", "/v1/runs", first, {"run": WORK}) == 412
+    assert [(app["id"], app["mem"]) for app in marathon.get("/v2/apps")["apps"]] == [("/shop/web", 64)]
+    assert ask("DELETE", "/v2/groups/shop?force=true", marathon.get("/v2/groups/shop")["version"]) == 200

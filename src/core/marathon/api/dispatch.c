@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "marathon/api/rest_query.h"
 #include "marathon/api/routes.h"
+#include "marathon/apps/apps.h"
 #include "marathon/batch/queue/order.h"
+#include "marathon/definition/times.h"
 #include "marathon/state/asker.h"
 
 static bool check_access(struct rest_call *c, const struct route *route)
@@ -66,6 +68,26 @@ static bool split(struct rest_call *c, const struct route *route)
     return rest_read_id(c, path);
 }
 
+// A change with If-Match needs the present version of what its path names. Returns false after it
+// has answered.
+static bool check_version(struct rest_call *c, const struct route *route)
+{
+    const char *wanted = c->request->if_match, *tail = c->request->path + strlen(route->path);
+    char text[TIME_TEXT_SIZE];
+    if (wanted == NULL || rest_is_get(c))
+        return true;
+    if (c->id == NULL && !rest_read_id(c, arena_strndup(c->arena, tail, strcspn(tail, ":"))))
+        return false;
+    int64_t version = route->has_versions ? apps_find_version(c->marathon, c->id) : 0;
+    if (version != 0 &&
+        (strcmp(wanted, "*") == 0 || strstr(wanted, marathon_time(version, text)) != NULL))
+        return true;
+    marathon_answer_error(c->answer, 412,
+                          "The path names no app, pod or group with the version of If-Match. Read "
+                          "it again. Nothing was changed");
+    return false;
+}
+
 const char *dispatch_find_parameters(struct arena *arena, const char *method, const char *path)
 {
     const struct marathon_request request = {.method = method, .path = path};
@@ -96,7 +118,8 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
     // A member's first app, too, must meet the limits of her groups.
     if (request->user != NULL && !rest_is_get(&c) && !groups_await_user(&c, request->user))
         return;
-    if ((route->verbs == NULL || split(&c, route)) && rest_check_request(&c))
+    if ((route->verbs == NULL || split(&c, route)) && rest_check_request(&c) &&
+        check_version(&c, route))
         route->handler(&c);
     rest_add_warnings(&c);
 }

@@ -53,7 +53,7 @@
 
 const struct route marathon_routes[] = {
     {"/v2/apps", "Apps, their tasks and versions.", FOR_OWNERS, .handler = rest_apps,
-     .verbs = " restart tasks versions ", .has_narrower_paths = true,
+     .verbs = " restart tasks versions ", .has_narrower_paths = true, .has_versions = true,
      PARAMETERS({"scale wipe", .verb = "tasks/"}, {"host scale wipe", .verb = "tasks"},
                 {"plan dryRun keepImage imageDigest", .verb = "restart"},
                 {"stop " PARAMETERS_OF_DEFINITIONS, .method = "PATCH"},
@@ -97,7 +97,7 @@ const struct route marathon_routes[] = {
                  "Kills one task of an app.", ANSWER(killed_tasks), DEPLOYS, .section = "tasks"})},
 
     {"/v2/pods", "Pods, their states and versions.", AS_PODS, .has_narrower_paths = true,
-     .section = "pods",
+     .has_versions = true, .section = "pods",
      OPERATIONS(
          {"listPods", "GET", "/v2/pods", "Lists the definitions of the pods.",
           ANSWER(pod_versions)},
@@ -128,7 +128,7 @@ const struct route marathon_routes[] = {
                  "Lists the pods with their instances.", ANSWER(pod_statuses)})},
 
     {"/v2/groups", "Groups of apps and pods.", FOR_OWNERS, .handler = rest_groups,
-     .verbs = " apps versions ", .has_narrower_paths = true,
+     .verbs = " apps versions ", .has_narrower_paths = true, .has_versions = true,
      PARAMETERS({"", .method = "PATCH"}, {.names = PARAMETERS_OF_DEFINITIONS}), .section = "groups",
      OPERATIONS({"getRootGroup", "GET", "/v2/groups", "Shows all groups, apps and pods.",
                  ANSWER(group_status), QUERY(group_query)},
@@ -210,7 +210,8 @@ const struct route marathon_routes[] = {
     {"/v2/deployments", "Changes that are under way.", FOR_OWNERS, .handler = rest_deployments,
      .verbs = " continue ", PARAMETERS({"app", .verb = "continue"}), .section = "deployments",
      OPERATIONS({"listDeployments", "GET", "/v2/deployments",
-                 "Lists the changes that are under way.", ANSWER(deployments)},
+                 "Lists the changes that are under way.", ANSWER(deployments),
+                 QUERY(deployments_query)},
                 {"rollBackDeployment", "DELETE", "/v2/deployments/{deploymentId}",
                  "Rolls a deployment back. With `force`, it only stops it.",
                  .answers = {{200, .shape = &shape_change}, {.status = 202}}, DEPLOYS},

@@ -69,6 +69,7 @@ struct route {
     const char *verbs;
     const struct route_parameters *parameters; // the first that fits counts; may be NULL
     bool has_narrower_paths; // a longer path deletes less, so a DELETE may have no empty part
+    bool has_versions; // an app, a pod or a group follows the path, so a change may have If-Match
 
     // Only in the shell:
     void (*serve)(void *ctx, struct http_request *r);

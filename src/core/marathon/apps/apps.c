@@ -131,3 +131,10 @@ void apps_count(const struct marathon *m, struct marathon_counts *counts)
         counts->running += app_count(app).running;
     }
 }
+
+int64_t apps_find_version(const struct marathon *m, const char *id)
+{
+    const struct app *app = app_find(m, id);
+    const struct app_group *group = map_get(&m->apps->groups, id);
+    return app != NULL ? app->current.time : group != NULL ? group->version : 0;
+}

@@ -37,6 +37,8 @@ bool apps_find_troubles(struct findings *f);                 // a findings_fn
 void deployments_cancel(struct marathon *m, const char *id); // if there is one; without a rollback
 
 // ---- the API ----
+// Returns the version of the app, pod or group with that id, or 0 if there is none.
+int64_t apps_find_version(const struct marathon *m, const char *id);
 void rest_apps(struct rest_call *c);
 void rest_pods(struct rest_call *c);
 void rest_groups(struct rest_call *c);

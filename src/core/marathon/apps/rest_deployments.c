@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "marathon/apps/change.h"
 #include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
@@ -83,10 +84,13 @@ void rest_deployments(struct rest_call *c)
             rest_refuse_method(c, "GET");
             return;
         }
+        // Only on request, since clients of Marathon fail at a member that they do not know.
+        bool with_created = text_is_equal(rest_query(c, "embed"), "created");
         rest_open(c, &w);
         json_array_open(&w);
         MAP_FOREACH (&m->apps->deployments, entry)
-            ASKER_SHOW(c, deployment_user(c, entry->value), show_deployment(m, entry->value, &w));
+            ASKER_SHOW(c, deployment_user(c, entry->value),
+                       show_deployment(m, entry->value, with_created, &w));
         json_array_close(&w);
         return;
     }

@@ -311,13 +311,26 @@ static void put_affected(const struct deployment *d, const char *key, bool are_p
     json_array_close(w);
 }
 
-void show_deployment(const struct marathon *m, const struct deployment *d, struct json_writer *w)
+// Its steps do not tell: an app that is recreated while its former instances stop is restarted.
+static void put_created(const struct deployment *d, struct json_writer *w)
+{
+    DOC_OPEN_ARRAY(w, "created");
+    for (size_t i = 0; i < d->changed_count; i++)
+        if (changed_is_held(&d->changed[i]) && d->changed[i].before == NULL)
+            json_string(w, d->changed[i].id);
+    json_array_close(w);
+}
+
+void show_deployment(const struct marathon *m, const struct deployment *d, bool with_created,
+                     struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "id", d->id);
     show_time(w, "version", d->version);
     put_affected(d, "affectedApps", false, w);
     put_affected(d, "affectedPods", true, w);
+    if (with_created)
+        put_created(d, w);
     JSON_KEY(w, "steps");
     show_steps(d, w);
     put_current_actions(m, d, w);

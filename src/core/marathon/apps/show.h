@@ -26,7 +26,8 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w);
 void show_app_versions(const struct app *app, bool skips_unfinished,
                        struct json_writer *w); // a list, the newest first
 void show_task(const struct instance *i, bool with_service_ports, struct json_writer *w);
-void show_deployment(const struct marathon *m, const struct deployment *d, struct json_writer *w);
+void show_deployment(const struct marathon *m, const struct deployment *d, bool with_created,
+                     struct json_writer *w);
 void deployment_answer(const struct deployment *d, struct marathon_answer *answer); // id, version
 void show_steps(const struct deployment *d, struct json_writer *w);
 void show_step(const struct step *step, struct json_writer *w);
