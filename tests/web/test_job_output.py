@@ -37,19 +37,29 @@ def test_a_job_of_sbatch(cluster, pages):
     looks.check_barriers(page)
     looks.keep(page, "job-sbatch")
     slurm.shell("scancel 1")
-    page.wait("!document.querySelector('#output p > button')")
-    assert "careful" in page.text("#output") and "mesos job logs 1" in page.text("#output")
+    page.wait_text("srun --nodelist=", OUTPUT)
+    assert "careful" in page.text("#output")
+
+    # After the job's end, another job reads the file.
+    page = pages(slurm.service, "/#/runs/1", width=1360)
+    page.expected.append("404.*files/read")
+    press(page, "Show the end of fit-001")
+    page.wait_text("<b id=injected>época one two</b>", OUTPUT)
+    looks.check_barriers(page)
+    looks.keep(page, "job-sbatch-ended")
+    assert slurm.shell(page.text("#output .file-command code")) == "<b id=injected>época one two</b>\n"
+    assert page.text("#injected") is None and not os.path.exists(here + "/hit")
 
     slurm.shell("sbatch -Q -H -N3 --wrap=hostname")
-    page.run("location.hash = '#/runs/2'")
-    page.wait_text("slurm-2.out", OUTPUT)
+    page.run("location.hash = '#/runs/4'")
+    page.wait_text("slurm-4.out", OUTPUT)
     assert facts(page, "main >")["Nodes"] == "3" and "\nhostname" in page.text("#command")
 
     here = slurm.shell("pwd; sbatch -Q -W -a 4,7 --wrap=true").strip()
-    page.run("location.hash = '#/runs/3'")
+    page.run("location.hash = '#/runs/5'")
     page.click("#elements button[aria-label='Output of 7']")
-    page.wait_text(here + "/slurm-3_7.out", OUTPUT)
-    assert os.path.exists(here + "/slurm-3_7.out")
+    page.wait_text(here + "/slurm-5_7.out", OUTPUT)
+    assert os.path.exists(here + "/slurm-5_7.out")
 
     number = slurm.shell("srun printenv SLURM_JOB_ID").strip()
     page.run(f"location.hash = '#/runs/{number}'")

@@ -60,7 +60,7 @@ export function fileOf(run, stream, element) {
 // ---- its program ----
 
 /** @type {(word: string) => string} as a shell takes it */
-const quoted = (word) => (/^[\w@%+=:,./{}-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+export const quoted = (word) => (/^[\w@%+=:,./{}-]+$/.test(word) && !/\{.*(,|\.\.)/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** @type {(env?: Record<string, string>) => string[]} the spec's `name=value` strings. They include the job's key. */
 function readSpec(env = {}) {
