@@ -8,11 +8,13 @@ import signal
 import socket
 import socketserver
 import threading
+import time
 
 import pytest
 
+import looks
 from bystander import Bystander
-from harness import get, wait_for
+from harness import get, make_task, wait_for
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
 from test_newer import ASKED, IDLE, JOB, POD
@@ -134,6 +136,49 @@ def test_a_deletion_spares_what_was_made_anew(marathon, pages):
     assert len(marathon.get("/v2/apps")["apps"]) == 1
 
 
+# Holds the page's next change back until `proceed()`. The page has read its subject by then.
+HOLD = """const real = window.fetch;
+    window.fetch = async (url, options) => {
+      if (options?.method && !String(url).includes('plan=true') && !window.proceed) await new Promise((done) => { window.proceed = done; });
+      return real(url, options);
+    }; 0"""
+
+
+@pytest.mark.parametrize("view, button, confirmation", [
+    ("apps/shop/web", "Delete", "Delete this app"), ("group/shop", "Delete this group", "Delete this group"),
+    ("pods/pair", "Delete", "Delete this pod"), ("pods/pair", "Edit", "Change it"), ("edit/shop/web", "See what will change", "Change it")])
+def test_a_change_between_the_check_and_the_request_is_not_missed(marathon, pages, view, button, confirmation):
+    marathon.change("POST", "/v2/apps", {**IDLE, "id": "/shop/web"}, status=201)
+    assert marathon.ask("POST", "/v2/pods", POD).status == 201
+    path, definition = ("/v2/pods/pair", POD) if "pods" in view else ("/v2/apps/shop/web", {})
+    page = pages(marathon, "/#/" + view)
+    page.expected = ["412"]
+    press(page, button)
+    page.run(HOLD)
+    press(page, confirmation, "#review" if "edit" in view else ASKED)
+    page.wait("!!window.proceed")
+    assert marathon.ask("PUT", path + "?force=true", {**definition, "labels": {"by": "another"}}).status == 200
+    page.run("proceed()")
+    page.wait_text("another" if confirmation == "Change it" else CHANGED)
+    now = marathon.get(path)
+    assert now.get("app", now)["labels"] == {"by": "another"}
+
+
+def test_a_rollback_names_an_app_that_was_made_anew(cluster, marathon, pages):
+    gate = cluster.path("gate")
+    slow = {**IDLE, "instances": 1, "cmd": "trap '' TERM; touch %s.up; until test -e %s; do sleep 0.2; done" % (gate, gate),
+            "taskKillGracePeriodSeconds": 600}
+    marathon.change("POST", "/v2/apps", slow, status=201)
+    wait_for(pathlib.Path(gate + ".up").exists)
+    deletion = marathon.ask("DELETE", "/v2/apps/e").json()["deploymentId"]
+    assert marathon.ask("POST", "/v2/apps?force=true", {**IDLE, "instances": 1, "cpus": 999}).status == 201
+    assert marathon.ask("DELETE", "/v2/deployments/" + deletion).status == 404 and marathon.get("/v2/apps/e")["app"]["cpus"] == 999
+    page = pages(marathon, "/#/deployments")
+    press(page, "Roll back")
+    page.wait_text("are deleted: /e", "document.querySelector('#made')")
+    pathlib.Path(gate).touch()
+
+
 def test_run_now_asks_anew_after_a_run_that_has_ended(marathon, pages):
     assert marathon.ask("POST", "/v1/jobs", {"id": "pay", "run": {**JOB["run"], "cmd": "true"}}).status == 201
     page = pages(marathon, "/#/jobs/pay")
@@ -236,8 +281,57 @@ def test_the_masters_questions_name_the_work_that_ends(master, marathon, pages):
     assert marathon.ask("POST", "/v1/scheduled-jobs", JOB).status == 201
     assert marathon.ask("POST", "/v1/jobs/tick/runs").status == 201
     wait_for(lambda: any(task["id"].startswith("tick") for task in running()))
+    page.click(ASKED + " input[name=now]")
     press(page, "Drain this agent", ASKED)
     wait_for(lambda: running() == [])
+
+
+def begin_drain(master, marathon, pages, agent):
+    page = pages(master, "/#/agents/" + agent)
+    page.masters.append(marathon.address)
+    press(page, "Drain")
+    page.wait_text("/e", "document.querySelector('#victims')")
+    press(page, "Drain this agent", ASKED)
+    return page
+
+
+def is_drained(master, agent):
+    return get(master.address, "/dashboard/agent?id=" + agent).json()["state"] in ("draining", "drained")
+
+
+def test_a_drain_moves_the_apps_first(cluster, master, marathon, pages):
+    check = {"protocol": "COMMAND", "command": {"value": "true"}, "intervalSeconds": 1}
+    marathon.change("POST", "/v2/apps", {**IDLE, "instances": 1, "healthChecks": [check]}, status=201)
+    old, = marathon.tasks("e")
+    page = begin_drain(master, marathon, pages, old["slaveId"])
+    press(page, "Move the apps")
+    page.wait_text("Cannot move", "document.querySelector('#moves')")
+    looks.check_barriers(page)
+    looks.keep(page, "drain")
+    assert not is_drained(master, old["slaveId"]) and [task["id"] for task in marathon.tasks("e")] == [old["id"]]
+    cluster.start_agent(master)
+    wait_for(lambda: is_drained(master, old["slaveId"]), 60)
+    new, = marathon.tasks("e")
+    assert new["slaveId"] != old["slaveId"] and new["healthCheckResults"][0]["alive"]
+    page.wait_text("Reactivate")
+
+    # A link alone drains nothing.
+    page = pages(master, "/#/agents/%s?moved=1" % new["slaveId"])
+    page.wait_text("/e", "document.querySelector('#victims')")
+    assert not is_drained(master, new["slaveId"])
+
+
+def test_a_drain_stops_at_an_app_that_its_volume_binds(master, marathon, pages):
+    marathon.change("POST", "/v2/apps", {**DB, "id": "/e", "instances": 1}, status=201)
+    agent = marathon.tasks("e")[0]["slaveId"]
+    page = begin_drain(master, marathon, pages, agent)
+    press(page, "Move the apps")
+    page.wait_text("an app would have too few instances")
+    wait_for(lambda: marathon.ask("GET", "/v2/drains/" + agent).status == 404)
+    assert not is_drained(master, agent)
+    page.click("input[name=downtime]")
+    press(page, "Move the apps")
+    wait_for(lambda: is_drained(master, agent))
 
 
 def test_a_drain_names_each_framework_beside_many_runs(cluster, master, marathon, pages):
@@ -298,6 +392,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.address = "127.0.0.1:%d" % self.server_address[1]
         self.losses = 0
         self.posts = 0
+        self.delay = 0  # seconds before it closes the connection
 
     def finish_request(self, client, _):
         is_post = False
@@ -312,16 +407,50 @@ class Relay(socketserver.ThreadingTCPServer):
                     self.posts += is_post
                 if source is service and is_post and self.losses > 0:
                     self.losses -= 1
+                    time.sleep(self.delay)
                     return
                 (service if source is client else client).sendall(data)
 
 
+@contextlib.contextmanager
+def run_relay(daemon):
+    with Relay(daemon) as one:
+        threading.Thread(target=one.serve_forever, daemon=True).start()
+        try:
+            yield one
+        finally:
+            one.shutdown()
+
+
 @pytest.fixture
 def relay(marathon):
-    with Relay(marathon) as one:
-        threading.Thread(target=one.serve_forever, daemon=True).start()
+    with run_relay(marathon) as one:
         yield one
-        one.shutdown()
+
+
+@pytest.mark.parametrize("subject, questions", [
+    ("agents/%(agent_id)s", [("Deactivate", "Deactivate this agent"), ("Reactivate", "Reactivate this agent"), ("Drain", "Drain this agent")]),
+    ("frameworks/%(framework_id)s/tasks/%(id)s", [("Kill", "Kill this task")]),
+    ("frameworks/%(framework_id)s", [("Tear down", "End this framework")])], ids=["agent", "task", "framework"])
+def test_a_resent_call_of_the_master_shows_no_error(master, agent, scheduler, pages, subject, questions):
+    scheduler.launch(scheduler.take_offer(), [make_task("sleep 1000", task_id="held")])
+    scheduler.wait_update("held", "TASK_RUNNING")
+    task, = get(master.address, "/dashboard/tasks?place=active").json()["rows"]
+    with run_relay(master) as relay:
+        page = pages(relay, "/#/" + subject % task)
+        page.expected = ["ERR_", "40[049]"]
+        page.wait("!!document.querySelector('main h1')")
+        page.run("window.errors = []; new MutationObserver(() => errors.push(...[...document.querySelectorAll('dialog [role=alert]')]"
+                 ".map((one) => one.innerText))).observe(document, {subtree: true, childList: true})")
+        for button, confirmation in questions:
+            press(page, button)
+            page.run("Object.defineProperty(document, 'hidden', {value: true, configurable: true}); 0")  # no event closes the dialog
+            relay.losses, relay.posts, relay.delay = 1, 0, 2
+            press(page, confirmation, ASKED)
+            page.wait("errors.length > 0 || !document.querySelector('main dialog')")
+            assert page.run("errors") == []
+            wait_for(lambda: relay.posts == 2)
+            page.run("delete document.hidden; document.dispatchEvent(new Event('visibilitychange'))")
 
 
 def test_a_click_starts_one_run_though_answers_are_lost(marathon, relay, pages):

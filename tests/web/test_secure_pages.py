@@ -4,14 +4,19 @@
 import contextlib
 import functools
 import http.server
+import json
+import shutil
 import threading
+
+import pytest
 
 import looks
 from group import CALM
 from harness import wait_for
 from lib.dashboard_command import Dashboard
+from lib.ingress import Ingress
 from secure import Laptop
-from test_services import fill
+from test_services import fill, press
 
 GONE = ["Failed to load resource", "ERR_"]
 
@@ -214,3 +219,23 @@ def test_an_admin_sees_the_members_and_no_member_poses_as_the_service(cluster, s
     secure.wait_for_roster()
     overview = secure.leader.get("/dashboard/overview").json()
     assert overview["services"] == [] and "mine" in secure.leader.get("/frameworks").text
+
+
+@pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy")
+def test_a_drain_names_the_sites_of_a_balancer(cluster, secure, pages):
+    secure.start(services=True)
+    Ingress(secure)
+    site = {"id": "site", "cmd": "exec sleep 1000", "cpus": 0.1, "ingress": [{"host": "localhost", "tls": False}]}
+    secure.mesos("admin", "app", "deploy", "-", stdin=json.dumps(site))
+    agent, = secure.request("admin", "GET", "/v2/ingress", to=secure.service).json()["balancers"]
+    dashboard = Dashboard(cluster, functools.partial(secure.popen, "admin"))
+    page = pages(dashboard, dashboard.link.partition(dashboard.address)[2])
+    wait_live(page, "master:m1")
+    page.masters.append(find_other_port(page))
+    page.run(f"location.hash = '#/agents/{agent}'")
+    press(page, "Drain")
+    press(page, "Drain this agent", "dialog[open]")
+    page.wait_text("will be down: localhost", "document.querySelector('#sites')")
+    page.click("input[name=downtime]")
+    press(page, "Move the apps")
+    page.wait_text("Reactivate", timeout=90)

@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What an operator may do to agents, frameworks and tasks. Each asks first.
-import { html, useState, useStore } from '../lib.js';
+import { html, useStore } from '../lib.js';
+import { getJson } from '../data.js';
 import { overview } from '../live.js';
 import { href, seg } from '../router.js';
-import { AskButton, operatorCall } from './ask.js';
-import { othersIn, ownerOf, workIn } from './victims.js';
+import { AskButton, agentIs, operatorCall, unlessDone } from './ask.js';
+import { Drain } from './drain.js';
+import { JOBS_FAIL, othersIn, ownerOf, workIn } from './victims.js';
 import { taskName } from '../format.js';
 import { t } from '../words.js';
 
-const JOBS_FAIL = t('A job that loses a task fails, also on its other nodes. Unless it is retried, the jobs that wait for it are cancelled or start.');
+const IN_SERVICE = ['active', 'disk_full', 'blocked'];
 
 // ---- agents: out of service, drained, back again ----
 
 const ACTIONS = {
-  DRAIN_AGENT: {
-    title: t('Drain'), submit: t('Drain this agent'),
-    text: t('No more offers, and all its tasks end now, before any is replaced. It stays drained until it is reactivated.'),
-  },
-  DEACTIVATE_AGENT: { title: t('Deactivate'), submit: t('Deactivate this agent'), text: t('No more offers; its tasks run on.') },
-  REACTIVATE_AGENT: { title: t('Reactivate'), submit: t('Reactivate this agent'), text: t('It is offered to frameworks again.') },
+  DEACTIVATE_AGENT: { title: t('Deactivate'), submit: t('Deactivate this agent'), text: t('No more offers; its tasks run on.'), states: ['deactivated'] },
+  REACTIVATE_AGENT: { title: t('Reactivate'), submit: t('Reactivate this agent'), text: t('It is offered to frameworks again.'), states: IN_SERVICE },
 };
 
 const possible = (state) => ({
@@ -29,27 +27,17 @@ const possible = (state) => ({
 }[state] ?? []);
 
 function AgentAction({ agent, type, done }) {
-  const [grace, setGrace] = useState('');
-  const { title, submit, text } = ACTIONS[type];
+  const { title, submit, text, states } = ACTIONS[type];
   const send = async () => {
-    const body = { agent_id: { value: agent.id } };
-    if (type === 'DRAIN_AGENT' && grace !== '') body.max_grace_period = { seconds: Math.round(Number(grace)) };
-    await operatorCall(type, body);
+    await operatorCall(type, { agent_id: { value: agent.id } }).catch(unlessDone(() => agentIs(agent.id, states)));
     done();
   };
-  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} needs=${[type]} submit=${submit} send=${send}
-      subject=${type === 'DRAIN_AGENT' ? workIn({ agent: agent.id }) : undefined}>
-    <p>${text}</p>
-    ${type === 'DRAIN_AGENT' && html`<p>${t('Apps and pods start again elsewhere, if there is room. An instance with persistent volumes stays down until the agent is reactivated, and keeps its data.')}</p>
-      <p>${JOBS_FAIL}</p><p>${t('To move the apps first, use {0}.', html`<code>mesos agent drain</code>`)}</p>`}
-    ${type === 'DRAIN_AGENT' && html`<label class="field">${t('Longest grace period of a task, in seconds')}
-      <input type="number" min="0" step="1" inputmode="numeric" value=${grace} placeholder=${t('as the tasks say')} onInput=${(event) => setGrace(event.target.value)} /></label>`}
-  <//>`;
+  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} needs=${[type]} submit=${submit} send=${send}><p>${text}</p><//>`;
 }
 
 export const AgentActions = ({ agent, done }) => html`<div class="agent-actions">
   ${agent.info && html`<a class="button" href=${href(`/agents/${seg(agent.id)}/file`, { path: '/slave/log' })}>${t('Agent’s log')}</a>`}
-  ${possible(agent.state).map((type) => html`<${AgentAction} key=${type} agent=${agent} type=${type} done=${done} />`)}
+  ${possible(agent.state).map((type) => html`<${type === 'DRAIN_AGENT' ? Drain : AgentAction} key=${type} agent=${agent} type=${type} done=${done} />`)}
 </div>`;
 
 // ---- frameworks ----
@@ -57,7 +45,8 @@ export const AgentActions = ({ agent, done }) => html`<div class="agent-actions"
 export function Teardown({ framework, done }) {
   const isService = useStore(overview, (state) => state?.services?.some((one) => one.id === framework.id));
   const send = async () => {
-    await operatorCall('TEARDOWN', { framework_id: { value: framework.id } });
+    const isGone = async () => (await getJson('/dashboard/framework', { id: framework.id })).state === 'completed';
+    await operatorCall('TEARDOWN', { framework_id: { value: framework.id } }).catch(unlessDone(isGone));
     done();
   };
   return html`<${AskButton} text=${t('Tear down')} needs=${['TEARDOWN_FRAMEWORK']} title=${t('Tear down {0}?', framework.name || framework.id)} submit=${t('End this framework')} send=${send}
@@ -70,7 +59,9 @@ export function Teardown({ framework, done }) {
 
 /** Only its framework can end a task gracefully: as with `mesos task kill`, its container is killed at the agent. */
 export function KillTask({ task, container, isShared }) {
-  const send = () => operatorCall('KILL_CONTAINER', { container_id: container }, `/agent/${seg(task.agent_id.value)}/api/v1`);
+  // If the master knows the agent, a 404 is the agent's: it has no such container any more.
+  const isGone = async (error) => error.status === 404 && agentIs(task.agent_id.value, [...IN_SERVICE, 'deactivated', 'draining', 'drained']);
+  const send = () => operatorCall('KILL_CONTAINER', { container_id: container }, `/agent/${seg(task.agent_id.value)}/api/v1`).catch(unlessDone(isGone));
   const needs = [container.parent ? 'KILL_NESTED_CONTAINER' : 'KILL_STANDALONE_CONTAINER'];
   const id = task.task_id.value;
   const name = taskName(id, task.name) || id;

@@ -2,7 +2,7 @@
 //
 // Changes that people make: a question first, then a call of the operator API. What was refused is told in the question.
 import { html, useEffect, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
-import { ApiError, errorOfChange, request } from '../data.js';
+import { ApiError, errorOfChange, getJson, request } from '../data.js';
 import { number } from '../format.js';
 import { reader } from '../live.js';
 import { mayLeave, useDraft } from '../router.js';
@@ -22,6 +22,18 @@ export function operatorCall(type, body, path = '/api/v1') {
   });
 }
 
+/**
+ * A browser sends a request again if its connection closes before the response, and the master then refuses what it has just done.
+ * So this handler of an error drops it, if `isDone` finds the state that the call has asked for.
+ * @type {(isDone: (error: ApiError) => Promise<boolean>) => (error: ApiError) => Promise<void>}
+ */
+export const unlessDone = (isDone) => async (error) => {
+  if ([401, 403].includes(error.status) || !await isDone(error).catch(() => false)) throw error;
+};
+
+/** @type {(id: string, states: string[]) => Promise<boolean>} */
+export const agentIs = async (id, states) => states.includes((await getJson('/dashboard/agent', { id })).state);
+
 /** Whether the reader may do one of these actions; without any, whether he may change something. */
 export function useMay(...actions) {
   const forbidden = useStore(reader)?.forbidden ?? ['*'];
@@ -40,6 +52,9 @@ export function useMay(...actions) {
 /** @type {(shown: unknown, present: unknown) => boolean} */
 export const isSame = (shown, present) => JSON.stringify(shown) === JSON.stringify(present);
 
+/** @type {(shown: object, present: object) => boolean} A group's version also changes with what a question does not show. */
+export const isSameButVersion = (shown, present) => isSame({ ...shown, version: null }, { ...present, version: null });
+
 /** @type {(shown: string[], present: string[]) => boolean} */
 export function hasAll(shown, present) {
   const names = new Set(shown);
@@ -53,8 +68,8 @@ export const listOf = (names, count = names.length) => (count > NAMED_MAX
   ? t('{0} and {1} more', names.slice(0, NAMED_MAX).join(', '), number(count - NAMED_MAX)) : names.join(', '));
 
 /**
- * The facts that a question shows. They change only by `check`, which then throws, so that the reader is asked anew.
- * @type {(subject: Subject | undefined, fail: (error: Error) => void) => {facts: unknown, check: () => Promise<void>}}
+ * The facts that a question shows. They change only by `check`, which then throws, so that the reader is asked anew. Otherwise it returns the present facts.
+ * @type {(subject: Subject | undefined, fail: (error: Error) => void) => {facts: unknown, check: () => Promise<unknown>}}
  */
 function useFacts(subject, fail) {
   const [facts, setFacts] = useState(subject?.known);
@@ -62,9 +77,9 @@ function useFacts(subject, fail) {
     if (subject && facts === undefined) subject.read().then(setFacts, fail);
   }, []);
   const check = async () => {
-    if (!subject) return;
+    if (!subject) return undefined;
     const present = await subject.read();
-    if (facts !== undefined && (subject.covers ?? isSame)(facts, present)) return;
+    if (facts !== undefined && (subject.covers ?? isSame)(facts, present)) return present;
     setFacts(present);
     const change = facts !== undefined && subject.tellChange?.(facts, present);
     throw new Error([t('Things have changed. The question is up to date now, so read it again.'), change].filter(Boolean).join(' '));
@@ -73,7 +88,7 @@ function useFacts(subject, fail) {
 }
 
 /**
- * A dialog that is open as long as it is drawn. `send` does what it asks for, and gets the facts that were shown; it stays open while that fails.
+ * A dialog that is open as long as it is drawn. `send` does what it asks for, and gets the facts that were shown, and the present facts; it stays open while that fails.
  * Its `subject` is read again before that. `title` may be a function of the subject's facts, which are undefined until they are read.
  */
 export function Ask({ title, subject, submit, dismiss = t('Cancel'), send, close, children }) {
@@ -97,9 +112,12 @@ export function Ask({ title, subject, submit, dismiss = t('Cancel'), send, close
     const wasDraft = draft.current;
     draft.current = false; // `send` may go to another page
     try {
-      await check();
+      const present = await check();
       if (!node.current?.open) return; // it was cancelled meanwhile
-      await send(facts);
+      await Promise.resolve(send(facts, present)).catch(async (reason) => {
+        if (reason.status === 412) await check(); // the subject has changed since the first check
+        throw reason;
+      });
       node.current?.close();
     } catch (reason) {
       draft.current = wasDraft;

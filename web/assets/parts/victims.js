@@ -6,6 +6,8 @@ import { getJson } from '../data.js';
 import { t } from '../words.js';
 import { hasAll, listOf } from './ask.js';
 
+export const JOBS_FAIL = t('A job that loses a task fails, also on its other nodes. Unless it is retried, the jobs that wait for it are cancelled or start.');
+
 const TASKS_MAX = 1000; // that one answer has
 
 /** @typedef {{id: string, name: string, framework: string, framework_id: string}} Task */
@@ -41,7 +43,9 @@ export const workIn = (query) => ({
     const answers = await Promise.all(places.map((place) => readTasks(query, place)));
     const tasks = answers.flatMap((answer) => answer.rows);
     const isCut = answers.some((answer) => answer.matched > TASKS_MAX);
-    return { apps: namesOf(tasks, 'app'), frameworks: namesOf(tasks, 'framework'), runs: namesOf(tasks, 'run'), isCut };
+    const kinds = isCut ? ['app', 'run'] : ['app']; // a scheduler with runs here may have apps that are not listed
+    const schedulers = [...new Set(tasks.filter((task) => kinds.includes(workOf(task).kind)).map((task) => task.framework_id))];
+    return { schedulers, apps: namesOf(tasks, 'app'), frameworks: namesOf(tasks, 'framework'), runs: namesOf(tasks, 'run'), isCut };
   },
   covers: (shown, present) => shown.isCut || (!present.isCut && hasAll(shown.apps, present.apps) && hasAll(shown.frameworks, present.frameworks)),
   say: ({ apps, frameworks, runs, isCut }) => html`<div id="victims">

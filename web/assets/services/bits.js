@@ -126,7 +126,7 @@ export function useForce(isChanging) {
   const [isLocked, setLocked] = useState(false);
   return {
     box: (isChanging || isLocked) && html`<label class="check"><input type="checkbox" name="force" ref=${field} /> ${t('Also if it is being changed: this change takes precedence')}</label>`,
-    call: (method, path, body) => call(method, field.current?.checked ? `${path}${path.includes('?') ? '&' : '?'}force=true` : path, body).catch((error) => {
+    call: (method, path, body, version) => call(method, field.current?.checked ? `${path}${path.includes('?') ? '&' : '?'}force=true` : path, body, version).catch((error) => {
       if (error.isLocked) setLocked(true);
       throw error;
     }),
@@ -143,14 +143,24 @@ export function useMayChange(user) {
 /** Its children, for a reader who may change the work of that user. Without a user, that is an admin. */
 export const ForOwner = ({ user, children }) => (useMayChange(user) ? children : null);
 
-/** A change that asks first. `path` and `body` are of the call; `body()` may wait, or refuse. Children say what will happen. */
-export function ChangeButton({ id, isChanging, method = 'PUT', path, body, done, children, onOpen, ...rest }) {
+/**
+ * A change that asks first. `path` and `body` are of the call; `body()` may wait, or refuse. Children say what will happen.
+ * The call needs the version that the subject has shown, or else the one that `version()` gives after `body()`.
+ */
+export function ChangeButton({ id, isChanging, method = 'PUT', path, body, version, done, children, onOpen, ...rest }) {
   const force = useForce(isChanging);
   const open = () => {
     force.reset();
     onOpen?.();
   };
-  const send = async () => force.call(method, path ?? pathOf(id), await body?.()).then(done);
+  const send = async (facts) => {
+    const sent = await body?.();
+    const answer = await force.call(method, path ?? pathOf(id), sent, facts?.version ?? version?.()).catch(async (error) => {
+      if (error.status === 412 && version) await body(); // it shows what has changed
+      throw error;
+    });
+    return done?.(answer);
+  };
   return html`<${AskButton} ...${rest} onOpen=${open} send=${send}>${children}${force.box}<//>`;
 }
 
@@ -165,19 +175,22 @@ export function checkSameId(text, id) {
   if (typeof given === 'string' && idOf(given) !== idOf(id)) throw new Error(t('The id must stay {0}. For a copy, make a new one with this definition.', id));
 }
 
-/** A change with a definition as JSON in it. `read()` fetches the present one, which is overwritten only after it was shown. */
+/** A change with a definition as JSON in it. `read()` fetches the present one, which is overwritten only after it was shown.
+ * A pod's also has its `version`. */
 export function DefinitionButton({ value, read, children, ...rest }) {
   const field = useRef(null);
+  const version = useRef(undefined);
   const [{ first, seen }, setKnown] = useState({ first: value, seen: value });
   const body = async () => {
     const text = field.current.value;
     if (read) checkSameId(text, first.id);
-    const present = read ? await read() : seen;
+    const { version: readVersion, ...present } = read ? await read() : seen;
+    version.current = readVersion;
     if (compare(seen, present).length === 0) return text;
     setKnown({ first, seen: present });
     throw new Error(t('It has been changed meanwhile.'));
   };
-  return html`<${ChangeButton} ...${rest} onOpen=${() => setKnown({ first: value, seen: value })} body=${body}>
+  return html`<${ChangeButton} ...${rest} onOpen=${() => setKnown({ first: value, seen: value })} body=${body} version=${() => version.current}>
     <label class="field">${t('Definition, as JSON')}
       <textarea ref=${field} rows="20" spellcheck=${false} defaultValue=${JSON.stringify(first, null, 2)}></textarea></label>
     <${Newer} key=${JSON.stringify(seen)} first=${first} present=${seen} />${children}<//>`;

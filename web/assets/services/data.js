@@ -41,6 +41,7 @@ class Refusal extends ApiError {
     this.text = json?.message ?? text;
     this.details = details;
     this.isLocked = status === 409 && json?.deployments?.length > 0;
+    if (status === 412) this.message = t('It has been changed meanwhile.');
     if (this.isLocked) this.message = t('Another change of it is under way. Wait for that one, or tick the box.');
   }
 }
@@ -48,10 +49,12 @@ class Refusal extends ApiError {
 /** A browser sends a request again if its connection closes before the answer. The service knows the repeat by this key. */
 const makeKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
 
-/** A call of Marathon's API; what it answers, or null. `body` is text or becomes JSON. */
-export async function call(method, path, body) {
+/** A call of Marathon's API; what it answers, or null. `body` is text or becomes JSON.
+ * With `version`, the service refuses it with 412 unless the app, pod or group of the path still has that version. */
+export async function call(method, path, body, version) {
   const text = body === undefined || typeof body === 'string' ? body : JSON.stringify(body);
   const headers = { 'Content-Type': 'application/json', Accept: 'application/json', 'Idempotency-Key': makeKey() };
+  if (version) headers['If-Match'] = `"${version}"`;
   const judged = (error) => (path.includes('plan=true') ? error : errorOfChange(error)); // a preview changes nothing
   let answer;
   let said;
@@ -116,7 +119,7 @@ async function readApps(known) {
 async function read() {
   const { apps } = store.get();
   try {
-    const [next, deployments, { queue }] = await Promise.all([readApps(apps), getJson('/v2/deployments'), getJson('/v2/queue')]);
+    const [next, deployments, { queue }] = await Promise.all([readApps(apps), getJson('/v2/deployments?embed=created'), getJson('/v2/queue')]);
     store.set({ apps: next, deployments, queue, error: null });
     clearTimeout(lookAgain);
     if (queue.length > 0) lookAgain = setTimeout(() => later(), QUEUE_MS); // nothing tells of offers that were of no use

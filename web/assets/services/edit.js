@@ -89,16 +89,18 @@ function Editor({ id, opened, first, isChanging, restored }) {
     setError(null);
     try {
       if (!isNew) checkSameId(text, id);
-      const present = isNew ? before : definitionOf((await getJson(pathOf(id))).app);
+      const app = isNew ? undefined : (await getJson(pathOf(id))).app;
+      const present = app ? definitionOf(app) : before;
       const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again
       const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
       const body = restored && text === pretty(first) ? JSON.stringify({ version: restored }) : text; // the version returns to its image
-      const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, body);
+      const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, body, isPlan ? undefined : app?.version);
       draft.current &&= isPlan;
       setBefore(present);
       if (isPlan) setPlan({ ...answer, text });
       else go(appHref(isNew ? answer.id : id).slice(1));
     } catch (reason) {
+      if (reason.status === 412) await send(true); // the new preview shows what has changed
       setError(reason);
       if (reason.details?.length) setPlan(null);
     }

@@ -7,7 +7,7 @@ import { getJson, withQuery } from '../data.js';
 import { reader } from '../live.js';
 import { date } from '../format.js';
 import { t } from '../words.js';
-import { AskButton, listOf } from '../parts/ask.js';
+import { AskButton, isSameButVersion, listOf } from '../parts/ask.js';
 import { LostVolumes, groupHref, nameOf, parentOf, seconds, useForce, volumesOf } from './bits.js';
 import { call } from './data.js';
 import { groupPath, isService, mountsOf } from './stack_bits.js';
@@ -15,7 +15,7 @@ import { groupPath, isService, mountsOf } from './stack_bits.js';
 /**
  * @typedef {import('./stack_bits.js').App} App
  * @typedef {{owner: string, name: string}} Secret
- * @typedef {{apps: string[], pods: string[], volumes: string[], kept: string[], uploads: Secret[], versions: string[][]}} Content
+ * @typedef {{apps: string[], pods: string[], volumes: string[], kept: string[], uploads: Secret[], versions: string[][], version: string}} Content
  */
 
 /** Which uploads could not be removed, and why. The question is gone by then, with the group's page. */
@@ -53,6 +53,7 @@ export function Leftovers() {
 
 /** @type {(group: string) => Promise<Content>} all that goes with a group */
 async function readContent(group) {
+  const { version } = await getJson(groupPath(group)); // first, so that it is no newer than the content
   const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
   /** @type {App[][]} */
   const [apps, pods] = [allApps, allPods].map((all) => all.filter((/** @type {App} */ one) => one.id.startsWith(`${group}/`)));
@@ -63,6 +64,7 @@ async function readContent(group) {
     kept: [...new Set(apps.flatMap(mountsOf).map((one) => one.volume))].sort(),
     uploads: await findUploads(apps),
     versions: [...apps, ...pods].map((one) => [one.id, one.version]).sort(),
+    version,
   };
 }
 
@@ -82,11 +84,11 @@ function sayContent({ apps, pods, volumes, kept, uploads, versions }) {
 export function DeleteGroup({ group, isStack = false }) {
   const force = useForce(false);
   const text = isStack ? t('Delete this stack') : t('Delete this group');
-  const send = async (/** @type {Content} */ { uploads }) => {
-    await force.call('DELETE', `${groupPath(group)}${isStack ? '?force=true' : ''}`, undefined);
+  const send = async (/** @type {Content} */ { uploads }, /** @type {Content} */ { version }) => {
+    await force.call('DELETE', `${groupPath(group)}${isStack ? '?force=true' : ''}`, undefined, version);
     await removeUploads(uploads);
     location.hash = groupHref(parentOf(group));
   };
   return html`<${AskButton} text=${text} title=${t('Delete {0}?', group)} submit=${text} onOpen=${force.reset}
-    subject=${{ read: () => readContent(group), say: sayContent }} send=${send}>${force.box}<//>`;
+    subject=${{ read: () => readContent(group), say: sayContent, covers: isSameButVersion }} send=${send}>${force.box}<//>`;
 }

@@ -93,14 +93,14 @@ function OnePod({ id }) {
   const { version, ...spec } = data.spec;
   const count = spec.scaling?.instances ?? 1;
   const isOutline = isPodOutline(spec);
-  const read = () => getJson(`${path}::status`).then(({ spec: { version: _, ...present } }) => present);
-  const subject = versionOf(data.spec, async () => (await getJson(`${path}::status`)).spec);
+  const read = () => getJson(`${path}::status`).then((status) => status.spec);
+  const subject = versionOf(data.spec, read);
   return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload}>
           <p>${t('Unless only their number changes, all instances are replaced.')}</p><//>
         <${ScaleButton} id=${id} count=${count} subject=${subject} isChanging=${isChanging} path=${path} done=${reload}
-          body=${async (instances) => ({ ...await read(), scaling: { kind: 'fixed', instances } })} />
+          body=${async (instances) => ({ ...await read(), version: undefined, scaling: { kind: 'fixed', instances } })} />
         <${ChangeButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} method="DELETE" path=${path} done=${() => go('/pods')}
           subject=${deletionOf(subject)} /><//></div><//>
     <${Warnings} of=${data.warnings} />

@@ -31,6 +31,7 @@ export const routes = [
   { path: '/runs', title: t('Batch jobs'), key: 'u', search: RUNS, page: () => import('./runs.js') },
   { path: '/runs/:run', title: t('Job'), search: RUNS, css: 'pages/files.css', page: () => import('./runs.js') },
   { path: '/deployments', title: t('Deployments'), key: 'd', page: () => import('./deployments.js') },
+  { path: '/drain/:agent', tab: '/agents', title: t('Drain'), page: () => import('./drain.js') },
   { path: '/queue', title: t('Queue'), key: 'q', part: 'Pending', search: RUNS, page: queue },
   { path: '/queue/shares', title: t('Shares'), part: 'Shares', search: RUNS, page: queue },
   { path: '/queue/nodes', title: t('Nodes'), part: 'Nodes', search: RUNS, page: queue },

@@ -5,7 +5,7 @@ import { html } from '../lib.js';
 import { getJson } from '../data.js';
 import { date } from '../format.js';
 import { t } from '../words.js';
-import { AskButton } from '../parts/ask.js';
+import { AskButton, isSameButVersion } from '../parts/ask.js';
 import { Pill, Section } from '../parts/bits.js';
 import { DataTable } from '../parts/table.js';
 import { nameOf, seconds, volumesOf } from './bits.js';
@@ -29,7 +29,7 @@ function nameDifference({ id, before, after }) {
 
 // ---- rolling back ----
 
-/** @type {(id: string, deploy: Deploy) => Promise<{differences: Difference[], steps: string[]}>} `steps` are running now */
+/** @type {(id: string, deploy: Deploy) => Promise<{differences: Difference[], steps: string[], version: string}>} `steps` are running now */
 async function readRollback(id, deploy) {
   const path = groupPath(id);
   const [group, apps, [version]] = await Promise.all([
@@ -40,6 +40,7 @@ async function readRollback(id, deploy) {
     throw new Error(t('This group has more than the stack. Roll its services back one by one.'));
   }
   return {
+    version: group.version,
     differences: findDifferences(await readVersion(id, version) ?? group, deploy),
     steps: apps.filter((/** @type {App} */ app) => app.runOnce && app.tasks.length > 0).map((/** @type {App} */ app) => nameOf(app.id)),
   };
@@ -59,8 +60,8 @@ export function RollbackButton({ id, deploy }) {
   const when = date(seconds(deploy.version));
   return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back to the deploy of {0}', when)}
     title=${t('Roll {0} back to the deploy of {1}?', id, when)} submit=${t('Roll it back')}
-    subject=${{ read: () => readRollback(id, deploy), say: sayRollback }}
-    send=${() => call('PUT', '/v2/groups?force=true', { id, version: deploy.version })} />`;
+    subject=${{ read: () => readRollback(id, deploy), say: sayRollback, covers: isSameButVersion }}
+    send=${(/** @type {unknown} */ _, /** @type {{version: string}} */ present) => call('PUT', `${groupPath(id)}?force=true`, { id, version: deploy.version }, present.version)} />`;
 }
 
 // ---- the table ----

@@ -19,7 +19,7 @@ async function restartStack(id, services) {
   /** @type {string[]} */
   const done = [];
   for (const service of services) {
-    await call('POST', `${pathOf(service.id)}/restart?keepImage=true`).catch((error) => {
+    await call('POST', `${pathOf(service.id)}/restart?keepImage=true`, undefined, service.version).catch((error) => {
       if (done.length > 0) error.message += ` ${t('Of {0}, these restart already: {1}', id, done.join(', '))}`;
       throw error;
     });

@@ -17,7 +17,7 @@ const ACTIONS = {
 
 const subjectOf = (action) => action.app ?? action.pod;
 const namesOf = (deployment) => [...deployment.affectedApps, ...deployment.affectedPods ?? []].join(', ');
-const readDeployment = async (id) => (await getJson('/v2/deployments')).find((one) => one.id === id);
+const readDeployment = async (id) => (await getJson('/v2/deployments?embed=created')).find((one) => one.id === id);
 
 /** Its children, unless a member is known to be refused: the deployment has a pod, or another user's app. */
 function ForOwners({ deployment, children }) {
@@ -66,7 +66,7 @@ function reachOf(deployment) {
   const held = new Set(all);
   const actions = (deployment?.steps ?? []).flatMap((step) => step.actions).filter((one) => held.has(subjectOf(one)));
   const having = (pattern) => actions.filter(({ action }) => pattern.test(action)).map(subjectOf);
-  return { all, made: having(/^Start/), deleted: having(/^Stop/) };
+  return { all, made: deployment?.created ?? having(/^Start/), deleted: having(/^Stop/) };
 }
 
 const sayRollback = ({ all, made, deleted }) => html`
