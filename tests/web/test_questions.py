@@ -429,7 +429,8 @@ def relay(marathon):
 
 
 @pytest.mark.parametrize("subject, questions", [
-    ("agents/%(agent_id)s", [("Deactivate", "Deactivate this agent"), ("Reactivate", "Reactivate this agent"), ("Drain", "Drain this agent")]),
+    ("agents/%(agent_id)s", [("Deactivate", "Deactivate this agent"), ("Reactivate", "Reactivate this agent"),
+                             ("Drain", "Drain this agent")]),
     ("frameworks/%(framework_id)s/tasks/%(id)s", [("Kill", "Kill this task")]),
     ("frameworks/%(framework_id)s", [("Tear down", "End this framework")])], ids=["agent", "task", "framework"])
 def test_a_resent_call_of_the_master_shows_no_error(master, agent, scheduler, pages, subject, questions):

@@ -5,6 +5,7 @@ import contextlib
 import functools
 import http.server
 import json
+import pathlib
 import shutil
 import threading
 
@@ -15,7 +16,7 @@ from group import CALM
 from harness import wait_for
 from lib.dashboard_command import Dashboard
 from lib.ingress import Ingress
-from secure import Laptop
+from secure import UIDS, Laptop
 from test_services import fill, press
 
 GONE = ["Failed to load resource", "ERR_"]
@@ -239,3 +240,22 @@ def test_a_drain_names_the_sites_of_a_balancer(cluster, secure, pages):
     page.click("input[name=downtime]")
     press(page, "Move the apps")
     page.wait_text("Reactivate", timeout=90)
+
+
+def test_a_member_reads_the_file_of_her_ended_job(cluster, secure, pages):
+    secure.start(services=True, people=("ann",))
+    secure.wait_for_roster()
+    path = cluster.path("ann.out")
+    pathlib.Path(path).touch(0o600)
+    shutil.chown(path, UIDS["ann"])
+    job = {"stdout": path, "run": {"cmd": "echo written by $(id -un)", "cpus": 0.1, "mem": 32}}
+    wait_for(lambda: secure.request("ann", "POST", "/v1/runs", job, to=secure.service).status == 201, 60, "the job")
+    dashboard = Dashboard(cluster, functools.partial(secure.popen, "ann"))
+    page = pages(dashboard, dashboard.link.partition(dashboard.address)[2])
+    page.expected.append("404.*files/read")
+    wait_live(page, "ann")
+    page.masters.append(find_other_port(page))
+    page.run("location.hash = '#/runs/1'")
+    page.wait_text("srun --nodelist=a1 cat " + path, timeout=60)
+    press(page, "Show the end of ann.out")
+    page.wait_text("written by ann", "document.querySelector('#output')", 60)

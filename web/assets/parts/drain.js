@@ -82,7 +82,7 @@ export function Drain({ agent, done }) {
       ${isNow && html`<p>${t('Apps and pods start again elsewhere, if there is room. An instance with persistent volumes stays down until the agent is reactivated, and keeps its data.')}</p>`}
       <p>${JOBS_FAIL}</p>
       <label class="field">${t('Longest grace period of a task, in seconds')}
-        <input type="number" min="0" step="1" inputmode="numeric" value=${grace} placeholder=${t('as the tasks say')} onInput=${(event) => setGrace(event.target.value)} /></label>
-      <label class="check"><input type="checkbox" name="now" checked=${isNow} onChange=${(event) => setNow(event.target.checked)} />${' '}
+        <input type="number" min="0" step="1" inputmode="numeric" value=${grace} placeholder=${t('as the tasks say')} onInput=${(/** @type {{target: HTMLInputElement}} */ event) => setGrace(event.target.value)} /></label>
+      <label class="check"><input type="checkbox" name="now" checked=${isNow} onChange=${(/** @type {{target: HTMLInputElement}} */ event) => setNow(event.target.checked)} />${' '}
         ${t('End all tasks at once, without moving apps')}</label><//>`}`;
 }

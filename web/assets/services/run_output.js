@@ -83,7 +83,7 @@ const hasFailedToStart = (element) => Boolean(element.notStarted) || element.sig
 /** @param {{run: Run, element: Element}} props */
 function Files({ run, element }) {
   const [out, errors] = [fileOf(run, 'stdout', element), fileOf(run, 'stderr', element)];
-  const paths = [...new Set([out, errors])].filter((path) => path !== undefined && path !== '/dev/null');
+  const paths = [...new Set([out, errors])].flatMap((path) => (path === undefined || path === '/dev/null' ? [] : [path]));
   const mayRead = useMayChange(run.user);
   const node = (element.nodeNames ?? element.hosts)?.[0];
   // Another job reaches only the node's own paths, and not those of an image.
