@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import json
 import shutil
 import socket
 import subprocess
@@ -205,6 +206,47 @@ def test_private_networks(hub, cluster):
     assert {client.fetch("web") for _ in range(10)} == {webs[0].id}
     hub.heal()
     site.master.restart()
+
+
+def read_mtus(*prefix):
+    links = json.loads(subprocess.check_output([*prefix, "ip", "-json", "link"]))
+    return {link["ifname"]: link["mtu"] for link in links}
+
+
+def test_containers_fit_a_narrow_uplink(hub, cluster):
+    """The path to the first node drops larger packets without a word. A container runs already when its agent learns that."""
+    site, outside = Site(cluster, hub), netns.SUBNET + "1"
+    node = site.machines[0]
+
+    def restart(*lines):
+        site.agents[0].stop()
+        node.run(*lines)
+        cluster.wait_registered(site.agents[0].start(), site.master, 60)
+
+    def check(instance, mtu):
+        with socket.create_server((outside, 0)) as server, instance.socket() as client:
+            client.settimeout(10)
+            client.connect(server.getsockname())
+            with server.accept()[0] as sender, client.makefile("rb") as data:
+                for _ in range(10):  # the path lets a batch of segments pass, so each is sent alone
+                    sender.sendall(bytes(1448))
+                    assert data.read(1448) == bytes(1448)
+        mtus = read_mtus("nsenter", f"--net={instance.directory}/ns")
+        assert (mtus["eth0"], mtus["eth1"], read_mtus(*node.prefix)["mesos-bridge"]) == (mtu, mtu - 50, mtu)
+
+    [old] = site.deploy("old", {"back": []}, node=0)
+    check(old, 1500)
+    restart("link set eth0 mtu 1400")
+    check(old, 1400)
+    # Some DHCP clients give the MTU to the route, and not to the device.
+    restart("link set eth0 mtu 9000", f"route add default via {outside} mtu 1200")
+    [new] = site.deploy("new", {"back": []}, node=0)
+    check(new, 1200)
+    check(old, 1200)
+    wait_reached(new, "old", old)
+    restart(f"route replace default via {outside}")
+    [third] = site.deploy("third", {"back": []}, node=0)
+    assert read_mtus("nsenter", f"--net={third.directory}/ns")["eth0"] == 1200, "a bridge has one MTU"
 
 
 @pytest.mark.usefixtures("hub")

@@ -6,6 +6,8 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <linux/sockios.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -14,11 +16,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/container.h"
 #include "container/features/features.h"
+#include "container/network/mtu.h"
+#include "container/overlay/members.h"
+#include "container/overlay/plan.h"
 #include "container/parts.h"
 #include "env/program.h"
 #include "model/bridge.h"
@@ -190,18 +197,68 @@ bool containerizer_has_overlay(const struct containerizer *c)
     return c->features.overlay_prefix != 0;
 }
 
+// ---- the MTU ----
+
+// Returns a socket of the network namespace that is mounted at `path`, or -1.
+static int open_socket_in(const char *path)
+{
+    AUTO_CLOSE int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    AUTO_CLOSE int ns = open(path, O_RDONLY | O_CLOEXEC);
+    if (home < 0 || ns < 0 || setns(ns, CLONE_NEWNET) < 0)
+        return -1;
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    CHECK(setns(home, CLONE_NEWNET) == 0);
+    return fd;
+}
+
+// Lowers the MTU of the containers on the bridge. Each has a directory ID/mesos-bridge/INTERFACE.
+static void narrow_containers(const char *runtime_dir, int mtu)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    glob_t found;
+    (void)glob(
+        arena_printf(arena, "%s/isolators/network/cni/*/" BRIDGE_NETWORK "/eth*", runtime_dir),
+        GLOB_NOSORT, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        const char *path = found.gl_pathv[i];
+        AUTO_CLOSE int fd = open_socket_in(arena_printf(arena, "%s/../../ns", path));
+        bool is_private =
+            access(arena_printf(arena, "%s/../../" OVERLAY_VIEW_FILE, path), F_OK) == 0;
+        if (fd >= 0 && (!mtu_lower(fd, strrchr(path, '/') + 1, mtu) ||
+                        (is_private && !mtu_lower(fd, OVERLAY_DEVICE, mtu - MTU_VXLAN_OVERHEAD))))
+            log_warning("The MTU of %s stays too large until its task restarts: %s", path,
+                        strerror(errno));
+    }
+    globfree(&found);
+}
+
+// Returns the MTU for new containers. A bridge drops what does not fit a port, so its containers
+// need one MTU. A bridge that exists is therefore narrowed with them, and never widened.
+static int settle_mtu(const char *runtime_dir)
+{
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    int mtu = mtu_of_uplink(), present = mtu_of_device(fd, DEVICE);
+    if (present > 0 && present < mtu)
+        mtu = present;
+    if (present > mtu && mtu < MTU_ETHERNET) {
+        narrow_containers(runtime_dir, mtu);
+        (void)mtu_lower(fd, DEVICE, mtu); // the next container's port would lower it too
+    }
+    return mtu;
+}
+
 // ---- the configuration ----
 
-static int write_config(const char *directory, const char *subnet, struct error *err)
+static int write_config(const char *directory, const char *subnet, int mtu, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/" BRIDGE_NETWORK ".json", directory);
     AUTO_FREE char *text = mem_printf(
         "{\"cniVersion\": \"0.4.0\", \"name\": \"" BRIDGE_NETWORK "\", \"plugins\": [\n"
         "  {\"type\": \"bridge\", \"bridge\": \"" DEVICE "\", \"isDefaultGateway\": true,\n"
-        "   \"forceAddress\": true, \"ipMasq\": true, \"hairpinMode\": true,\n"
+        "   \"forceAddress\": true, \"ipMasq\": true, \"hairpinMode\": true, \"mtu\": %d,\n"
         "   \"ipam\": {\"type\": \"host-local\", \"ranges\": [[{\"subnet\": \"%s\"}]]}},\n"
         "  {\"type\": \"portmap\", \"capabilities\": {\"portMappings\": true}}]}\n",
-        subnet);
+        mtu, subnet);
     int code = path_make_directories(directory, 0755, err);
     return code < 0 ? code : file_replace(path, text, strlen(text), 0644, err);
 }
@@ -223,7 +280,8 @@ int bridge_try(struct containerizer *c, struct error *what)
                          "The kernel makes no bridge (%s). Load the module 'bridge', give the "
                          "agent CAP_NET_ADMIN, and restart it",
                          strerror(-code));
-    if ((code = write_config(directory, o->bridge_subnet, what)) < 0)
+    int mtu = settle_mtu(o->runtime_dir);
+    if ((code = write_config(directory, o->bridge_subnet, mtu, what)) < 0)
         return code;
     char gateway[INET_ADDRSTRLEN];
     inet_ntop(AF_INET, &(struct in_addr){htonl(subnet.address + 1)}, gateway, sizeof(gateway));
@@ -234,7 +292,8 @@ int bridge_try(struct containerizer *c, struct error *what)
         o->network_cni_config_dir = directory;
     if (try_overlay(c, subnet, what) < 0)
         parts_set(c, "private networks", what);
-    return error_set(what, 0, "the network " BRIDGE_NETWORK ", %s", o->bridge_subnet);
+    return error_set(what, 0, "the network " BRIDGE_NETWORK ", %s%s", o->bridge_subnet,
+                     mtu < MTU_ETHERNET ? arena_printf(c->arena, ", MTU %d", mtu) : "");
 }
 
 bool containerizer_has_bridge(const struct containerizer *c)

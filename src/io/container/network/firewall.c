@@ -135,9 +135,9 @@ static int put_closing_rules(const char *interface, const char *address,
 // Disables IPv6 on the interface. Its link-local address would bypass the IPv4 rules.
 static int disable_ipv6(const char *interface, struct error *err)
 {
-    if (access("/proc/sys/net/ipv6", F_OK) < 0 && errno == ENOENT)
-        return 0;
     AUTO_FREE char *path = mem_printf("/proc/sys/net/ipv6/conf/%s/disable_ipv6", interface);
+    if (access(path, F_OK) < 0 && errno == ENOENT)
+        return 0; // the kernel has no IPv6, or the MTU is too small for it
     return file_write(path, "1", 1, err);
 }
 

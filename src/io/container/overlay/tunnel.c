@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/network/cni_run.h"
+#include "container/network/mtu.h"
 #include "container/network/network.h"
 #include "container/order.h"
 #include "container/overlay/members.h"
@@ -25,8 +26,7 @@
 #define WORDS(...) ((const char *[]){__VA_ARGS__, NULL})
 #define ON_DEVICE " dev " OVERLAY_DEVICE
 
-// The MTU fits Ethernet. On a narrower path, the kernel lowers it or fragments the outer packets.
-enum { MTU = 1450, OUTPUT_SIZE_MAX = 16 << 20 };
+enum { OUTPUT_SIZE_MAX = 16 << 20 };
 
 struct tunnel {
     const Meseta__NetworkOrder *order;
@@ -72,11 +72,13 @@ static int create_device(const struct tunnel *t, const char *ns, struct error *e
     AUTO_CLOSE int fd = open(ns, O_RDONLY | O_CLOEXEC); // ip cannot read every path
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open '%s'", ns);
+    // On a narrower path, the kernel lowers the MTU or fragments the outer packets.
+    int mtu = mtu_of_uplink() - MTU_VXLAN_OVERHEAD;
     const char *line = arena_printf(
         t->arena,
         "link add " OVERLAY_DEVICE " netns /proc/%d/fd/%d address %s mtu %d "
         "type vxlan id %u dstport %d nolearning\n",
-        (int)getpid(), fd, overlay_mac_text(t->arena, self), MTU, self->vni, OVERLAY_PORT);
+        (int)getpid(), fd, overlay_mac_text(t->arena, self), mtu, self->vni, OVERLAY_PORT);
     return overlay_run(t->order, WORDS("ip", "-batch", "-"), line, err);
 }
 
@@ -86,8 +88,9 @@ static int set_kernel_options(struct error *err)
     int r = file_write("/proc/sys/net/ipv4/ip_forward", "0", 1, err);
     if (r == 0)
         r = file_write("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_syn_sent", "1", 1, err);
-    // A link-local address would show the MAC in /proc, and pass by the rules.
-    if (r == 0 && access("/proc/sys/net/ipv6", F_OK) == 0)
+    // A link-local address would show the MAC in /proc, and pass by the rules. A device with an MTU
+    // below 1280 has no IPv6.
+    if (r == 0 && access("/proc/sys/net/ipv6/conf/" OVERLAY_DEVICE, F_OK) == 0)
         r = file_write("/proc/sys/net/ipv6/conf/" OVERLAY_DEVICE "/disable_ipv6", "1", 1, err);
     return r;
 }
