@@ -6,6 +6,7 @@
 // the letter of its log level; after a failure, the last line says why.
 //
 // "hold DIRECTORY" is for the unit mesos-ports (container/network/port_set.h).
+// "remount PID SOURCE TARGET ..." restores files in /etc (container/network/remount.h).
 // "repair" restores the rules of all containers (container/network/repair.h).
 // "update" gives a container its present peers in private networks (container/overlay).
 
@@ -22,6 +23,7 @@
 #include "base/text.h"
 #include "container/network/network.h"
 #include "container/network/port_set.h"
+#include "container/network/remount.h"
 #include "container/network/repair.h"
 #include "env/program.h"
 #include "wire/wire.h"
@@ -72,6 +74,10 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "hold") == 0) {
         fprintf(stderr, "Failed to hold the ports: %s\n", strerror(-port_set_serve(argv[2])));
         return EXIT_FAILURE;
+    }
+    if (argc > 2 && strcmp(argv[1], "remount") == 0) {
+        log_set_sink(say, NULL);
+        return network_remount(argv + 2, (size_t)argc - 2) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     }
     bool attaches = argc == 2 && strcmp(argv[1], "attach") == 0;
     bool repairs = argc == 2 && strcmp(argv[1], "repair") == 0;

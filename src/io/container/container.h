@@ -108,6 +108,7 @@ struct container {
     bool has_tty;
     bool has_mounts;    // it has a mount namespace other than the agent's
     bool has_processes; // the same for its pid namespace
+    bool has_resolver;  // files of features/resolver.h are mounted on the node's /etc
     struct container_mount *mounts;
     size_t mount_count;
     struct container_io *io;              // set once a session or a terminal container starts

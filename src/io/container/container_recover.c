@@ -94,6 +94,7 @@ int container_write_head(const struct container *container, int fd, struct error
         file.owns_limits = !container->shares_limits;
         file.limits = spec->limits;
     }
+    file.has_resolver = container->has_resolver;
     file.stop_signal = container->stop_signal;
     file.has_seccomp = container->seccomp_name != NULL && !spec->is_session;
     if (file.has_seccomp)
@@ -295,6 +296,7 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     container->pid = file.pid;
     container->has_mounts = file.has_mounts;
+    container->has_resolver = file.has_resolver;
     container->stop_signal = file.stop_signal;
     container->is_oci = file.stop_signal != 0;
     if (file.has_seccomp)

@@ -164,6 +164,7 @@ network_lib = static_library('meseta-network', files(
     'network/network_files.c',
     'network/network_reach.c',
     'network/port_set.c',
+    'network/remount.c',
     'overlay/name_server.c',
     'overlay/plan.c',
     'overlay/rules.c',

@@ -27,7 +27,7 @@ enum run_mark {
     RUN_STANDALONE = 'a',
     RUN_TTY = 't',
     RUN_SECCOMP = 'f',
-    RUN_MOUNTS = 'm',
+    RUN_MOUNTS = 'm', // "mr" with `has_resolver`; earlier releases read only the first letter
     RUN_FOREIGN = 'o',
     RUN_STOP_SIGNAL = 'k',
 };
@@ -37,7 +37,7 @@ void run_file_put_head(const struct run_file *file, struct buf *out)
     if (file->has_tty)
         buf_printf(out, "%c\n", RUN_TTY);
     if (file->has_mounts)
-        buf_printf(out, "%c\n", RUN_MOUNTS);
+        buf_printf(out, "%c%s\n", RUN_MOUNTS, file->has_resolver ? "r" : "");
     if (file->is_standalone)
         buf_printf(out, "%c\n", RUN_STANDALONE);
     if (file->user[0] != '\0')
@@ -121,6 +121,7 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         break;
     case RUN_MOUNTS:
         file->has_mounts = true;
+        file->has_resolver = line[1] == 'r';
         break;
     case RUN_SESSION:
         file->is_session = true;

@@ -41,7 +41,7 @@ struct run_file {
     bool is_standalone;
     char user[RUN_FILE_USER_SIZE]; // "": the agent's own
     bool is_session;
-    bool has_tty, has_mounts;
+    bool has_tty, has_mounts, has_resolver;
     bool owns_limits;
     struct container_limits limits;
 };

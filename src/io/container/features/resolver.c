@@ -5,33 +5,43 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
+#include <regex.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/container.h"
+#include "container/network/networks.h"
 #include "container/network/resolv_conf.h"
 #include "container/order_write.h"
 #include "container/scope.h"
+#include "env/program.h"
+#include "model/overlay.h"
 #include "model/task_wishes.h"
 
 #define LOOPBACK_ADDRESS "127.0.53.1"
 #define LOOPBACK_OPTION ("--listen-address=" LOOPBACK_ADDRESS)
+#define RESOLV_CONF "/etc/resolv.conf"
+#define NSSWITCH_CONF "/etc/nsswitch.conf"
+#define REMOUNT_TIMEOUT_NS (30 * NS_PER_S)
 #define WATCH_NS NS_PER_S
 #define SWITCH_NS (5 * NS_PER_MS) // how often to look whether a replaced dnsmasq has ended
 
 enum { DNS_PORT = 53, FILE_SIZE_MAX = 64 * 1024, ARGUMENTS_MAX = 64, END_WAIT_MS = 1000 };
+enum { REMOUNT_ROUNDS = 3 }; // after a change; the later ones are for containers that were starting
 
 struct resolver {
     struct containerizer *owner;
-    char *pid_path, *conf_path;
+    char *pid_path, *conf_path, *nsswitch_path;
     const char *program; // dnsmasq; NULL: the feature is off or missing
     struct buf wanted;   // the arguments that dnsmasq should have, each with its NUL
     struct buf running;  // the arguments that it has
@@ -40,6 +50,10 @@ struct resolver {
     bool is_in_charge; // this agent has recovered, so it may end dnsmasq
     bool is_failing;   // a failure was logged, and no dnsmasq has lasted since
     struct timer watch;
+    bool needs_nsswitch; // the node's file asks systemd-resolved
+    char *node_stamp;    // tells whether the node's files have changed; NULL: not looked at yet
+    int rounds_left;     // of `mesos-network remount`, one each second
+    struct program *remounter; // NULL: none runs
 };
 
 int resolver_check(const struct containerizer_options *options, struct error *err)
@@ -52,6 +66,123 @@ int resolver_check(const struct containerizer_options *options, struct error *er
         return error_set(err, -EINVAL, "Flag 'dns_domain' is no domain name: '%s'",
                          options->dns_domain);
     return 0;
+}
+
+// ---- the copies of the node's files ----
+
+// Overwrites the file in place. Running containers have it mounted, and would miss a new file.
+static int write_copy(const char *path, const struct buf *text, struct error *err)
+{
+    AUTO_FREE char *former = NULL;
+    if (file_read(path, 2 * FILE_SIZE_MAX, &former, NULL, NULL) < 0)
+        return file_replace(path, text->data, text->size, 0644, err);
+    return strcmp(former, text->data) == 0 ? 0 : file_write(path, text->data, text->size, err);
+}
+
+// Returns where the line for hosts names the module `resolve`, or NULL.
+static const char *find_resolve(const char *nsswitch)
+{
+    regex_t pattern;
+    regmatch_t parts[3];
+    CHECK(regcomp(&pattern, "^[ \t]*hosts[ \t]*:([^#]*[] \t])?(resolve)([[ \t#]|$)",
+                  REG_EXTENDED | REG_NEWLINE) == 0);
+    bool is_found = regexec(&pattern, nsswitch, ARRAY_COUNT(parts), parts, 0) == 0;
+    regfree(&pattern);
+    return is_found ? nsswitch + parts[2].rm_so : NULL;
+}
+
+// Puts `dns` before `resolve`, and `files` before both, since systemd-resolved reads /etc/hosts
+// too. All else stays, such as the sources of users.
+static int write_nsswitch(struct resolver *r, struct error *err)
+{
+    AUTO_FREE char *host = NULL;
+    AUTO_BUF struct buf text = BUF_INIT;
+    r->needs_nsswitch = false;
+    if (file_read(NSSWITCH_CONF, FILE_SIZE_MAX, &host, NULL, NULL) < 0 || host[0] == '\0')
+        return 0;
+    const char *resolve = find_resolve(host);
+    if (resolve != NULL)
+        buf_printf(&text, "%.*sfiles dns ", (int)(resolve - host), host);
+    buf_puts(&text, resolve != NULL ? resolve : host);
+    int code = write_copy(r->nsswitch_path, &text, err);
+    r->needs_nsswitch = code == 0 && resolve != NULL;
+    return code;
+}
+
+static int write_copies(struct resolver *r, struct error *err)
+{
+    AUTO_FREE char *host = NULL;
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (file_read(RESOLV_CONF, FILE_SIZE_MAX, &host, NULL, NULL) < 0)
+        return error_set(err, -ENOENT, "Create " RESOLV_CONF ", and restart the agent");
+    network_put_resolvers(host, LOOPBACK_ADDRESS, &text);
+    int code = write_copy(r->conf_path, &text, err);
+    return code < 0 ? code : write_nsswitch(r, err);
+}
+
+static void on_remounted(void *ctx, struct program_result *result)
+{
+    struct resolver *r = ctx;
+    r->remounter = NULL;
+    networks_take_lines(result->errors, NULL);
+}
+
+static void start_remounter(struct resolver *r)
+{
+    struct containerizer *c = r->owner;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char **words = arena_calloc(arena, 6 * c->containers.count + 3, sizeof(*words));
+    size_t count = 0;
+    words[count++] = arena_printf(arena, "%s/mesos-network", c->options.launcher_dir);
+    words[count++] = "remount";
+    MAP_FOREACH (&c->containers, entry) {
+        const struct container *container = entry->value;
+        if (!container->has_resolver || container->state != CONTAINER_RUNNING)
+            continue;
+        const struct container_network *network = container_find_network(container);
+        const char *pid = arena_printf(arena, "%d", (int)container_inner_pid(container));
+        words[count++] = pid;
+        words[count++] =
+            network != NULL ? arena_printf(arena, "%s/resolv.conf", network->folder) : r->conf_path;
+        words[count++] = RESOLV_CONF;
+        if (r->needs_nsswitch) {
+            words[count++] = pid;
+            words[count++] = r->nsswitch_path;
+            words[count++] = NSSWITCH_CONF;
+        }
+    }
+    const struct program_order order = {.arguments = words, .timeout_ns = REMOUNT_TIMEOUT_NS};
+    struct error err;
+    if (count > 2 && program_start(c->env, &order, on_remounted, r, &r->remounter, &err) < 0)
+        log_warning("Tasks without an image may miss the cluster's names: %s", err.text);
+}
+
+static void put_stamp(const char *path, struct buf *out)
+{
+    struct stat info = {0};
+    (void)stat(path, &info);
+    buf_printf(out, "%ju %jd.%ld ", (uintmax_t)info.st_ino, (intmax_t)info.st_ctim.tv_sec,
+               info.st_ctim.tv_nsec);
+}
+
+// The first look counts as a change, since the files may have changed while no agent ran.
+static void follow_node(struct resolver *r)
+{
+    AUTO_BUF struct buf stamp = BUF_INIT;
+    struct error err;
+    put_stamp(RESOLV_CONF, &stamp);
+    put_stamp(NSSWITCH_CONF, &stamp);
+    if (!text_is_equal(stamp.data, r->node_stamp)) {
+        mem_free(r->node_stamp);
+        r->node_stamp = buf_take(&stamp);
+        r->rounds_left = REMOUNT_ROUNDS;
+        if (write_copies(r, &err) < 0 && err.code != -ENOENT)
+            log_warning("Tasks keep the node's former settings for names: %s", err.text);
+    }
+    if (r->rounds_left > 0 && r->remounter == NULL && r->is_in_charge) {
+        r->rounds_left--;
+        start_remounter(r);
+    }
 }
 
 // ---- the process ----
@@ -156,6 +287,7 @@ static void on_watch_due(struct timer *timer, struct instant now)
     }
     if (r->pidfd < 0 && start_process(r, &err) < 0)
         note_failure(r, err.text);
+    follow_node(r);
     env_timer_set(r->owner->env, timer, WATCH_NS);
 }
 
@@ -196,6 +328,7 @@ struct resolver *resolver_new(struct containerizer *c)
         .owner = c,
         .pid_path = mem_printf("%s/dnsmasq.pid", c->options.runtime_dir),
         .conf_path = mem_printf("%s/resolv.conf", c->options.runtime_dir),
+        .nsswitch_path = mem_printf("%s/nsswitch.conf", c->options.runtime_dir),
         .wanted = BUF_INIT,
         .running = BUF_INIT,
         .pidfd = -1,
@@ -223,11 +356,14 @@ struct resolver *resolver_free(struct resolver *r, bool leaves_containers)
         (void)unlink(r->pid_path);
     }
     env_timer_cancel(r->owner->env, &r->watch);
+    program_cancel(r->remounter);
     fd_close_at(&r->pidfd);
     buf_free(&r->wanted);
     buf_free(&r->running);
     mem_free(r->pid_path);
     mem_free(r->conf_path);
+    mem_free(r->nsswitch_path);
+    mem_free(r->node_stamp);
     mem_free(r);
     return NULL;
 }
@@ -240,19 +376,6 @@ static int try_port(void)
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     inet_pton(AF_INET, LOOPBACK_ADDRESS, &address.sin_addr);
     return fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : 0;
-}
-
-static int write_conf(const struct resolver *r, struct error *err)
-{
-    AUTO_FREE char *host = NULL;
-    AUTO_BUF struct buf text = BUF_INIT;
-    if (file_read("/etc/resolv.conf", FILE_SIZE_MAX, &host, NULL, NULL) < 0)
-        return error_set(err, -ENOENT, "Create /etc/resolv.conf, and restart the agent");
-    network_put_resolvers(host, LOOPBACK_ADDRESS, &text);
-    // Overwrite the file in place. Running containers have it mounted, and would miss a new file.
-    if (access(r->conf_path, F_OK) == 0)
-        return file_write(r->conf_path, text.data, text.size, err);
-    return file_replace(r->conf_path, text.data, text.size, 0644, err);
 }
 
 int resolver_try(struct containerizer *c, struct error *what)
@@ -273,7 +396,7 @@ int resolver_try(struct containerizer *c, struct error *what)
                          "node's own name server forward the domain '%s', or bind it to single "
                          "addresses and restart the agent",
                          strerror(-code), c->options.dns_domain);
-    if ((code = write_conf(r, what)) < 0)
+    if ((code = write_copies(r, what)) < 0)
         return code;
     r->program = program;
     return error_set(what, 0, "apps resolve names such as web.marathon.%s", c->options.dns_domain);
@@ -292,20 +415,37 @@ static bool is_wanted(const struct container *container)
     return container_image_of(container->spec->info) != NULL || container->network != NULL;
 }
 
-bool resolver_needs_mount(const struct container *container)
+static bool gets_files(const struct container *container)
 {
-    if (!is_wanted(container) || container_find_network(container) != NULL)
+    const struct container_network *network = container_find_network(container);
+    if (!is_wanted(container) ||
+        (network != NULL && overlay_is_ingress(network->container->spec->info)))
         return false;
     for (size_t i = 0; i < container->mount_count; i++)
-        if (text_is_equal(container->mounts[i].target, "/etc"))
+        if (text_is_equal(container->mounts[i].target, "/etc") ||
+            text_is_equal(container->mounts[i].target, RESOLV_CONF))
             return false;
     return true;
 }
 
-void resolver_put_mount(const struct container *container, struct buf *order)
+void resolver_arrange(struct container *container)
 {
-    order_put_mount(order, "", container->owner->features.resolver->conf_path,
-                    container->spec->sandbox, "/etc/resolv.conf", ORDER_MOUNT_READ_ONLY);
+    bool inherits = container_joins_mounts(container) && container->parent->has_resolver;
+    container->has_mounts |= gets_files(container);
+    container->has_resolver =
+        inherits || (gets_files(container) && container_wants_image(container) == NULL);
+}
+
+void resolver_put_mounts(const struct container *container, struct buf *order)
+{
+    const struct resolver *r = container->owner->features.resolver;
+    const char *sandbox = container->spec->sandbox;
+    if (!gets_files(container))
+        return;
+    if (container_find_network(container) == NULL)
+        order_put_mount(order, "", r->conf_path, sandbox, RESOLV_CONF, ORDER_MOUNT_READ_ONLY);
+    if (container->has_resolver && r->needs_nsswitch)
+        order_put_mount(order, "", r->nsswitch_path, sandbox, NSSWITCH_CONF, ORDER_MOUNT_READ_ONLY);
 }
 
 const char *resolver_address_for(const struct container *container)

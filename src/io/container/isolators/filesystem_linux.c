@@ -346,7 +346,7 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
 static int arrange(struct container *container, struct error *err)
 {
     (void)err;
-    container->has_mounts |= resolver_needs_mount(container);
+    resolver_arrange(container);
     return places_are_known(container) ? 0 : 1;
 }
 
@@ -375,8 +375,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
         if (code < 0)
             return code;
     }
-    if (resolver_needs_mount(container))
-        resolver_put_mount(container, order);
+    resolver_put_mounts(container, order);
     for (size_t i = 0; i < container->extra_gid_count; i++)
         order_put_number(order, ORDER_GROUP, container->extra_gids[i]);
     for (size_t i = 0; i < container->mount_count; i++) {
