@@ -3,19 +3,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import math
-import os
 import select
 import subprocess
+import tempfile
 import time
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from task import ENV, Json
 
 POLL_S = 10  # a passed readiness check has no event
 SILENCE_S = 25  # the service sends an empty line every ten seconds
+SETTINGS_SIZE_MAX = 100_000  # curl 7 refuses a line of more than 100 KiB
 
 Way = tuple[str, list[str]]  # a URL, and curl's flags for it
 
@@ -35,14 +37,37 @@ def list_ways(contact: list[str]) -> list[Way]:
     return ways + ([(ENV["SERVICE"], [])] if ENV.get("SERVICE") else [])
 
 
-def curl(way: Way, path: str, *flags: str) -> subprocess.Popen[bytes]:
-    """The token stays off the command line, which others can read."""
-    reader, writer = os.pipe()
-    os.write(writer, b'header = "Authorization: Bearer %s"\n' % ENV["MARATHON_PACKAGE_TOKEN"].encode())
-    os.close(writer)
-    command = ["curl", "-fsS", "-g", "-K", f"/dev/fd/{reader}", "--connect-timeout", "3", *way[1], *flags, way[0] + "/package" + path]
-    process = subprocess.Popen(command, pass_fds=[reader], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
-    os.close(reader)
+def start_curl(way: Way, path: str, flags: Sequence[str], settings: str = "-") -> subprocess.Popen[bytes]:
+    """The token is in the file `settings`, since others can read a command line. Ubuntu's AppArmor keeps curl from /dev/fd and /dev/shm."""
+    command = ["curl", "-fsS", "-g", "-K", settings, "--connect-timeout", "3", *way[1], *flags, way[0] + "/package" + path]
+    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+
+
+def make_token_line() -> bytes:
+    return b'header = "Authorization: Bearer %s"\n' % ENV["MARATHON_PACKAGE_TOKEN"].encode()
+
+
+def curl(way: Way, path: str, *flags: str, body: Json | None = None) -> subprocess.CompletedProcess[bytes]:
+    """A body has keys, which must not reach a disk. If it is too long for the settings, the token takes a temporary file."""
+    text = json.dumps(body)
+    data = make_token_line() + (f"data-binary = {json.dumps(text)}\n".encode() if body is not None else b"")
+    with contextlib.ExitStack() as stack:
+        if len(data) <= SETTINGS_SIZE_MAX:
+            process = start_curl(way, path, flags)
+        else:
+            file = stack.enter_context(tempfile.NamedTemporaryFile(prefix="mesos-haproxy-", dir="/tmp", buffering=0))
+            file.write(make_token_line())
+            process, data = start_curl(way, path, [*flags, "--data-binary", "@-"], file.name), text.encode()
+        output, errors = process.communicate(data)
+    return subprocess.CompletedProcess(process.args, process.returncode, output, errors)
+
+
+def open_stream(way: Way) -> subprocess.Popen[bytes]:
+    process = start_curl(way, "/v2/events", ["--no-buffer", "-H", "Accept: text/event-stream"])
+    assert process.stdin is not None
+    with process.stdin, contextlib.suppress(BrokenPipeError):
+        process.stdin.write(make_token_line())
+    process.stdin = None
     return process
 
 
@@ -71,13 +96,13 @@ class Service:
     def exchange(self, report: Json) -> Json:
         """Returns what to serve, or raises OSError. Only the ingress sends its report."""
         self.follow()
-        request, body = ["/v2/endpoints"], b""
+        request, body = ["/v2/endpoints"], None
         if ENV["INGRESS"]:
-            request = ["/v2/ingress", "-H", "Content-Type: application/json", "-H", "Expect:", "--data-binary", "@-"]
-            body = json.dumps(report).encode()
+            request, body = ["/v2/ingress", "-H", "Content-Type: application/json", "-H", "Expect:"], report
         why = b"its address is not known"
         for way in self.ways:
-            text, why = curl(way, *request, "--max-time", "10").communicate(body)
+            done = curl(way, *request, "--max-time", "10", body=body)
+            text, why = done.stdout, done.stderr
             try:
                 answer: Json = json.loads(text.decode(errors="replace"))
             except ValueError:
@@ -92,7 +117,7 @@ class Service:
         path = "/v2/ingress/secret?" + urllib.parse.urlencode({"owner": owner, "name": name})
         for way in self.ways:
             process = curl(way, path, "--max-time", "5", "--write-out", "%{http_code}")
-            output = process.communicate()[0]
+            output = process.stdout
             if output.endswith(b"404"):
                 return None
             if process.returncode == 0 and output.endswith(b"200"):
@@ -102,7 +127,7 @@ class Service:
     def wait(self, has_news: Callable[[], bool]) -> None:
         """Returns when the apps may have changed, or the caller has news. A new stream begins with an event, so none is missed."""
         if self.stream is None and self.ways:
-            self.stream = curl(self.ways[0], "/v2/events", "--no-buffer", "-H", "Accept: text/event-stream")
+            self.stream = open_stream(self.ways[0])
             self.heard_at = time.monotonic()
         until = time.monotonic() + POLL_S
         while self.stream is not None and self.stream.stdout is not None and time.monotonic() < until:

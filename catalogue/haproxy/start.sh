@@ -4,6 +4,12 @@ PATH=$PATH:/usr/local/sbin:/usr/sbin
 for tool in haproxy python3 curl ${INGRESS:+openssl} ${EMAIL:+lego}; do
     command -v "$tool" >/dev/null || lacks "$tool. Install it there: apt install $tool"
 done
+version=$(haproxy -v) || true
+version=${version#*version }
+case $version in
+1.* | 2.[0-5][!0-9]*)
+    lacks "HAProxy 2.6 or later, only ${version%% *}. Install one there: https://haproxy.debian.net has packages for Ubuntu and Debian" ;;
+esac
 check() { # OPTION VALUE PATTERN EXAMPLE
     [ -z "$2" ] || printf %s "$2" | LC_ALL=C grep -Eqzx "$3" || fail "The option $1 must be like $4"
 }
