@@ -290,12 +290,22 @@ int container_image_fetch(struct container_build *b, struct error *err)
     return b->source.path != NULL ? check_file(b, err) : fetch_from_registry(b, err);
 }
 
+// Only libfuse 3 takes a mount that exists. With this variable, a program just lists its libraries.
+static bool has_libfuse_2(const char *program)
+{
+    const struct program_order order = {
+        .arguments = (const char *[]){"/usr/bin/env", "LD_TRACE_LOADED_OBJECTS=1", program, NULL}};
+    AUTO_PROGRAM_RESULT struct program_result libraries = {0};
+    return program_run(&order, &libraries, NULL) == 0 &&
+           strstr(libraries.output, "libfuse.so.2") != NULL;
+}
+
 // squashfuse_ll is much faster with several readers. That of Debian 12 cannot give all files to
 // one user, which the overlay needs.
 static bool has_squashfuse_ll(void)
 {
-    const struct program_order order = {.arguments =
-                                            (const char *[]){"squashfuse_ll", "--help", NULL}};
+    const struct program_order order = {
+        .arguments = (const char *[]){"/usr/bin/env", "squashfuse_ll", "--help", NULL}};
     AUTO_PROGRAM_RESULT struct program_result help = {0};
     return program_run(&order, &help, NULL) == 0 &&
            (strstr(help.output, "uid=") != NULL || strstr(help.errors, "uid=") != NULL);
@@ -324,9 +334,15 @@ static _Noreturn void become_squashfuse(const struct container_build *b, int sta
     path = arena_printf(b->arena, ORDER_PATH_DEFAULT ":%s", path != NULL ? path : "/bin");
     clearenv();
     setenv("PATH", path, 1);
-    if (has_squashfuse_ll())
+    if (has_squashfuse_ll() && !has_libfuse_2("squashfuse_ll"))
         execlp("squashfuse_ll", "squashfuse_ll", "-f", "-o", common, b->source.path, "/dev/fd/3",
                NULL);
+    if (has_libfuse_2("squashfuse")) {
+        dprintf(STDERR_FILENO,
+                "This node's squashfuse is built with libfuse 2. An admin must put a "
+                "build with libfuse 3.3 or later into /usr/local/bin\n");
+        _exit(1);
+    }
     execlp("squashfuse", "squashfuse", "-f", "-o", options, b->source.path, "/dev/fd/3", NULL);
     dprintf(STDERR_FILENO, "%s. An admin must install the package squashfuse on this node\n",
             errno == ENOENT ? "squashfuse is missing" : strerror(errno));
