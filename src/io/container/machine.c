@@ -49,6 +49,21 @@ static double read_limit(const char *directory, const char *name, bool is_second
     return strtod(text + (is_second ? strcspn(text, " ") : 0), NULL);
 }
 
+// Counts the CPUs in a cgroup's list, such as "0-3,8". A missing file gives 0.
+static double count_cpus(const char *directory, const char *name)
+{
+    AUTO_FREE char *path = mem_printf("%s/%s", directory, name), *text = NULL;
+    double count = 0;
+    (void)file_read(path, CGROUPS_SIZE_MAX, &text, NULL, NULL);
+    for (char *rest = text, *range; (range = strsep(&rest, ",")) != NULL;) {
+        char *end;
+        long first = strtol(range, &end, 10);
+        if (end != range)
+            count += *end == '-' ? (double)(strtol(end + 1, NULL, 10) - first + 1) : 1;
+    }
+    return count;
+}
+
 // Lowers `amount` to `limit` / `unit`, if both are set.
 static void lower(double *amount, double limit, double unit)
 {
@@ -70,6 +85,8 @@ static void fit_into(struct size *size, const char *mount, const char *cgroup)
         lower(&size->cpus, read_limit(at, "cpu.max", false), read_limit(at, "cpu.max", true));
         lower(&size->cpus, read_limit(at, "cpu.cfs_quota_us", false),
               read_limit(at, "cpu.cfs_period_us", false));
+        lower(&size->cpus, count_cpus(at, "cpuset.cpus.effective"), 1);
+        lower(&size->cpus, count_cpus(at, "cpuset.effective_cpus"), 1);
     }
 }
 
@@ -104,7 +121,8 @@ static void fit_into_cgroups(struct size *size, const struct containerizer_optio
     if (!scope_is_wanted(options))
         fit_into_own_cgroups(size, &mounts);
     // Without root, --cgroups_root lies below the agent's own cgroup.
-    const char *trees[] = {mounts.v2, mounts.v1[CGROUP_MEMORY], mounts.v1[CGROUP_CPU]};
+    const char *trees[] = {mounts.v2, mounts.v1[CGROUP_MEMORY], mounts.v1[CGROUP_CPU],
+                           mounts.v1[CGROUP_CPUSET]};
     for (size_t i = 0; i < ARRAY_COUNT(trees) && geteuid() == 0; i++)
         fit_into(size, trees[i], options->cgroups_root);
     cgroup_mounts_free(&mounts);

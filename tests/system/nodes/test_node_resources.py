@@ -151,3 +151,17 @@ def test_an_agent_offers_no_more_than_its_cgroups_have(cluster, master, cgroups,
     wait_view(master, agent, {"id": whole["id"], "active": True, "cpus": whole["resources"]["cpus"], "mem": whole["resources"]["mem"]})
     restart(master, agent, {"id": whole["id"], "active": True, **limited}, reconfiguration_policy="any")
     assert [task["state"] for task in master.state()["frameworks"][0]["tasks"]] == ["TASK_RUNNING"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0 or not os.path.isdir("/sys/fs/cgroup/cpuset"), reason="needs root and cgroups of version 1")
+def test_an_agent_offers_no_more_than_the_cpuset_of_its_tasks(cluster, master):
+    """The agent itself may use all CPUs, as in a unit of systemd."""
+    directory = Path("/sys/fs/cgroup/cpuset", cluster.cgroups_root)
+    directory.mkdir()
+    try:
+        (directory / "cpuset.cpus").write_text(str(min(os.sched_getaffinity(0))))
+        assert cluster.start_agent(master, resources="disk:100").state()["resources"]["cpus"] == 1
+    finally:
+        for agent in cluster.agents:
+            agent.stop(signal.SIGUSR1)
+        remove_cgroup(directory)
