@@ -18,7 +18,7 @@ STAND_INS = {
     "sudo": '[ "$1" = -v ] || exec "$@"',
     "make": 'echo "make $*" >>calls',
     "apt-get": """
-if [ "$1" = -s ]; then cat plan; exit; fi
+if [ "$1" = -s ]; then cat plan; ! grep -q ^E: plan; exit; fi
 if [ -e "locked-$2" ]; then
     rm "locked-$2"
     echo "E: Could not get lock /var/lib/dpkg/lock-frontend. It is held by process 7 (apt)"
@@ -68,6 +68,7 @@ def machine(tmp_path):
 @pytest.mark.parametrize("words, some", [
     ("demo", "gcc libzookeeper-st-dev protobuf-c-compiler python3-venv"),
     ("test", "gcc python3-venv python3-pytest"),
+    ("dist", "gcc cmake debian-archive-keyring"),
     ("test-all PARTS=rest", "gcc python3-pytest"),
 ])
 def test_installs_and_calls_make(machine, words, some):
@@ -93,6 +94,21 @@ def test_removes_no_package(machine):
     status, output, calls = machine.run("all")
     assert (status, calls) == (1, ["apt-get -q update"])
     assert "apt would remove these packages of yours: libcurl4-gnutls-dev\n" in output
+
+
+def test_a_package_that_the_system_lacks_is_named(machine):
+    machine.write(plan="Reading package lists...\nE: Unable to locate package node-llhttp\n")
+    status, output, calls = machine.run("dist")
+    assert (status, calls) == (1, ["apt-get -q update"])
+    assert "E: Unable to locate package node-llhttp" in output and "universe" in output and "Debian 12 or 13" in output
+
+
+@pytest.mark.parametrize("version, status", [("0.61.2", 1), ("1.0.1", 0)])
+def test_an_old_meson_is_named(machine, version, status):
+    (machine.place / "bin/meson").write_text(f"#!/bin/sh\necho {version}\n")
+    (machine.place / "bin/meson").chmod(0o755)
+    result = machine.run("deb")
+    assert (result[0], "pip install meson" in result[1]) == (status, status == 1)
 
 
 @pytest.mark.parametrize("former", ["", "[9.1] "])

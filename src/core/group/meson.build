@@ -3,7 +3,8 @@
 raft_dep = dependency('raft')
 raft_version = raft_dep.version()
 if not (raft_version.startswith('0.15.') or raft_version.startswith('0.22.'))
-  error('Meseta works with libraft 0.15 (Debian 12) and 0.22 (Debian 13), but this is @0@'.format(raft_version))
+  error('Meseta works with libraft 0.15 (Debian 12) and 0.22 (Debian 13), but this is @0@. '.format(raft_version) +
+    './dev dist fetches the libraries of Debian 12, and makes packages for any Debian or Ubuntu.')
 endif
 group_lib = static_library('meseta-group',
   files('codec.c', 'engine.c', 'group.c', 'lead.c', 'log.c', 'members.c', 'snapshot.c', 'state.c', 'status.c', 'trust.c'),
