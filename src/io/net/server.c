@@ -226,7 +226,12 @@ int http_server_listen(struct http_server *server, const char *ip, uint16_t port
     if (r == 0)
         transport_prepare_socket(listener);
     r = start_listening(server, listener, r);
-    return r < 0 ? error_set(err, r, "cannot listen on %s:%u: %s", ip, port, uv_strerror(r)) : 0;
+    const char *hint = r != -EADDRNOTAVAIL
+                           ? ""
+                           : ". No interface of this machine has it. A public address belongs in "
+                             "'hostname', if a cloud or router translates it";
+    return r < 0 ? error_set(err, r, "cannot listen on %s:%u: %s%s", ip, port, uv_strerror(r), hint)
+                 : 0;
 }
 
 int http_server_listen_local(struct http_server *server, int fd, struct error *err)
