@@ -20,6 +20,7 @@ OPENAPI := .venv-openapi/.ready
 KUBERNETES := build-kubernetes/.ready
 COMPOSE := build-compose/.ready
 LEGO := build-lego/.ready
+OTHER_LINUX := build-other-linux/.ready
 NOMAD := build-nomad/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
 PYTHON := $(VENV)/bin/python
@@ -205,6 +206,10 @@ $(COMPOSE): tests/system/fetch-compose
 $(LEGO): tests/system/fetch-lego
 	$(call fetch,lego 5 from its Go module,tests/cached $(@D) '$< "$$OUT"' $<)
 	touch -c $@
+
+$(OTHER_LINUX): tests/system/fetch-other-linux
+	$(call fetch,systemd-resolved and old programs from Debian,tests/cached $(@D) '$< "$$OUT"' $<)
+	touch $@
 
 # Likewise. Only a benchmark needs it.
 $(NOMAD): bench/fetch-nomad

@@ -53,6 +53,7 @@ NEEDS = {
     "node": Need(5, "tests/system/node/node_modules/.ready"),
     "official": Need(10, ".venv/.official", after=("python",)),
     "openapi": Need(20, ".venv-openapi/.ready"),
+    "other-linux": Need(5, "build-other-linux/.ready"),
     "slurm-clients": Need(40, ".venv-slurm/.ready"),
     "slurm-peers": Need(20, ".venv-slurm/.peers", after=("python", "slurm-clients")),
     "spark": Need(30, ".venv/.spark", after=("python",)),
