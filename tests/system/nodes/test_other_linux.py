@@ -25,8 +25,8 @@ FETCHED = pathlib.Path(ROOT, "build-other-linux")
 SMALL = {"cpus": 0.1, "mem": 32}
 NSSWITCH = "passwd: files systemd\ngroup: files systemd\n# hosts: resolve\nhosts: files %sdns\n"
 RESOLVE = "resolve [!UNAVAIL=return] "  # as the package libnss-resolve adds it
-# Tells each answer anew, and whether systemd's user database is asked.
-LOOK_UP = ("while :; do echo $(getent hosts old.marathon.mesos) $(getent passwd carol) >~/{0}.new; mv ~/{0}.new ~/{0}; sleep 0.2; done")
+# Writes a name of the cluster, and a user of systemd's database, again and again.
+LOOK_UP = "while :; do echo $(getent hosts old.marathon.mesos) $(getent passwd carol) >~/{0}.new; mv ~/{0}.new ~/{0}; sleep 0.2; done"
 
 hub = pytest.fixture(run_hub)
 
@@ -87,7 +87,8 @@ def test_apps_keep_the_clusters_names_under_systemd_resolved(node, secure):
     agent = machine.start_agent(prefix=node.prefix, ip=address, hostname=address, launcher="linux", node_features="images,bridge,dns",
                                 dns_port=8053, launcher_dir=imaged.find_programs(secure.cluster))
     service, home = secure.service, pathlib.Path(secure.home("ann"))
-    for name, more in {"old": {}, "bridged": {"networks": [{"mode": "container/bridge"}]}, "without": {"env": {"MESOS_CLUSTER_DNS": "0"}}}.items():
+    apps = {"old": {}, "bridged": {"networks": [{"mode": "container/bridge"}]}, "without": {"env": {"MESOS_CLUSTER_DNS": "0"}}}
+    for name, more in apps.items():
         service.change("PUT", "/v2/apps/" + name, {"cmd": LOOK_UP.format(name), "user": "ann", **SMALL, **more}, 201)
     service.change("POST", "/v2/pods", {"id": "/pod", "user": "ann", "containers": [
         {"name": "c", "exec": {"command": {"shell": LOOK_UP.format("pod")}}, "resources": SMALL}]}, 201)
@@ -116,6 +117,7 @@ def test_apps_keep_the_clusters_names_under_systemd_resolved(node, secure):
     agent.start()
     check()
     assert "search site.test" in pathlib.Path(agent.flags["runtime_dir"], "resolv.conf").read_text(encoding="ascii")
+    assert all(f"container's /etc/{name}.conf again" in agent.read_log() for name in ("resolv", "nsswitch"))
     assert [task["id"] for task in service.tasks("old")] == [tasks[0]["id"]]
 
 
@@ -151,8 +153,8 @@ def test_the_balancers_curl_opens_no_dev_fd(size):
     with http.server.HTTPServer(("127.0.0.1", 0), Echo) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         environment = {**os.environ, "SERVICE": f"http://127.0.0.1:{server.server_port}", "INGRESS": "true", "MARATHON_PACKAGE_TOKEN": "t"}
-        done = subprocess.run(["unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /proc && exec "$0" -Bc "$1"', sys.executable, script],
-                              cwd=PACKAGE, env=environment, input=json.dumps(report), capture_output=True, text=True, check=False)
+        words = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /proc && exec "$0" -Bc "$1"', sys.executable, script]
+        done = subprocess.run(words, cwd=PACKAGE, env=environment, input=json.dumps(report), capture_output=True, text=True, check=False)
         server.shutdown()
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout) == {"apps": ["Bearer t", report]}
