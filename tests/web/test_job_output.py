@@ -28,6 +28,7 @@ def test_a_job_of_sbatch(cluster, pages):
     assert page.run("[...document.querySelectorAll('#command pre')].map((one) => one.textContent)") == [
         f"{here}/train.sh 'one two'", SCRIPT]
     assert facts(page, "main >")["Directory"] == here and "mesos-slurm-node" not in page.text("main")
+    assert {"Elapsed", "Resources"} <= set(facts(page, "main >")) and "Took" not in page.text("main")
     assert os.path.exists(facts(page, "#output")["Output"]) and facts(page, "#output")["Errors"] == here + "/err"
     press(page, "Show the end of fit-001")
     assert page.wait("document.querySelector('#output .logs')?.innerText.trim()") == "<b id=injected>época one two</b>"
@@ -50,10 +51,11 @@ def test_a_job_of_sbatch(cluster, pages):
     assert slurm.shell(page.text("#output .file-command code")) == "<b id=injected>época one two</b>\n"
     assert page.text("#injected") is None and not os.path.exists(here + "/hit")
 
-    slurm.shell("sbatch -Q -H -N3 --wrap=hostname")
+    slurm.shell("sbatch -Q -H -N3 --ntasks-per-node=2 --wrap=hostname")
     page.run("location.hash = '#/runs/4'")
     page.wait_text("slurm-4.out", OUTPUT)
     assert facts(page, "main >")["Nodes"] == "3" and "\nhostname" in page.text("#command")
+    assert facts(page, "main >")["Each node"].startswith("2 CPU") and "It has not started" in page.text("#output")
 
     here = slurm.shell("pwd; sbatch -Q -W -a 4,7 --wrap=true").strip()
     page.run("location.hash = '#/runs/5'")
@@ -65,6 +67,12 @@ def test_a_job_of_sbatch(cluster, pages):
     page.run(f"location.hash = '#/runs/{number}'")
     page.wait_text("terminal of srun", OUTPUT)
     assert page.text("#command pre").endswith("printenv")
+
+    number = slurm.shell("sbatch --parsable -W --wrap='exit 3' || true").strip()
+    page.run(f"location.hash = '#/runs/{number}'")
+    page.wait_text("Exit code 3", "document.querySelector('#causes')")
+    assert page.run("[...document.querySelectorAll('main section')].map((one) => one.id)") == ["causes", "command", "output", "elements"]
+    assert page.text(".page-head .agent-actions") == "Run again…"
 
 
 def test_the_output_in_a_sandbox(cluster, pages):

@@ -243,7 +243,7 @@ def test_the_questions_of_a_run_name_elements_and_followers(marathon, pages):
     failing = submit(marathon, "false")
     wait_ended(marathon, failing)
     page = pages(marathon, "/#/runs/%d" % failing)
-    press(page, "Run failed again")
+    press(page, "Run again")
     page.wait_text("(failed at")
     page.run("Object.defineProperty(document, 'hidden', {value: true}); 0")
     act(marathon, failing, "requeue")

@@ -84,7 +84,7 @@ def test_running_all_again_kills_nothing(cluster, master, agent, pages):
     service = Marathon(cluster, master).start()
     wait_ended(service, submit(service, "test $MESOS_JOB_ATTEMPT = 0 || exec sleep 100"))
     page = pages(service, "/#/runs/1")
-    press(page, "Run all again")
+    press(page, "Run again")
     page.wait_text("It ended last at")
     page.run("""const own = window.fetch;
         window.fetch = (path, options) => (path.includes('embed=') ? new Promise(() => {}) : own(path, options)); 0""")

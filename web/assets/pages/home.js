@@ -45,7 +45,7 @@ function ResourceCard({ name, of, history, byRole, measured }) {
     <p class="big">${percent(of.used, of.total)} <span class="muted">${t('of {0} allocated', amount(name, of.total))}</span></p>
     <p class="small measured">${measured !== undefined && html`<a href=${href('/tasks', { place: 'active', sort: `${name}_now`, order: 'desc' })}>${t('{0} used now', amount(name, measured))}</a>`}
       ${name === 'disk' && of.reserved > 0 && html`<a id="reserved-disk" href=${href('/volumes')}>
-        ${t('{0} ({1}) is reserved, as for volumes', amount(name, of.reserved), percent(of.reserved, of.total))}</a>`}</p>
+        ${t('{0} ({1}) is reserved for volumes or roles', amount(name, of.reserved), percent(of.reserved, of.total))}</a>`}</p>
     ${history ? html`<${Chart} label=${RESOURCES[name].title} series=${series} total=${history.resources[name].total} show=${show}
       newest=${history.newest} interval=${history.interval} slots=${Math.min(360, 1 + (60 * minutesOf(history)) / history.interval)} />` : html`<div class="chart-room"></div>`}
     ${byRole ? html`<ul class="legend-row">${series.map((one) => html`<li key=${one.name} class=${one.kind}>${one.name}</li>`)}

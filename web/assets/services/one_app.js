@@ -97,7 +97,7 @@ function App({ app, warnings, reload, query }) {
   const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
-    : html`<span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span>`}</p>
+    : html`<span>${t('{0} of {1} running', number(app.tasksRunning), number(app.instances))}</span>`}</p>
       <${AppAddresses} apps=${[app]} reload=${reload} />
       <${AppActions} app=${app} />
     <//>

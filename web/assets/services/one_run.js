@@ -16,7 +16,7 @@ import { ownerName } from './owners.js';
 import { Causes } from './run_causes.js';
 import { Output } from './run_output.js';
 import { Picture } from './run_picture.js';
-import { Program, directoryOf, fileOf } from './run_program.js';
+import { Program, directoryOf, fileOf, imageOf } from './run_program.js';
 import { cancelOf, endOf, failuresOf, heldFor, holdsOf, limitTo } from './run_subjects.js';
 import { FAILED_STATES, SEARCH_NAMES, STATES, State, countEnded, countOf, idOf, runHref, statesOf, took, why } from './run_words.js';
 
@@ -51,9 +51,10 @@ function Actions({ run, path, every, done }) {
   /** @type {(action: string, body?: object) => (shown: import('./run_subjects.js').Chosen) => Promise<void> | false} */
   const sendForShown = (action, body) => (shown) => shown.count > 0 && send(action, { ...body, ...limitTo(shown) })();
   const failed = countOf(run, 'FAILED');
+  const isSingle = run.count === 1; // Both ways to run it again do the same, so only one is offered.
   const hasHitLimit = Boolean(run.counts.TIMEOUT || run.counts.OUT_OF_MEMORY);
   return html`<div class="agent-actions">
-    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${t('Run failed again')} subject=${failuresOf(run, path)}
+    ${failed > 0 && html`<${Action} run=${run} key="failed" text=${isSingle ? t('Run again') : t('Run failed again')} subject=${failuresOf(run, path)}
       title=${({ count } = { count: failed }) => tn(count, 'Run {0} failed task again?', 'Run {0} failed tasks again?')}
       submit=${t('Run them again')} send=${sendForShown('requeue', { states: FAILED_STATES })}>
       <p>${t('They start with the same command and the same limits. The other tasks stay as they are.')}</p>
@@ -61,7 +62,8 @@ function Actions({ run, path, every, done }) {
     <${Action} run=${run} key="release" isOffered=${Boolean(firstHeld)} text=${t('Release')} title=${t('Let the held tasks start?')}
       submit=${t('Release')} subject=${holdsOf(run, path, isAdmin)} send=${sendForShown('release')}>
       <p>${t('If a restore from a backup has held them, they may have run already, and would then run twice.')}</p><//>
-    ${run.ended ? html`<${Action} run=${run} key="all" subject=${endOf(run, path)} text=${t('Run all again')} title=${tn(run.count, 'Run {0} task again?', 'Run all {0} tasks again?')}
+    ${run.ended ? html`<${Action} run=${run} key="all" isOffered=${!isSingle || failed === 0} subject=${endOf(run, path)}
+      text=${isSingle ? t('Run again') : t('Run all again')} title=${tn(run.count, 'Run {0} task again?', 'Run all {0} tasks again?')}
       submit=${t('Run them again')} send=${send('requeue', { states: ENDED_STATES })}>
       <p>${t('Those that have completed start again too, and may overwrite their results.')}</p><//>`
     : html`<${Action} run=${run} key="cancel" subject=${cancelOf(run)} text=${t('Cancel the job')} title=${t('Cancel this job?')}
@@ -71,6 +73,12 @@ function Actions({ run, path, every, done }) {
 }
 
 // ---- what it is ----
+
+/** @type {(run: Run) => string} Its CPUs and memory are those on one node, which may run several of Slurm's tasks. */
+function titleOfResources(run) {
+  if (run.nodes > 1) return t('Each node');
+  return run.count > 1 ? t('Each task') : t('Resources');
+}
 
 /** @type {(run: Run) => [string, unknown][]} what the ended elements have used, beside what was asked */
 function factsOfUse(run) {
@@ -113,8 +121,8 @@ function Progress({ run }) {
 const columnsOf = (run, mayRead) => [
   { key: 'index', title: t('Index'), width: '6rem', sort: true, cell: (element) => element.index },
   { key: 'state', title: t('State'), width: '9rem', sort: true, cell: (element) => html`<${State} of=${element} />` },
-  { key: 'hosts', title: t('Host'), width: '20%', hide: 'phone', cell: (element) => (element.nodeNames ?? element.hosts)?.join(', ') ?? '' },
-  { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: took },
+  { key: 'hosts', title: t('Node'), width: '20%', hide: 'phone', cell: (element) => (element.nodeNames ?? element.hosts)?.join(', ') ?? '' },
+  { key: 'took', title: t('Elapsed'), width: '7rem', hide: 'phone', cell: took },
   { key: 'maxMem', title: t('Peak memory'), width: '9rem', align: 'end', hide: 'narrow', cell: (element) => (element.maxMem ? megabytes(element.maxMem) : '') },
   { key: 'why', title: t('Why'), hide: 'phone', cell: (element) => why(run, element) },
   { key: 'files', title: t('Files'), width: run.count > 1 ? '9.5rem' : '6rem', cell: (element) => mayRead && element.taskId && html`<span class="links">
@@ -163,16 +171,17 @@ function LiveRun({ first, query, trail }) {
     <${Warnings} of=${warnings} />
     ${error && html`<${Failure} error=${error} retry=${reload} />`}
     <${Facts} of=${[
-      [t('State'), html`<${State} of=${run} />`], [t('User'), ownerName(run.user)], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Took'), took(run)],
-      [t('Each task'), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('GPUs'), run.gpus ? number(run.gpuShare ?? run.gpus, 3) : null], [t('Time limit'), run.timeLimit ? duration(run.timeLimit) : null],
-      [t('Nodes'), run.nodes > 1 ? number(run.nodes) : null], [t('Directory'), directoryOf(run)],
+      [t('State'), html`<${State} of=${run} />`], [t('User'), ownerName(run.user)], [t('Submitted'), html`<${Time} at=${run.submitted / 1000} />`], [t('Elapsed'), took(run)],
+      [titleOfResources(run), `${number(run.cpus, 3)} CPU, ${megabytes(run.mem)}`], [t('GPUs'), run.gpus ? number(run.gpuShare ?? run.gpus, 3) : null], [t('Time limit'), run.timeLimit ? duration(run.timeLimit) : null],
+      [t('Nodes'), run.nodes > 1 ? number(run.nodes) : null], [t('Partition'), run.partition], [t('Directory'), directoryOf(run)], [t('Image'), imageOf(first)],
       [t('Output'), run.count > 1 ? fileOf(run, 'stdout') : null], [t('Digest'), run.imageDigest?.slice(0, 19)], [t('Pull'), run.pull], ...factsOfUse(run),
     ]} />
     <${Waits} run=${run} />
-    ${first.definition && html`<${Program} run=${first} />`}
     ${run.count > 1 && html`<${Progress} run=${run} />`}
     <${Causes} run=${run} mayRead=${mayRead} />
-    ${mayRead && shown !== undefined && html`<${Output} key=${shown} run=${run} index=${shown} />`}
+    ${first.definition && html`<${Program} run=${first} />`}
+    ${data && !mayRead && html`<p class="muted">${t('It belongs to another user, so its script and output are not shown.')}</p>`}
+    ${mayRead && shown !== undefined && html`<${Output} key=${shown} run=${{ ...run, definition: first.definition }} index=${shown} />`}
     <${Elements} run=${run} mayRead=${mayRead} path=${path} query=${query} />`;
 }
 

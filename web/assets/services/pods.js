@@ -95,7 +95,7 @@ function OnePod({ id }) {
   const isOutline = isPodOutline(spec);
   const read = () => getJson(`${path}::status`).then((status) => status.spec);
   const subject = versionOf(data.spec, read);
-  return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} run', number(stable(data)), number(count))}</span></p>
+  return html`<${PageHead} title=${id} trail=${trail}><p class="under" id="state"><${AppState} state=${stateOfPod(data, item)} /> <span>${t('{0} of {1} running', number(stable(data)), number(count))}</span></p>
       <div class="agent-actions"><${ForOwner}>
         <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${spec} read=${read} isChanging=${isChanging} path=${path} done=${reload}>
           <p>${t('Unless only their number changes, all instances are replaced.')}</p><//>

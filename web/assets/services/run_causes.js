@@ -116,7 +116,7 @@ function Ending({ run, group, tails, read, all }) {
   const texts = group.map((one) => tellingLine(tails.get(one.taskId)?.lines ?? []));
   const other = texts.findIndex((text) => text !== texts[0]);
   const id = idOf(run, first.index);
-  let title = t('{0} ends with:', id);
+  let title = run.array ? t('{0} ends with:', id) : t('Its last output');
   if (group.length > 1) title = read < all ? t('{0} of the {1} that were read end like {2}:', group.length, read, id) : t('{0} end like {1}:', group.length, id);
   return html`<div class="ending"><p class="under"><span class="muted">${title}</span> <${SandboxLinks} agent=${first.agentId} task=${first.taskId} framework=${first.frameworkId} /></p>
     ${lines.length > 0 ? html`<pre class="command last-lines" tabindex="0">${lines.join('\n')}</pre>` : html`<p class="muted">${t('The program wrote nothing.')}</p>`}

@@ -12,7 +12,7 @@ import { lines } from '../parts/text.js';
 import { SandboxLinks, useMayChange } from './bits.js';
 import { call } from './data.js';
 import { LogBox, Logs, styled } from './logs.js';
-import { fileOf, isInteractive, quoted } from './run_program.js';
+import { fileOf, imageOf, isInteractive, quoted } from './run_program.js';
 import { idOf } from './run_words.js';
 
 /** @typedef {import('./run_words.js').Run} Run */
@@ -87,13 +87,13 @@ function Files({ run, element }) {
   const mayRead = useMayChange(run.user);
   const node = (element.nodeNames ?? element.hosts)?.[0];
   // Another job reaches only the node's own paths, and not those of an image.
-  const { docker, ucr } = run.definition?.run ?? {};
-  const isLeft = (/** @type {string} */ path) => Boolean(element.ended && node) && !hasFailedToStart(element) && path.startsWith('/') && !docker && !ucr;
+  const isLeft = (/** @type {string} */ path) => Boolean(element.ended && node) && !hasFailedToStart(element) && path.startsWith('/') && !imageOf(run);
   const partition = run.partition ? ` --partition=${quoted(run.partition)}` : '';
   const commands = paths.filter(isLeft).map((path) => `srun --nodelist=${quoted(node)}${partition} cat ${quoted(path)}`);
   const code = (/** @type {string | undefined} */ text) => text && html`<${Code}>${text}<//>`;
   return html`<div class="card stack">
     <${Facts} of=${[[t('Output'), code(out)], [t('Errors'), errors === out ? null : code(errors)], [t('Node'), node]]} />
+    ${element.state === 'PENDING' && html`<p class="muted">${t('It has not started, so it has no output.')}</p>`}
     ${mayRead && paths.map((path) => html`<${FileTail} key=${`${element.taskId} ${path}`} run=${run} element=${element} path=${path}
       canRead=${element.state === 'RUNNING' || isLeft(path)} />`)}
     <p class="muted">${commands.length > 0 ? t('The job has ended, so this page submits a short job that reads the file on its node. In a terminal:')

@@ -26,6 +26,12 @@ export const isInteractive = (run) => labelOf(run, 'tasks') !== undefined && !is
 /** @type {(run: Run) => string | undefined} */
 export const directoryOf = (run) => labelOf(run, 'chdir') ?? run.workDir;
 
+/** @type {(run: Run) => string | undefined} from its definition, which has three forms for an image */
+export function imageOf(run) {
+  const { container, docker, ucr } = run.definition?.run ?? {};
+  return container?.docker?.image ?? docker?.image ?? ucr?.image?.id;
+}
+
 // ---- its files ----
 
 /** @type {(run: Run, element: Element) => Record<string, string | number | undefined>} for the task of rank 0 */
