@@ -128,6 +128,11 @@ def confirm(page, button, submit, *texts, where=".page-head"):
     page.wait("!document.querySelector('main dialog')", timeout=60)
 
 
+def find_cut_cells(page, table):
+    return page.run(f"[...document.querySelectorAll('{table} td')]"
+                    ".filter((td) => td.scrollWidth > td.clientWidth).map((td) => td.innerText)")
+
+
 def look(page, name):
     """Keeps a picture, wide and on a phone."""
     looks.settle(page)
@@ -168,12 +173,13 @@ def check_a_service(page):
     page.click("#services a[href='#/apps/ann/shop/web']")
     wait_in(page, "#own-settings", "env.COLOUR", "instances", "intervalSeconds: 1", "containerPath: /state, mode: RO")
     assert [one for one in ("killSelection", "MESOS_MEMBER", "ipProtocol", "privileged", "runtime") if one in page.text("main")] == []
+    assert [one for one in ("Strategy", "timeoutSeconds", "shop_default") if one in page.text("#own-settings")] == []
     assert "128 MB, up to 4 GB" in page.text(".facts") and ", only on " in page.rows("#instances")[0][3]
     page.click("#show-logs")
     wait_in(page, "#logs", "serving 1")
     look(page, "stack-service")
     page.click("#defaults summary")
-    wait_in(page, "#defaults", "YOUNGEST_FIRST")
+    wait_in(page, "#defaults", "YOUNGEST_FIRST", "unreachableStrategy", "shop_default")
     page.click(".trail a[href='#/group/ann/shop']")
 
 
@@ -191,6 +197,7 @@ def check_failures_and_rollbacks(lab, page):
     wait_in(page, "#reasons [data-service=worker]", "Failing", "exited with status 3", "cannot reach the database")
     wait_column(page, "#history", 1, ["Current", "Given up", "Earlier", "Earlier"])
     wait_in(page, "#logs", "cannot reach the database")
+    assert "Stop here" in page.text("#deployment") and "Roll back" not in page.text("#deployment")  # It would return to "bad".
     look(page, "stack-failing")
     press(page, "Roll back", ".page-head")
     wait_in(page, "#differences ins", "migrating to 2")
@@ -205,7 +212,7 @@ def check_failures_and_rollbacks(lab, page):
 
 def test_a_member_and_her_stack(lab, pages):
     deploy(lab, "ann", "1", "--wait")
-    lab.mesos("ann", "secret", "set", "anns_key", stdin="HUSH")
+    lab.mesos("ann", "secret", "set", "web_key", stdin="HUSH")
     page = open_as(lab, pages, "ann", "/")
     wait_column(page, "#apps", 0, ["ann/shop", "bob/"])
     assert [row[1] for row in page.rows("#apps")] == ["ann", "bob"] and "MESOS_MEMBER" not in page.text("#apps")
@@ -218,15 +225,18 @@ def test_a_member_and_her_stack(lab, pages):
     check_failures_and_rollbacks(lab, page)
 
     page.click(".tabs a[href='#/secrets']")
-    wait_in(page, "#secrets", "anns_key", "A file of the stack shop")
+    wait_in(page, "#secrets", "web_key", "A file of the stack shop")
+    assert page.rows("#secrets")[0][0] == "web_key"
     assert "bobs_key" not in page.text("main") and "HUSH" not in page.text("main")
     look(page, "stack-secrets")
+    page.click(".tabs a[href='#/hosts']")
+    wait_in(page, "#hosts", "No host name yet", "x-ingress")
     page.run("location.hash = '#/group/ann'")
     wait_column(page, "#apps", 0, ["shop"])
     assert page.text("#changes") is None
     confirm(page, "Delete this group", "Delete this group", "are removed: compose.shop.", "are kept: ann.shop_data")
     wait_for(lambda: "compose." not in lab.mesos("ann", "secret", "list"), 30, "the uploads to go")
-    assert "anns_key" in lab.mesos("ann", "secret", "list")
+    assert "web_key" in lab.mesos("ann", "secret", "list")
 
     page.click("#to-cluster")
     wait_in(page, "#reserved-disk", "100 MB (5 %) is reserved")
@@ -253,11 +263,15 @@ def test_a_member_sees_her_jobs_first(lab, pages):
         lab.run(who, "sbatch", "--hold", "--wrap=echo HUSH").check_returncode()
     page = open_as(lab, pages, "ann", "/runs")
     wait_column(page, "#runs", 2, ["ann", "bob"])
+    colour = "getComputedStyle(document.querySelector('#mine')).backgroundColor"
+    unpressed = page.run(colour)
     page.click("#mine")
     wait_column(page, "#runs", 2, ["ann"])
+    page.wait(f"{colour} != {json.dumps(unpressed)}", "the filter to look pressed")
     page.run("location.hash = '#/runs/2'")
     wait_in(page, "#elements", "Is held")
     assert page.text("#command") is None and page.text("#output") is None
+    wait_in(page, "main", "belongs to another user")
 
     lab.run("ann", "sbatch", "--wrap=echo I am $(id -un); exec sleep 1000").check_returncode()
     page.run("location.hash = '#/runs/3'")
@@ -265,7 +279,39 @@ def test_a_member_sees_her_jobs_first(lab, pages):
     wait_for(lambda: "I am" in lab.run("ann", "cat", "slurm-3.out").stdout, 60, "the output")
     press(page, "Show the end")
     wait_in(page, "#output .logs", "I am ann")
+    look(page, "member-job")
     lab.run("ann", "scancel", "3").check_returncode()
+
+
+def check_a_guests_service(page):
+    page.click("#services a[href='#/apps/team/shop/web']")
+    wait_in(page, "#own-settings", "env.COLOUR", SIBLING)
+    assert "killSelection" not in page.text("main")
+    page.click("#show-logs")
+    wait_in(page, "#logs", "serving 2")
+    page.click(".trail a[href='#/group/team/shop']")
+
+
+def check_a_guests_jobs(lab, page):
+    submit = "bob", "job", "submit", "--project=team", "--image=plain"
+    own = lab.mesos(*submit, "--", "sh", "-c", "echo no data >&2; exit 4").strip()
+    others = lab.run("ann", "sbatch", "--parsable", "--hold", "--wrap=echo HUSH").stdout.strip()
+    page.run("location.hash = '#/runs'")
+    wait_in(page, "#runs", "ann")
+    assert page.rows("#runs")[0][0] == own
+    page.click("#runs .row-link")
+    wait_in(page, "#causes", "Exit code 4", "Its last output", "no data")
+    wait_in(page, "#output", "no data")
+    assert "plain" in page.text("main > .facts") and "exit 4" in page.text("#command")
+    look(page, "guest-job")
+    inside = lab.mesos(*submit, "--stdout=/tmp/out", "--", "sh", "-c", "echo lost").strip()
+    page.run(f"location.hash = '#/runs/{inside}'")
+    wait_in(page, "main > .facts", "Completed")
+    wait_in(page, "#output", "/tmp/out", "Node")
+    assert "srun" not in page.text("#output")  # The node's /tmp/out is another file.
+    page.run(f"location.hash = '#/runs/{others}'")
+    wait_in(page, "main", "belongs to another user")
+    assert "HUSH" not in page.text("main") and page.text(".page-head button") is None
 
 
 def test_a_guest_and_her_projects_stack(lab, pages, certificate):
@@ -280,11 +326,15 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
     wait_live(page, "carla")
     page.click("#to-apps")
     wait_in(page, "#apps tr[data-row='0']", "team/shop", "project team")
-    assert "bob/" in page.text("#apps")
+    assert "bob/" in page.text("#apps") and find_cut_cells(page, "#apps") == []
+    check_a_guests_jobs(lab, page)
+    page.click("#to-apps")
 
     page.click(".tabs a[href='#/hosts']")
     wait_in(page, "#hosts", "/team/shop/web")
     assert [SIBLING, "Ready", "project team", "/team/shop/web"] in [row[:4] for row in page.rows("#hosts")]
+    wait_in(page, "#host-messages", SIBLING, "or give clients its CA")
+    assert find_cut_cells(page, "#hosts") == []
     look(page, "guest-hosts")
     page.click(".tabs a[href='#/secrets']")
     wait_column(page, "#secrets", 1, ["project team"] * 2)
@@ -300,6 +350,8 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
 
     page.click("#apps .row-link")
     wait_in(page, "#addresses", f"https://{SIBLING}", "→ web")
+    check_a_guests_service(page)
+    wait_in(page, "#services", "worker")
     wait_in(page, "#logs", "serving 2")
     before, step = tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker"), lab.service.get("/v2/apps/team/shop/migrate")
     confirm(page, "Restart", "Restart", "These services restart: web, worker")
@@ -314,8 +366,14 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
     page.click("button.language")
     wait_in(page, "#state", "Uma stack com 3 serviços")
     wait_in(page, "#logs", "serving 1")
+    wait_in(page, "#addresses", "Os clientes podem recusar")
     look(page, "guest-stack-pt")
+    deploy(lab, "bob", "crash", "--project=team", "--force", text=SITE)
+    wait_in(page, "#reasons [data-service=worker]", "status 3", "cannot reach the database")
+    look(page, "guest-stack-failing-pt")
     confirm(page, "Apagar esta stack", "Apagar esta stack", "compose.shop.", "team.shop_data")
     wait_for(lambda: "compose." not in lab.mesos("bob", "secret", "list", "--project=team"), 30, "the uploads to go")
     page.wait("location.hash == '#/group/team'")
     assert not lab.service.get("/v2/apps?id=/team/")["apps"] and "team.shop_data" in lab.mesos("admin", "volume", "list")
+    page.click("#to-cluster")
+    wait_in(page, "#reserved-disk", "MB")

@@ -95,6 +95,7 @@ def test_the_servers_still_say_each_translated_message():
     """A message that was reworded in C would silently be English again."""
     source = "".join(read_c(path) for path in glob.glob(os.path.join(ROOT, "src", "**", "*.[ch]"), recursive=True))
     source += ": connection refused"  # libuv's
+    source += read(os.path.join(ROOT, "catalogue", "haproxy", "hosts.py"))
     table = read_table("pt_messages.js")
     assert len(table) > 80
     assert [text for text in table if not all(piece.strip(" .;") in source for piece in re.split(r"\{\d\}", text))] == []

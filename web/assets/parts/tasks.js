@@ -28,17 +28,17 @@ export function taskColumns(place, without = []) {
   const state = (task) => html`<${TaskState} state=${task.state} />`;
   const isMeasured = taskParams(place).measure;
   return [
-    { key: 'id', title: t('Task'), sort: true, width: '15%', hint: (task) => task.id, cell: (task) => html`<${Two} wide=${task.id} first=${taskName(task.id, task.name) || task.id} second=${task.name === task.id ? '' : task.id} />` },
-    { key: 'name', title: t('Name'), sort: true, width: '11%', hide: 'phone', cell: (task) => taskName(task.id, task.name) },
+    { key: 'id', title: t('Task'), sort: true, width: '10%', hint: (task) => task.id, cell: (task) => html`<${Two} wide=${task.id} first=${taskName(task.id, task.name) || task.id} second=${task.name === task.id ? '' : task.id} />` },
+    { key: 'name', title: t('Name'), sort: true, width: '16%', hide: 'phone', cell: (task) => taskName(task.id, task.name) },
     {
       key: 'state', title: t('State'), sort: true, width: '7.2rem', phone: '6.2rem', hint: (task) => task.state,
       cell: (task) => html`<${Two} wide=${state(task)} first=${state(task)} second=${html`<${Time} at=${place === 'active' ? task.started : task.updated} />`} />`,
     },
     {
-      key: 'framework', title: t('Framework'), sort: true, width: '11%', hide: 'narrow', hint: (task) => task.framework_id,
+      key: 'framework', title: t('Framework'), sort: true, width: '10%', hide: 'narrow', hint: (task) => task.framework_id,
       cell: (task) => html`<a href=${href(`/frameworks/${seg(task.framework_id)}`)}>${task.framework}</a>`,
     },
-    { key: 'role', title: t('Role'), sort: true, width: '6%', hide: 'narrow', cell: (task) => task.role },
+    { key: 'role', title: t('Role'), sort: true, width: '8%', hide: 'narrow', cell: (task) => task.role },
     {
       key: 'agent', title: t('Agent'), sort: true, width: '11%', hide: 'phone', hint: (task) => `${task.host} ${task.agent_id}`,
       cell: (task) => html`<a href=${href(`/agents/${seg(task.agent_id)}`)}>${task.host || shortId(task.agent_id)}</a>`,

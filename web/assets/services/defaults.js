@@ -8,7 +8,7 @@ import { tn } from '../words.js';
 import { Skeleton } from '../parts/bits.js';
 import { Values, flatten } from './compare.js';
 import { info } from './data.js';
-import { isService } from './stack_bits.js';
+import { isService, mountsOf } from './stack_bits.js';
 
 /** @typedef {Record<string, any>} Schema */
 /** @typedef {[string, unknown]} Pair a path and its value */
@@ -49,7 +49,20 @@ function defaultAt(root, path) {
 /** What each service of a Compose file has, unless the file says otherwise (src/tools/cli/compose). */
 const OF_COMPOSE = new Map(Object.entries({
   'container.runtime': 'oci', 'networks[0].mode': 'container/bridge', 'resourceLimits.cpus': 'unlimited', taskKillGracePeriodSeconds: 10,
+  'upgradeStrategy.awaitHealth': false, 'healthChecks[0].protocol': 'COMMAND', 'healthChecks[0].timeoutSeconds': 30,
 }));
+
+/** What a volume brings, unless the app says otherwise (src/core/marathon/definition/volume.c). */
+const OF_VOLUMES = new Map(Object.entries({
+  'upgradeStrategy.minimumHealthCapacity': 0.5, 'upgradeStrategy.maximumOverCapacity': 0, unreachableStrategy: 'disabled',
+}));
+
+/** @type {(app: Record<string, any>) => boolean} It is only in its stack's default network, under its own name. */
+function hasDefaultNetwork({ id, container }) {
+  const [stack, service] = id.split('/').slice(-2);
+  const [first, ...others] = container.privateNetworks;
+  return others.length === 0 && first.name === `${stack}_default` && first.aliases?.join() === service;
+}
 
 /** @type {(app: Record<string, any>, pair: Pair, role?: string) => boolean} a default that the schema cannot know */
 function isFilledIn(app, [path, value], role) {
@@ -58,6 +71,8 @@ function isFilledIn(app, [path, value], role) {
     return app.portDefinitions.length === 1 && app.portDefinitions[0].name === 'default';
   }
   if (path === 'resourceLimits.mem') return Boolean(app.autoMem);
+  if (path.startsWith('container.privateNetworks[')) return isService(app) && hasDefaultNetwork(app);
+  if (mountsOf(app).length > 0 && OF_VOLUMES.get(path) === value) return true;
   if (path === 'role') return value === role;
   return (path === 'networks[0].mode' && value === 'host') || (isService(app) && OF_COMPOSE.get(path) === value);
 }

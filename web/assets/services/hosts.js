@@ -26,16 +26,22 @@ function nameCell({ host, url }) {
 
 /** @type {import('../parts/columns.js').Column<Host>[]} */
 const COLUMNS = [
-  { key: 'host', title: t('Host name'), width: '22%', sort: true, hint: (one) => one.host, cell: nameCell },
+  { key: 'host', title: t('Host name'), sort: true, hint: (one) => one.host, cell: nameCell },
   { key: 'state', title: t('State'), width: '8rem', phone: '7rem', sort: true,
     cell: ({ state }) => html`<${Pill} kind=${STATES[state]?.[0]}>${STATES[state]?.[1] ?? state}<//>` },
-  { key: 'owner', title: t('Owner'), width: '11%', hide: 'phone', sort: true, cell: (one) => ownerName(one.owner) },
-  { key: 'apps', title: t('Apps'), width: '16%', hide: 'phone', hint: (one) => one.apps.join(', '),
+  { key: 'owner', title: t('Owner'), width: '16%', hide: 'phone', sort: true, cell: (one) => ownerName(one.owner) },
+  { key: 'apps', title: t('Apps'), width: '26%', hide: 'phone', hint: (one) => one.apps.join(', '),
     cell: (one) => one.apps.map((id, i) => html`${i > 0 && ', '}<a href=${appHref(id)}>${id}</a>`) },
   { key: 'expiresAt', title: t('Certificate expires'), width: '12.5rem', hide: 'narrow', sort: (one) => seconds(one.expiresAt),
     cell: (one) => date(seconds(one.expiresAt)) },
-  { key: 'message', title: t('Message'), hide: 'phone', cell: (one) => said(one.message ?? '') },
 ];
+
+/** @param {{hosts: Host[]}} props A message names the cause and the way out, and is too long for a cell. */
+function Messages({ hosts }) {
+  const all = hosts.filter((one) => one.message);
+  return all.length > 0 && html`<div class="card" id="host-messages">
+    ${all.map((one) => html`<p key=${one.host} class="failure-message"><b>${one.host}</b>: ${said(one.message ?? '')}</p>`)}</div>`;
+}
 
 export default function Hosts() {
   const { data, error, reload } = useLive('/v2/ingress', {}, LIVE);
@@ -47,6 +53,7 @@ export default function Hosts() {
   const note = t('An app gets one by the field {0}, and a service of a Compose file by {1}.',
     html`<code>ingress</code>`, html`<code>x-ingress</code>`);
   return html`<${PageHead} title=${t('Host names')} />
+    <${Messages} hosts=${rows ?? []} />
     <div id="hosts"><${DataTable} label=${t('Host names')} rows=${rows} error=${error} retry=${reload} columns=${COLUMNS} sort="host" tall
       search=${rows?.length > 10} empty=${t('No host name yet')} emptyNote=${note} /></div>`;
 }

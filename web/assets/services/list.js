@@ -76,21 +76,21 @@ const ownersOf = (row) => usersOf(row).map((user) => ownerName(user)).join(', ')
 
 const columns = (group, isFlat, hasOwners) => [
   {
-    key: 'id', title: t('Name'), width: '24%', hint: (row) => row.id,
+    key: 'id', title: t('Name'), width: '22%', hint: (row) => row.id,
     sort: (row) => mineFirst(usersOf(row).find(isMine), `${row.isGroup ? 0 : 1}${row.id}`),
     cell: (row) => html`<span class=${row.isGroup ? 'entry directory' : 'entry'}>
       ${row.id.slice(group !== '/' ? group.length + 1 : isFlat ? 0 : 1)}${row.isGroup && !row.isStack ? '/' : ''}</span>`,
   },
-  ...(hasOwners ? [{ key: 'owner', title: t('Owner'), width: '10%', hide: 'phone', sort: ownersOf, cell: ownersOf }] : []),
+  ...(hasOwners ? [{ key: 'owner', title: t('Owner'), width: '9rem', hide: 'phone', sort: ownersOf, cell: ownersOf }] : []),
   {
-    key: 'state', title: t('State'), width: '9rem', phone: '6.6rem', sort: (row) => stateText(row.state ?? WORST.find((one) => row.states[one])),
+    key: 'state', title: t('State'), width: '9rem', phone: '7.8rem', sort: (row) => stateText(row.state ?? WORST.find((one) => row.states[one])),
     cell: (row) => (row.isGroup ? html`<${FolderState} states=${row.states} />` : html`<${AppState} state=${row.state} />`),
   },
   {
     key: 'running', title: t('Running'), width: '8rem', hide: 'phone', align: 'end', sort: true, descends: true,
     cell: (row) => !row.once && t('{0} of {1}', number(row.running), number(row.instances)),
   },
-  { key: 'health', title: t('Health'), width: '9rem', hide: 'phone', sort: (row) => (row.instances ? row.healthy / row.instances : 1), cell: (row) => html`<${HealthBar} of=${row} />` },
+  { key: 'health', title: t('Health'), width: '7rem', hide: 'phone', sort: (row) => (row.instances ? row.healthy / row.instances : 1), cell: (row) => html`<${HealthBar} of=${row} />` },
   ...measuredColumns(),
   {
     key: 'cpus', title: t('CPUs asked'), width: '6rem', hide: 'phone', align: 'end', descends: true,
@@ -101,7 +101,7 @@ const columns = (group, isFlat, hasOwners) => [
     sort: (row) => (row.isGroup ? row.mem : row.mem * row.instances), cell: (row) => megabytes(row.isGroup ? row.mem : row.mem * row.instances),
   },
   {
-    key: 'labels', title: t('Labels'), width: '15%', hide: 'narrow', hint: (row) => row.labels.join(', '),
+    key: 'labels', title: t('Labels'), width: '12%', hide: 'narrow', hint: (row) => row.labels.join(', '),
     cell: (row) => (row.isGroup ? html`<span class="muted">
       ${row.isStack ? tn(row.apps, '{0} service', '{0} services') : tn(row.apps, '{0} app', '{0} apps')}</span>`
       : row.labels.map((label) => html`<button type="button" class="chip" key=${label} aria-pressed="false" onClick=${() => setQuery({ label })}>${label}</button> `)),

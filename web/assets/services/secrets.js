@@ -13,16 +13,22 @@ import { ownerName } from './owners.js';
 
 const LIVE = { topics: ['link'], every: 5000, isPlain: true }; // no event tells of secrets
 
+/** @type {(secret: Secret) => string | undefined} the stack whose deploy has uploaded it */
+const stackOf = ({ name }) => /^compose\.([^.]+)\./.exec(name)?.[1];
+
+/** @type {(secret: Secret) => string} Each deploy may add uploads, so the secrets that a user has set come first. */
+const sortKeyOf = (secret) => `${stackOf(secret) ? 'b' : 'a'} ${secret.name}`;
+
 /** @type {(secret: Secret) => string} */
-function kindOf({ name }) {
-  const stack = /^compose\.([^.]+)\./.exec(name)?.[1];
+function kindOf(secret) {
+  const stack = stackOf(secret);
   return stack ? t('A file of the stack {0}', stack) : t('Secret');
 }
 
 /** @type {import('../parts/columns.js').Column<Secret>[]} */
 const COLUMNS = [
-  { key: 'name', title: t('Name'), sort: true, cell: (one) => one.name },
-  { key: 'owner', title: t('Owner'), width: '16%', sort: true, cell: (one) => ownerName(one.owner) },
+  { key: 'name', title: t('Name'), sort: sortKeyOf, cell: (one) => one.name },
+  { key: 'owner', title: t('Owner'), width: '16%', phone: '7.5rem', sort: true, cell: (one) => ownerName(one.owner) },
   { key: 'kind', title: t('Kind'), width: '22%', hide: 'phone', sort: kindOf, cell: kindOf },
   { key: 'updated', title: t('Changed'), width: '9rem', hide: 'phone', sort: true, descends: true,
     cell: (one) => html`<${Time} at=${one.updated} />` },

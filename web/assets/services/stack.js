@@ -44,7 +44,7 @@ const digestOf = (app) => app.versionInfo?.imageDigest ?? '';
 /** @type {import('../parts/columns.js').Column<App>[]} */
 const SERVICE_COLUMNS = [
   { key: 'id', title: t('Service'), width: '11%', sort: true, cell: (app) => nameOf(app.id) },
-  { key: 'state', title: t('State'), width: '9rem', phone: '6.6rem', cell: (app) => html`<${AppState} state=${app.state} />` },
+  { key: 'state', title: t('State'), width: '9rem', phone: '7.8rem', cell: (app) => html`<${AppState} state=${app.state} />` },
   { key: 'running', title: t('Running'), width: '7.5rem', hide: 'phone',
     cell: (app) => (app.runOnce ? t('one-time') : t('{0} of {1}', number(app.tasksRunning), number(app.instances))) },
   { key: 'image', title: t('Image'), hide: 'phone', hint: (app) => `${app.container?.docker?.image ?? ''} ${digestOf(app)}`,
@@ -114,6 +114,8 @@ function Stack({ id, found, query, reload }) {
   const apps = found.map((app) => ({ ...app, state: stateOfService(app, queue), measured: sums.get(keyOf(app.id)) }));
   const { deploys, error } = useDeploys(id, apps);
   const former = deploys && findFormer(deploys);
+  // A deployment's own rollback returns to the deploy before it, even if that was given up. The stack's rollback skips it.
+  const followsGivenUp = Boolean(former && deploys?.[1].isGivenUp);
   const isOutline = apps.some(isAppOutline);
   const mayChange = useMayChange(apps[0].user) && !isOutline;
   /** @type {App[]} */
@@ -132,7 +134,7 @@ function Stack({ id, found, query, reload }) {
       <${DataTable} label=${t('Services of {0}', id)} rows=${apps} columns=${SERVICE_COLUMNS} sort="id" search=${false}
         rowHref=${(/** @type {App} */ app) => appHref(app.id)} /><//>
     ${own.length > 0 && html`<${Section} id="deployment" title=${t('Deployment')}><div class="stack">
-      ${own.map((one) => html`<${Deployment} key=${one.id} deployment=${one} />`)}</div><//>`}
+      ${own.map((one) => html`<${Deployment} key=${one.id} deployment=${one} hasRollback=${!followsGivenUp} />`)}</div><//>`}
     ${apps.some((app) => mountsOf(app).length > 0) && html`<${Volumes} apps=${apps} />`}
     <${UseCharts} apps=${apps} parts=${apps.filter((app) => app.measured).map((app) => [nameOf(app.id), app.measured])} />
     ${!isOutline && html`<${StackLogs} apps=${apps} chosen=${query.logs} />

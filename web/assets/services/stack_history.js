@@ -78,7 +78,7 @@ const imagesOf = (row) => [...new Set(row.apps.map((app) => app.container?.docke
 /** @type {(id: string, mayChange: boolean) => import('../parts/columns.js').Column<Row>[]} */
 const columnsOf = (id, mayChange) => [
   { key: 'version', title: t('Version'), width: '24%', cell: (row) => date(seconds(row.version)) },
-  { key: 'state', title: t('State'), width: '8rem', phone: '6rem', cell: stateCell },
+  { key: 'state', title: t('State'), width: '8rem', phone: '7.8rem', cell: stateCell },
   { key: 'changed', title: t('Changed services'), hide: 'phone', cell: (row) => row.changed },
   { key: 'images', title: t('Images'), hide: 'narrow', cell: imagesOf },
   ...mayChange ? [{

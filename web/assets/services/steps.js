@@ -81,18 +81,18 @@ const sayStop = ({ all, deleted }) => html`
   ${deleted.length > 0 && html`<p id="deleted" class="problem"><b>${t('These stay deleted, and their persistent volumes are destroyed, with their data: {0}', deleted.join(', '))}</b></p>
     <p>${t('To keep what is left of them, roll back instead, and do so at once.')}</p>`}`;
 
-export function TakeBack({ deployment }) {
+export function TakeBack({ deployment, hasRollback = true }) {
   const what = namesOf(deployment);
   const reach = { known: reachOf(deployment), read: () => readDeployment(deployment.id).then(reachOf) };
-  return html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${({ all }) => t('Roll back the change of {0}?', all.join(', ') || what)}
-      submit=${t('Roll it back')} subject=${{ ...reach, say: sayRollback }} send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)} />
+  return html`${hasRollback && html`<${AskButton} text=${t('Roll back')} label=${t('Roll back the change of {0}', what)} title=${({ all }) => t('Roll back the change of {0}?', all.join(', ') || what)}
+      submit=${t('Roll it back')} subject=${{ ...reach, say: sayRollback }} send=${() => call('DELETE', `/v2/deployments/${deployment.id}`)} />`}
     <${AskButton} text=${t('Stop here')} label=${t('Stop here: the change of {0}', what)} title=${({ all }) => t('Stop the change of {0} here?', all.join(', ') || what)}
       submit=${t('Stop here')} subject=${{ ...reach, say: sayStop }} send=${() => call('DELETE', `/v2/deployments/${deployment.id}?force=true`)} />`;
 }
 
-export const Deployment = ({ deployment }) => html`<div class="card deployment" data-id=${deployment.id}>
+export const Deployment = ({ deployment, hasRollback = true }) => html`<div class="card deployment" data-id=${deployment.id}>
   <div class="deployment-head"><p><b>${t('Step {0} of {1}', deployment.currentStep, deployment.totalSteps)}</b> <span class="muted">${t('begun')} <${Time} at=${seconds(deployment.version)} /></span></p>
-    <div class="agent-actions"><${ForOwners} deployment=${deployment}><${TakeBack} deployment=${deployment} /><//></div></div>
+    <div class="agent-actions"><${ForOwners} deployment=${deployment}><${TakeBack} deployment=${deployment} hasRollback=${hasRollback} /><//></div></div>
   <${Steps} steps=${deployment.steps} at=${deployment.currentStep} current=${deployment.currentActions} />
   <${Pause} deployment=${deployment} />
 </div>`;

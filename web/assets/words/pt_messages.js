@@ -18,6 +18,8 @@ export default {
   'The move waits for {0}: {1}': 'A mudança espera por {0}: {1}',
   'The move to {0} has failed, and was cancelled. The agent on {1} says: {2}': 'A mudança para {0} falhou, e foi cancelada. O agente em {1} diz: {2}',
   'The move to {0} was cancelled': 'A mudança para {0} foi cancelada',
+  // host names
+  'Clients may refuse its certificate: {0}. Append its intermediate certificates, or give clients its CA': 'Os clientes podem recusar o certificado: {0}. Acrescente os certificados intermediários, ou dê a CA aos clientes',
   // who may
   'This browser has no session: open an invitation link': 'Este navegador não tem sessão: abra um link de convite',
   'To get in, open the link that `mesos dashboard` has printed': 'Para entrar, abra o link que `mesos dashboard` mostrou',
