@@ -36,6 +36,8 @@ def test_info_names_the_script_and_its_directory(slurm):
     assert info("submit -H fit.sh") == "./fit.sh"
     assert info("submit -H --wrap=true") == "a script of sbatch"
     assert info("srun printenv SLURM_JOB_ID").endswith("printenv")
+    wide = " ".join(slurm.shell("mesos job info $(submit -H -N2 --wrap=true)").split())
+    assert "Nodes: 2 Each node: 1 cpus" in wide
 
 
 def test_a_limit_that_is_extended_into_a_maintenance_window_gets_a_warning(slurm):

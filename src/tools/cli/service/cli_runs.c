@@ -356,7 +356,9 @@ static void put_facts(struct cli *cli, const struct json_tree *run)
     put_command(cli, run);
     cli_field(cli, "Directory", cli_run_text(cli, run, "workDir"));
     cli_field(cli, "Directory", cli_run_text(cli, json_tree_get(run, "labels"), "slurm.chdir"));
-    cli_fieldf(cli, "Each task", "%s cpus, %s",
+    bool is_wide = json_tree_integer(run, "nodes") > 1;
+    cli_field(cli, "Nodes", is_wide ? cli_run_text(cli, run, "nodes") : NULL);
+    cli_fieldf(cli, is_wide ? "Each node" : "Each task", "%s cpus, %s",
                cli_text_amount(cli->arena, json_tree_number(run, "cpus")),
                cli_text_megabytes(cli->arena, json_tree_number(run, "mem")));
     put_settings(cli, run);
