@@ -8,11 +8,13 @@
 // "hold DIRECTORY" is for the unit mesos-ports (container/network/port_set.h).
 // "repair" restores the rules of all containers (container/network/repair.h).
 // "update" gives a container its present peers in private networks (container/overlay).
+// "probe" and "beacons" try the node's network, and print what they find (container/probe).
 
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +25,7 @@
 #include "container/network/network.h"
 #include "container/network/port_set.h"
 #include "container/network/repair.h"
+#include "container/probe/probe.h"
 #include "env/program.h"
 #include "wire/wire.h"
 
@@ -64,8 +67,37 @@ static int read_order(struct arena *arena, Meseta__NetworkOrder **ret_order, str
     return 0;
 }
 
+static void print_message(const ProtobufCMessage *message)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    wire_json_encode(message, &text);
+    puts(text.data);
+}
+
+static int run(const char *verb, const Meseta__NetworkOrder *order, struct arena *arena,
+               struct error *err)
+{
+    Mesos__V1__ContainerStatus *status = NULL;
+    Meseta__Overlay__Probe found = MESETA__OVERLAY__PROBE__INIT;
+    if (strcmp(verb, "detach") == 0)
+        return order->is_probe ? probe_leave(order, err) : network_detach(order, err);
+    if (strcmp(verb, "update") == 0)
+        return network_update(order, err);
+    if (strcmp(verb, "repair") == 0)
+        return network_repair(order, err);
+    if (order->is_probe) // the next agent removes its namespace, which it must not make again
+        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+    int r = strcmp(verb, "attach") == 0  ? network_attach(order, arena, &status, err)
+            : strcmp(verb, "probe") == 0 ? probe_bridge(order, arena, &found, err)
+                                         : probe_exchange_beacons(order, arena, &found, err);
+    if (r == 0)
+        print_message(status != NULL ? &status->base : &found.base);
+    return r;
+}
+
 int main(int argc, char **argv)
 {
+    static const char *const verbs[] = {"attach", "detach", "update", "repair", "probe", "beacons"};
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct error err = {0};
     Meseta__NetworkOrder *order;
@@ -73,10 +105,10 @@ int main(int argc, char **argv)
         fprintf(stderr, "Failed to hold the ports: %s\n", strerror(-port_set_serve(argv[2])));
         return EXIT_FAILURE;
     }
-    bool attaches = argc == 2 && strcmp(argv[1], "attach") == 0;
-    bool repairs = argc == 2 && strcmp(argv[1], "repair") == 0;
-    bool updates = argc == 2 && strcmp(argv[1], "update") == 0;
-    if (!attaches && !repairs && !updates && (argc != 2 || strcmp(argv[1], "detach") != 0)) {
+    bool is_known = false;
+    for (size_t i = 0; i < ARRAY_COUNT(verbs) && argc == 2; i++)
+        is_known = is_known || strcmp(argv[1], verbs[i]) == 0;
+    if (!is_known) {
         fputs("mesos-network is started by mesos-agent only\n", stderr);
         return 2;
     }
@@ -85,19 +117,8 @@ int main(int argc, char **argv)
     umask(022); // every user must be able to read the files for /etc
     signal(SIGTERM, on_end);
     int r = read_order(arena, &order, &err);
-    if (r == 0 && attaches) {
-        AUTO_BUF struct buf text = BUF_INIT;
-        Mesos__V1__ContainerStatus *status;
-        r = network_attach(order, arena, &status, &err);
-        if (r == 0) {
-            wire_json_encode(&status->base, &text);
-            puts(text.data);
-        }
-    } else if (r == 0 && updates) {
-        r = network_update(order, &err);
-    } else if (r == 0) {
-        r = repairs ? network_repair(order, &err) : network_detach(order, &err);
-    }
+    if (r == 0)
+        r = run(argv[1], order, arena, &err);
     if (r != 0)
         log_error("%s", err.text);
     return r != 0 ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -16,6 +16,7 @@
 #include "master/internal.h"
 #include "master/labels.h"
 #include "master/overlay.h"
+#include "master/probes.h"
 #include "master/silence.h"
 #include "model/broken_parts.h"
 #include "model/sentences.h"
@@ -348,6 +349,7 @@ void master_agent_free(struct agent *a)
     master_description_drop(a->master, a->shared);
     mem_free(a->obstacle);
     mem_free(a->gpus);
+    mem_free(a->probed);
     mem_free(a->id);
     a->magic = 0;
     mem_free(a);
@@ -399,7 +401,8 @@ void master_agent_withhold(struct agent *a, const char *parts)
     if (text_is_equal(allocator_withheld(allocator, a->id), parts))
         return;
     master_before_agent(a);
-    a->broken_parts = (uint8_t)broken_parts_read(parts);
+    a->broken_parts = (uint16_t)((a->broken_parts & AGENT_PARTS_PROBED) |
+                                 (broken_parts_read(parts) & ~(unsigned)AGENT_PARTS_PROBED));
     master_agent_rescind_offers(a);
     allocator_withhold(allocator, a->id, parts);
     // A framework may have declined the agent because of a part that works again.
@@ -494,6 +497,7 @@ void master_send_registered(struct agent *a, bool again)
     registered->has_takes_troubles = registered->takes_troubles = a->reports_troubles;
     registered->has_takes_gpus = registered->takes_gpus = a->reports_troubles;
     registered->has_takes_overlay = registered->takes_overlay = a->has_overlay;
+    registered->has_takes_probes = registered->takes_probes = a->has_bridge;
     master_gpus_take(a, NULL);
     message->registered = registered;
     tell_time(a, message);
@@ -772,6 +776,8 @@ void master_agent_message(struct master *m, struct master_channel *channel,
         master_gpus_take(a, message->gpus);
     } else if (message->type == TO_MASTER(OVERLAY) && message->overlay != NULL) {
         master_overlay_take(a, message->overlay);
+    } else if (message->type == TO_MASTER(PROBE) && message->probe != NULL) {
+        master_probes_take(a, message->probe);
     } else if (message->type == TO_MASTER(RECEIPT) && message->receipt != NULL) {
         master_orders_take_receipt(a, message->receipt->framework_id->value);
     } else if (message->type == TO_MASTER(TROUBLES) && message->has_troubles) {

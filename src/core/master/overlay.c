@@ -2,10 +2,6 @@
 
 #include "master/overlay.h"
 
-#include <arpa/inet.h>
-#include <endian.h>
-#include <stdio.h>
-
 #include "auth/credentials.h"
 #include "base/text.h"
 #include "master/internal.h"
@@ -323,11 +319,9 @@ static bool is_genuine(const struct agent *a, const Meseta__Overlay__Endpoint *e
 // Reads the address in "slave(1)@10.0.0.7:5051".
 static uint32_t address_of(const struct agent *a)
 {
-    char text[INET_ADDRSTRLEN];
-    struct in_addr address;
-    if (sscanf(a->pid, "%*[^@]@%15[0-9.]", text) != 1 || inet_pton(AF_INET, text, &address) != 1)
-        return 0;
-    return be32toh(address.s_addr);
+    const char *at = strchr(a->pid, '@');
+    uint32_t address, port;
+    return at != NULL && overlay_parse_endpoint(at + 1, &address, &port) ? address : 0;
 }
 
 // Returns the node's next record, and puts the verdict on each address into `reply`.

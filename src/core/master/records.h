@@ -173,7 +173,8 @@ struct agent {
     struct master_channel *channel; // NULL: disconnected
     uint64_t channel_number;        // of the newest link that it was admitted over
     bool active;                    // gets offers
-    uint8_t broken_parts;           // a set of enum agent_part
+    uint16_t broken_parts;          // a set of enum agent_part
+    struct probed *probed;          // see probes.h; NULL: it has reported no probe
     struct packed *gpus;            // its last report (gpus.h); or NULL
     char *obstacle;                 // why it cannot start tasks, as it reports; or NULL
     unsigned obstacle_cause;        // of base/codes.h; 0 without an obstacle
@@ -511,16 +512,18 @@ struct master {
     bool notifies_tasks;   // see master_notify_tasks
     uint64_t task_changes; // counts task notices, sent or not
     uint64_t counters[COUNTER_COUNT];
-    struct map task_losses;              // metric name -> uint64_t *
-    struct map limiters;                 // principal -> struct limiter
-    struct limiter *default_limiter;     // for other principals; NULL: no limit
-    struct map principals;               // name -> struct principal
-    struct id_ranges *ids;               // see id_ranges.h
-    struct master_overlay *overlay;      // see overlay.h; NULL: no agent has announced
-    struct member_limits *member_limits; // see member_limits.h; NULL: none
-    struct troubles *troubles;           // see troubles.h
-    struct map backups;                  // their schedules (troubles.c)
-    struct map clocks;                   // agent id -> int64_t, if its clock is off (clocks.c)
+    struct map task_losses;                 // metric name -> uint64_t *
+    struct map limiters;                    // principal -> struct limiter
+    struct limiter *default_limiter;        // for other principals; NULL: no limit
+    struct map principals;                  // name -> struct principal
+    struct id_ranges *ids;                  // see id_ranges.h
+    struct probed *last_probed;             // the end of the line of probes.h; or NULL
+    size_t proven_bridges, proven_overlays; // how many agents' probes have passed
+    struct master_overlay *overlay;         // see overlay.h; NULL: no agent has announced
+    struct member_limits *member_limits;    // see member_limits.h; NULL: none
+    struct troubles *troubles;              // see troubles.h
+    struct map backups;                     // their schedules (troubles.c)
+    struct map clocks;                      // agent id -> int64_t, if its clock is off (clocks.c)
 };
 
 // ---- for the endpoints ----

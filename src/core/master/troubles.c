@@ -12,6 +12,7 @@
 #include "master/clocks.h"
 #include "master/internal.h"
 #include "master/labels.h"
+#include "master/probes.h"
 #include "master/services.h"
 #include "master/silence.h"
 #include "model/trouble_machine.h"
@@ -65,6 +66,7 @@ void master_troubles_forget_agent(struct agent *a)
 {
     troubles_drop_source(a->master->troubles, agent_source(a));
     master_clocks_forget(a->master, a->id);
+    master_probes_forget(a);
 }
 
 // Filters an agent's reports: they may be only about itself. The work that fills its disk or leaves
@@ -87,7 +89,8 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
     return trouble_is_of_machine(trouble->kind) || trouble->kind == TROUBLE_AGENT_DISK_FULL ||
            trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS ||
            trouble->kind == TROUBLE_AGENT_PART_BROKEN || trouble->kind == TROUBLE_AGENT_UNHEALTHY ||
-           trouble->kind == TROUBLE_GPU_FAILED || trouble->user != NULL;
+           trouble->kind == TROUBLE_GPU_FAILED || trouble->kind == TROUBLE_FEATURE_LOST ||
+           trouble->user != NULL;
 }
 
 void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *report)
@@ -193,6 +196,7 @@ static void judge_agent(struct master *m, struct master_survey *survey, void *re
     }
     if (a->active)
         survey->active++;
+    master_probes_judge(a);
     if (a->reports_troubles)
         return;
     if (survey->unreported++ == 0)

@@ -9,9 +9,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-// In the order of enum agent_part. Isolators and plugins have the names of container/parts.h.
-static const char *const names[] = {"gpu/nvidia",    BROKEN_VOLUMES,    "network/cni",
-                                    "docker/volume", "secret_resolver", "images"};
+// By the bits of enum agent_part. Isolators and plugins have the names of container/parts.h.
+static const char *const names[] = {
+    "gpu/nvidia",      BROKEN_VOLUMES, "network/cni",           "docker/volume",
+    "secret_resolver", "images",       [13] = "bridge_traffic", "private_traffic"};
 
 // Whether `text` has the item `prefix` + `name`, between two of the `separators`.
 static bool has_item(const char *text, const char *separators, const char *prefix, const char *name)
@@ -35,7 +36,7 @@ unsigned broken_parts_read(const char *text)
     const char *separator = strchr(text, '\n') != NULL ? "\n" : ",";
     unsigned parts = 0;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (has_item(text, separator, "", names[i]))
+        if (names[i] != NULL && has_item(text, separator, "", names[i]))
             parts |= 1U << i;
     return parts;
 }
@@ -44,7 +45,7 @@ char *broken_parts_text(struct arena *arena, unsigned parts)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if ((parts >> i & 1) != 0)
+        if (names[i] != NULL && (parts >> i & 1) != 0)
             buf_printf(&text, "%s%s", text.size > 0 ? "," : "", names[i]);
     return arena_strdup(arena, text.size > 0 ? text.data : "");
 }

@@ -29,6 +29,10 @@ enum agent_part {
     AGENT_PART_BRIDGE = 1 << 7,     // the bridge for that runtime; likewise, with BRIDGE_ATTRIBUTE
     AGENT_PART_GPU_SHARES = 1 << 8, // likewise, with GPU_SHARES_ATTRIBUTE
     AGENT_PART_OVERLAY = 1 << 12,   // likewise, with OVERLAY_ATTRIBUTE
+    // The master adds these to the attribute, by the agents' probes (master/probes.h).
+    AGENT_PART_BRIDGE_TRAFFIC = 1 << 13,
+    AGENT_PART_OVERLAY_TRAFFIC = 1 << 14,
+    AGENT_PARTS_PROBED = AGENT_PART_BRIDGE_TRAFFIC | AGENT_PART_OVERLAY_TRAFFIC,
 };
 
 // Returns the set of the parts in a list, or in an attribute's text. It skips unknown names, and

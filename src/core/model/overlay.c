@@ -2,7 +2,11 @@
 
 #include "model/overlay.h"
 
+#include <arpa/inet.h>
+#include <endian.h>
+
 #include "base/ascii.h"
+#include "base/mem.h"
 #include "model/bridge.h"
 #include "wire/shape.h"
 
@@ -154,4 +158,18 @@ char *overlay_address_text(struct arena *arena, uint32_t address)
 {
     return arena_printf(arena, "%u.%u.%u.%u", address >> 24, address >> 16 & 255,
                         address >> 8 & 255, address & 255);
+}
+
+bool overlay_parse_endpoint(const char *text, uint32_t *ret_address, uint32_t *ret_port)
+{
+    AUTO_FREE char *ip = mem_strndup(text, strcspn(text, ":"));
+    const char *colon = strchr(text, ':');
+    struct in_addr address;
+    uint64_t port;
+    if (colon == NULL || inet_pton(AF_INET, ip, &address) != 1 ||
+        text_parse_u64(colon + 1, &port, NULL) < 0 || port > UINT16_MAX)
+        return false;
+    *ret_address = be32toh(address.s_addr);
+    *ret_port = (uint32_t)port;
+    return true;
 }

@@ -13,6 +13,7 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "model/firewalls.h"
 #include "model/trouble_machine.h"
 #include "model/trouble_set.h"
 
@@ -135,7 +136,8 @@ void trouble_put_command_of(struct buf *out, const char *pattern, const struct t
 
 void trouble_put_command(struct buf *out, const struct trouble *trouble)
 {
-    trouble_put_command_of(out, trouble_row(trouble->kind)->command, trouble);
+    const char *own = firewalls_find_command(trouble);
+    trouble_put_command_of(out, own != NULL ? own : trouble_row(trouble->kind)->command, trouble);
 }
 
 // ---- entries ----

@@ -258,6 +258,36 @@
       "Agent {0} cannot use {1}, and starts no task that needs it. It says: \"{2}\"",              \
       "Fix that on its node, and restart the agent. Its tasks survive the restart.",               \
       "journalctl -u mesos-slave -n 50")                                                           \
+    K(FEATURE_LOST, "feature_lost", WARNING, "agent",                                              \
+      "Node {0} has lost its feature {1}. It says: \"{2}\"",                                       \
+      "Fix that on the node, and restart the agent. Or take the feature out of that node's "       \
+      "`node_features`.",                                                                          \
+      "")                                                                                          \
+    K(BRIDGE_BLOCKED, "bridge_blocked", WARNING, "agent",                                          \
+      "Containers on node {0} cannot reach {3}. Its firewall ({1}) is the likely cause.",          \
+      "On that node, allow traffic from mesos-bridge to ports 53 and {2}, and to other machines. " \
+      "With iptables or nftables, also add the rules to those that it loads at boot.",             \
+      "")                                                                                          \
+    K(BRIDGE_FAILS, "bridge_fails", WARNING, "agent",                                              \
+      "Containers on node {0} cannot use mesos-bridge. It says: \"{1}\"",                          \
+      "Fix that on the node. Its agent tries again by itself.",                                    \
+      "journalctl -u mesos-slave -n 50")                                                           \
+    K(PRIVATE_PORT_CLOSED, "private_port_closed", WARNING, "agent",                                \
+      "Private networks do not pass between node {0} and other nodes. UDP port 789 is probably "   \
+      "closed in its firewall ({1}), or in its provider's.",                                       \
+      "Open that port between the nodes. With iptables or nftables, also add the rules to those "  \
+      "that the node loads at boot.",                                                              \
+      "")                                                                                          \
+    K(MTU_TOO_LARGE, "mtu_too_large", WARNING, "agent",                                            \
+      "Packets of more than {1} bytes are lost between node {0} and other nodes, so large "        \
+      "transfers hang. Its MTU is probably larger than its network's.",                            \
+      "Raise the MTU of the switch. Or lower it on that node, also in its network configuration.", \
+      "sudo ip link set dev {2} mtu {1} && sudo systemctl restart mesos-slave")                    \
+    K(PRIVATE_PATH_BROKEN, "private_path_broken", WARNING, "agent",                                \
+      "Node {0} misses packets of private networks from node {1}, though both work with other "    \
+      "nodes.",                                                                                    \
+      "Let UDP port 789 pass between the two nodes, with packets as large as their MTU.",          \
+      "")                                                                                          \
     K(GPU_FAILED, "gpu_failed", WARNING, "agent",                                                  \
       "GPU {1} of node {0} has failed, and gets no work: \"{2}\"",                                 \
       "Reset or replace the GPU, or fix its driver. It gets work again once it is healthy.",       \

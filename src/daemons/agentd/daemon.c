@@ -164,11 +164,15 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
         agent_measured_report(d);
     else if (message->overlay != NULL)
         overlay_take_update(d->overlay, message->overlay);
+    else if (message->probe_peers != NULL)
+        prober_set_peers(d->prober, message->probe_peers);
     else
         agent_held_receive(d, message);
     agent_gpus_hear(d->gpus, message);
-    if (message->registered != NULL)
+    if (message->registered != NULL) {
         overlay_set_connected(d->overlay, message->registered->takes_overlay);
+        agent_probe_network(d, message->registered);
+    }
     agent_daemon_touch(d);
 }
 
@@ -188,6 +192,7 @@ static void on_link_close(void *ctx)
     agent_address_forget(d);
     agent_held_drop(d);
     overlay_set_connected(d->overlay, false);
+    prober_disconnect(d->prober);
     agent_link_closed(d->agent, env_now(d->env));
     agent_daemon_touch(d);
 }
@@ -635,6 +640,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_measured_free(d);
     agent_gpus_free(TAKE_PTR(d->gpus));
     agent_leftovers_free(d);
+    prober_free(TAKE_PTR(d->prober));
     name_servers_free(d->name_servers);
     published_ports_free(d->published_ports);
     agent_address_forget(d);

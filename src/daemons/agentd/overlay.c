@@ -3,6 +3,7 @@
 #include "agentd/overlay.h"
 
 #include "agentd/core_ops.h"
+#include "base/mem.h"
 #include "model/image_report.h"
 #include "model/overlay.h"
 #include "wire/shape.h"
@@ -47,3 +48,24 @@ static void announce(void *ctx, Meseta__Overlay__Announcement *announcement)
 }
 
 const struct overlay_ops agent_overlay_ops = {.describe = describe, .announce = announce};
+
+static void send_probe(void *ctx, Meseta__Overlay__Probe *probe)
+{
+    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
+    message.type = MESETA__LINK__TO_MASTER__TYPE__PROBE;
+    message.probe = probe;
+    agent_link_send(daemon_cast(ctx)->link, &message);
+}
+
+void agent_probe_network(struct agent_daemon *d,
+                         const Meseta__Link__ToAgent__Registered *registered)
+{
+    const Mesos__V1__Address *address = registered->master_info->address;
+    const char *endpoint = strchr(d->agent->pid, '@');
+    if (d->prober == NULL && endpoint != NULL)
+        d->prober =
+            prober_new(d->containerizer, endpoint + 1, d->domain_socket == NULL, send_probe, d);
+    AUTO_FREE char *master =
+        WIRE_GET(address, ip) != NULL ? mem_printf("%s:%d", address->ip, address->port) : NULL;
+    prober_connect(d->prober, master, registered->takes_probes);
+}

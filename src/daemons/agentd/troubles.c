@@ -13,6 +13,7 @@
 #include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/features/features.h"
 #include "container/parts.h"
 
 #define SURVEY_NS NS_PER_S
@@ -73,6 +74,13 @@ static void judge_parts(struct agent_troubles *t, const char *host, struct insta
         const struct trouble trouble = {TROUBLE_AGENT_PART_BROKEN, host, entry->key,
                                         .values = {entry->key, part->why.text}};
         troubles_raise(t->set, &trouble, now);
+    }
+    for (enum feature one = 0; one < FEATURE_COUNT; one++) {
+        const struct feature_finding *finding = features_find(t->daemon->containerizer, one);
+        const struct trouble trouble = {TROUBLE_FEATURE_LOST, host, feature_name(one),
+                                        .values = {feature_name(one), finding->what.text}};
+        if (finding->is_lost)
+            troubles_raise(t->set, &trouble, now);
     }
 }
 

@@ -89,6 +89,7 @@ container_lib = static_library('meseta-container', files(
     'network/port_aliases.c',
     'network/port_hold.c',
     'network/repair_timer.c',
+    'probe/prober.c',
     'oci/filter.c',
     'oci/isolator.c',
     'order_write.c',
@@ -169,5 +170,7 @@ network_lib = static_library('meseta-network', files(
     'overlay/rules.c',
     'overlay/tunnel.c',
     'network/repair.c',
+    'probe/beacons.c',
+    'probe/bridge_probe.c',
   ) + port_hold_source, include_directories: inc, dependencies: [env_dep, model_dep, wire_dep])
 network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, model_dep])

@@ -162,6 +162,8 @@ export default {
   'exit status {0}': 'status de saída {0}',
   'see its last failure': 'veja a última falha',
   'no agent has anything free for its role': 'nenhum agente tem algo livre para o papel dele',
+  'a node with room has failed its network probe, as `mesos status` shows':
+    'um nó com espaço falhou no teste de rede, como mostra o `mesos status`',
   'no agent with room has the runtime oci, which needs root, images, user namespaces and this release on agents and masters':
     'nenhum agente com espaço tem o runtime oci, que exige root, imagens, namespaces de usuário e esta versão nos agentes e nos masters',
   'no agent with room has a bridge, which needs containernetworking-plugins, iptables and an address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge':

@@ -232,6 +232,8 @@ const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spe
     if ((lacking & AGENT_PART_BRIDGE) != 0)
         return "no agent has a bridge, which needs containernetworking-plugins, iptables and an "
                "address other than 127.0.0.1; `networks: [{mode: host}]` needs no bridge";
+    if ((lacking & AGENT_PARTS_PROBED) != 0)
+        return "all nodes have failed their network probes, as `mesos status` shows";
     if ((lacking & AGENT_PART_GPU_SHARES) != 0)
         return "no agent can share a GPU, which needs this release on agents and masters";
     if (partitions_defined(m)->count > 0 && partitions_matter(m, spec))

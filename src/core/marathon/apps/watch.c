@@ -257,6 +257,8 @@ static const char *tell_lacking_runtime(const struct app *app)
 {
     if (app_awaits_digest(app, &app->current))
         return "it waits until another instance has found the image in its registry";
+    if (app->lacks_traffic)
+        return "a node with room has failed its network probe, as `mesos status` shows";
     if (app->lacks_part && app->lacks_oci)
         return "no agent with room has the runtime oci, which needs root, images, user namespaces "
                "and this release on agents and masters";

@@ -157,12 +157,14 @@ static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
         return parts;
     if (spec->mode != NETWORK_HOST)
         parts |= AGENT_PART_CNI;
+    if (spec->mode == NETWORK_BRIDGE)
+        parts |= AGENT_PART_BRIDGE_TRAFFIC;
     if (WIRE_GET(app->container, docker) != NULL)
         parts |= AGENT_PART_IMAGES;
     if (runtime_is_oci(app->container))
         parts |= AGENT_PART_OCI | (spec->mode == NETWORK_BRIDGE ? AGENT_PART_BRIDGE : 0);
     if (private_networks_are_needed(app))
-        parts |= AGENT_PART_OVERLAY;
+        parts |= AGENT_PART_OVERLAY | AGENT_PART_OVERLAY_TRAFFIC;
     WIRE_FOREACH (app, containers, one)
         if (one->image != NULL)
             parts |= AGENT_PART_IMAGES;

@@ -99,6 +99,7 @@ struct app {
     uint64_t last_offers[WHY_COUNT];      // the same for the last round only
     bool lacks_oci;                       // all agents of that round lacked the runtime oci
     bool lacks_bridge;                    // likewise, its bridge
+    bool lacks_traffic;                   // only a network probe ruled an agent of that round out
     bool lacks_part;                      // an agent of that round had a part broken that it needs
     int64_t last_unused_at, last_used_at; // ms; 0: never
     int64_t lacking_at;   // monotonic: when an agent last had too little room; 0: never

@@ -5,6 +5,7 @@
 #include "marathon/placement/placing.h"
 
 #include "base/check.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
@@ -421,7 +422,7 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     struct app *app = p->app;
     memset(app->last_offers, 0, sizeof(app->last_offers));
     unused_clear(app);
-    app->lacks_part = false;
+    app->lacks_part = app->lacks_traffic = false;
     bool may_run = false;  // an agent has the runtime
     bool may_join = false; // an agent has the bridge
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
@@ -431,7 +432,12 @@ static void note_reasons(struct placing *p, bool waits_for_home)
         if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
             why = WHY_CONSTRAINT; // the instances wait for other agents
         unsigned lacking = o->node->broken_parts & p->version->spec.parts;
-        app->lacks_part |= lacking != 0;
+        app->lacks_part |= (lacking & ~(unsigned)AGENT_PARTS_PROBED) != 0;
+        if ((lacking & AGENT_PARTS_PROBED) != 0) {
+            struct node fixed = *o->node;
+            fixed.broken_parts &= ~(unsigned)AGENT_PARTS_PROBED;
+            app->lacks_traffic |= node_suits(p->marathon, &fixed, &p->version->spec, NULL);
+        }
         may_run |= (lacking & AGENT_PART_OCI) == 0;
         app->lacks_oci = !may_run;
         may_join |= (lacking & (AGENT_PART_BRIDGE | AGENT_PART_OVERLAY)) == 0;

@@ -161,7 +161,7 @@ static void note_gpus(struct containerizer *c)
     if (finding->state == FEATURE_OFF || (has_own_count && broken == NULL))
         return;
     if (broken != NULL) {
-        *finding = (struct feature_finding){FEATURE_MISSING, broken->why};
+        *finding = (struct feature_finding){FEATURE_MISSING, .what = broken->why};
     } else if (count > 0) {
         error_set(&finding->what, 0, "%zu of NVIDIA", count);
     } else if (finding->state == FEATURE_ON || !features_see_nvidia_gpu()) {
@@ -248,10 +248,33 @@ void features_choose(struct containerizer *c)
         if (has_mounts)
             finding->state = rows[i].try_it(c, &finding->what) == 0 ? FEATURE_ON : FEATURE_MISSING;
         else if (i == FEATURE_IMAGES && c->options.has_images)
-            *finding = (struct feature_finding){FEATURE_ON, {.text = "by --image_providers"}};
+            *finding =
+                (struct feature_finding){FEATURE_ON, .what = {.text = "by --image_providers"}};
         else
-            *finding = (struct feature_finding){FEATURE_MISSING, no_mounts};
+            *finding = (struct feature_finding){FEATURE_MISSING, .what = no_mounts};
     }
+}
+
+// The work directory lists the features that the node has had, until the flag stops naming them.
+// Lost GPUs are a broken part already.
+static void note_losses(struct containerizer *c)
+{
+    AUTO_FREE char *path = mem_printf("%s/meta/" FEATURES_FILE, c->options.work_dir);
+    AUTO_FREE char *former = NULL;
+    AUTO_BUF struct buf names = BUF_INIT;
+    bool was_on[FEATURE_COUNT] = {false};
+    if (file_read(path, 256, &former, NULL, NULL) == 0)
+        (void)parse(former, was_on, NULL);
+    for (size_t i = 0; i < FEATURE_COUNT; i++) {
+        struct feature_finding *finding = &c->features.all[i];
+        finding->is_lost = was_on[i] && finding->state == FEATURE_MISSING;
+        if (i != FEATURE_GPUS && (finding->state == FEATURE_ON || finding->is_lost))
+            buf_printf(&names, "%s%s", names.size > 0 ? "," : "", rows[i].name);
+    }
+    if (names.size == 0)
+        (void)unlink(path);
+    else if (!text_is_equal(former, names.data))
+        (void)file_replace(path, names.data, names.size, 0644, NULL); // or else at the next start
 }
 
 void features_report(struct containerizer *c)
@@ -260,6 +283,7 @@ void features_report(struct containerizer *c)
     AUTO_FREE char *path = mem_printf("%s/" FEATURES_FILE, c->options.runtime_dir);
     struct error err;
     note_gpus(c);
+    note_losses(c);
     for (size_t i = 0; i < FEATURE_COUNT; i++) {
         const struct feature_finding *finding = &c->features.all[i];
         if (finding->state == FEATURE_OFF)

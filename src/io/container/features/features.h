@@ -27,6 +27,7 @@ enum feature_state {
 struct feature_finding {
     enum feature_state state;
     struct error what; // its text tells what was found, or what is missing and how to get it
+    bool is_lost;      // it is missing, and was on at an earlier start
 };
 
 struct features {
@@ -53,7 +54,8 @@ const char *feature_state_name(enum feature_state state);
 const struct feature_finding *features_find(const struct containerizer *c, enum feature feature);
 
 // Appends the parts that missing features leave out, as a list of model/broken_parts.h. They keep
-// work away, but are no problem in `mesos status`, since a node need not have every feature.
+// work away, but are no problem in `mesos status` unless they are lost, since a node need not have
+// every feature.
 void features_put_lacks(const struct containerizer *c, struct buf *list);
 
 // Whether the node has a GPU of NVIDIA, with or without a driver.

@@ -73,8 +73,7 @@ int network_make_namespace(const char *file, struct error *err)
     return r;
 }
 
-// Returns 0 or a negative errno.
-static int try_once(const struct sockaddr_in *address)
+int network_connect(const struct sockaddr_in *address)
 {
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -91,25 +90,34 @@ static int try_once(const struct sockaddr_in *address)
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) < 0 ? -errno : -code;
 }
 
-int network_reach(const char *ns, const char *address, struct error *err)
+bool network_parse_address(const char *text, struct sockaddr_in *ret_address)
 {
     struct sockaddr_in to = {.sin_family = AF_INET};
-    const char *colon = strrchr(address, ':');
-    AUTO_FREE char *ip = colon != NULL ? mem_strndup(address, (size_t)(colon - address)) : NULL;
+    const char *colon = strrchr(text, ':');
+    AUTO_FREE char *ip = colon != NULL ? mem_strndup(text, (size_t)(colon - text)) : NULL;
     if (ip == NULL || inet_pton(AF_INET, ip, &to.sin_addr) != 1)
-        return 0; // not IPv4: skip the check
+        return false;
     to.sin_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
-    if (text_starts_with(ip, "127."))
+    *ret_address = to;
+    return true;
+}
+
+int network_reach(const char *ns, const char *address, struct error *err)
+{
+    struct sockaddr_in to;
+    if (!network_parse_address(address, &to))
+        return 0; // not IPv4: skip the check
+    if (text_starts_with(address, "127."))
         return error_set(err, -EHOSTUNREACH, "that address is the machine's own alone");
     AUTO_CLOSE int home = -1;
     int code = network_enter_path(ns, &home, err);
     if (code < 0)
         return code;
-    code = try_once(&to);
+    code = network_connect(&to);
     for (int spent_ms = 0; code < 0 && spent_ms < PATIENCE_MS; spent_ms += PAUSE_MS) {
         spent_ms += code == -ETIMEDOUT ? TRY_MS : 0;
         usleep(PAUSE_MS * 1000);
-        code = try_once(&to);
+        code = network_connect(&to);
     }
     network_go_home(home);
     return code < 0 ? error_set(err, code, "%s", strerror(-code)) : 0;

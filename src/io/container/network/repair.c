@@ -7,8 +7,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
+#include <net/if.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -19,6 +22,7 @@
 #include "container/network/firewall.h"
 #include "container/order.h"
 #include "container/overlay/name_server.h"
+#include "container/overlay/tunnel.h"
 #include "env/program.h"
 #include "model/bridge.h"
 
@@ -131,6 +135,31 @@ static int restore_rules(struct repair *repair, const char *id, const char *dire
     return r;
 }
 
+// Connects the container to the bridge, if that was deleted and has been made anew.
+static int reconnect(struct repair *repair, const char *id, const char *directory,
+                     struct error *err)
+{
+    const char *answer = read_saved(repair->arena, directory, INNER "/network.info");
+    Meseta__CniResult *result;
+    // The plugin `bridge` lists the bridge, the node's end of the pair, and the container's end.
+    if (answer == NULL ||
+        cni_result_read(answer, strlen(answer), repair->arena, &result, NULL) != 0 ||
+        result->n_interfaces != 3 || !text_is_equal(result->interfaces[0]->name, BRIDGE_NETWORK) ||
+        result->interfaces[1]->name == NULL)
+        return 0;
+    const char *port = result->interfaces[1]->name;
+    struct ifreq request = {.ifr_name = BRIDGE_NETWORK, .ifr_ifindex = (int)if_nametoindex(port)};
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (ioctl(fd, SIOCBRADDIF, &request) < 0)
+        return 0; // usually it is connected
+    log_info("Connected container %s to " BRIDGE_NETWORK " again", id);
+    int r = overlay_run(repair->order,
+                        (const char *[]){"ip", "link", "set", "dev", port, "type", "bridge_slave",
+                                         "hairpin", "on", NULL},
+                        "", err);
+    return r < 0 ? r : map_ports(repair, id, directory, answer, err);
+}
+
 static int repair_container(struct repair *repair, const char *id, struct error *err)
 {
     Meseta__NetworkOrder order = *repair->order;
@@ -141,7 +170,18 @@ static int repair_container(struct repair *repair, const char *id, struct error 
         return 0; // it is joining or leaving
     int started = name_server_start(&order, err);
     int restored = restore_rules(repair, id, order.folder, err);
+    if (restored == 0)
+        restored = reconnect(repair, id, order.folder, err);
     return restored != 0 ? restored : started;
+}
+
+void network_restore_forwarding(void)
+{
+    static const char path[] = "/proc/sys/net/ipv4/ip_forward";
+    AUTO_FREE char *value = NULL;
+    if (file_read(path, 16, &value, NULL, NULL) == 0 && value[0] == '0' &&
+        file_write(path, "1", 1, NULL) == 0)
+        log_warning("Switched net.ipv4.ip_forward on, since " BRIDGE_NETWORK " needs it");
 }
 
 int network_repair(const Meseta__NetworkOrder *order, struct error *err)
@@ -152,6 +192,7 @@ int network_repair(const Meseta__NetworkOrder *order, struct error *err)
     int r = 0;
     if (all == NULL)
         return 0;
+    network_restore_forwarding();
     for (struct dirent *entry; (entry = readdir(all)) != NULL;)
         if (entry->d_name[0] != '.' && repair_container(&repair, entry->d_name, err) != 0)
             r = -EIO;

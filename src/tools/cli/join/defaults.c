@@ -20,7 +20,8 @@ const struct cluster_default cluster_defaults[] = {
      .effect =
          "Each node that can runs images, for members too. With 'gpus' it offers its NVIDIA GPUs. "
          "It has the "
-         "network mesos-bridge, and resolves the cluster's names for new tasks. Admins' tasks "
+         "network mesos-bridge, and resolves the cluster's names for new tasks. Open UDP port 789 "
+         "between the nodes, for private networks. Admins' tasks "
          "may mount host paths. On a GPU node, a new job that asks for no GPU sees none."},
     {"agent", "reconfiguration_policy", "any",
      .effect =

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "model/firewalls.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+
+// A reload of firewalld would drop other programs' rules, so the command sets both configurations.
+#define FIREWALLD(change) "sudo firewall-cmd " change " && sudo firewall-cmd --permanent " change
+#define NFT "sudo nft insert rule inet filter "
+
+// {2} is the agent's port. No command saves iptables' rules, since those of containers are among
+// them.
+static const struct firewall {
+    const char *name, *opens_bridge, *opens_port;
+} firewalls[] = {
+    {"iptables",
+     "sudo iptables -I INPUT -i mesos-bridge -p tcp -m multiport --dports 53,{2} -j ACCEPT && "
+     "sudo iptables -I INPUT -i mesos-bridge -p udp --dport 53 -j ACCEPT && "
+     "sudo iptables -I FORWARD -i mesos-bridge -j ACCEPT && "
+     "sudo iptables -I FORWARD -o mesos-bridge -m conntrack --ctstate RELATED,ESTABLISHED,DNAT "
+     "-j ACCEPT",
+     "sudo iptables -I INPUT -p udp --dport 789 -j ACCEPT && "
+     "sudo iptables -I OUTPUT -p udp --dport 789 -j ACCEPT"},
+    {"ufw",
+     "sudo ufw prepend allow in on mesos-bridge to any port 53,{2} proto tcp && "
+     "sudo ufw prepend allow in on mesos-bridge to any port 53 proto udp && "
+     "sudo ufw route prepend allow in on mesos-bridge",
+     "sudo ufw allow 789/udp && sudo ufw allow out 789/udp"},
+    {"firewalld", FIREWALLD("--zone=trusted --change-interface=mesos-bridge"),
+     FIREWALLD("--add-port=789/udp")},
+    {"nftables", // with the table and the chains of Debian's /etc/nftables.conf
+     NFT "input iifname mesos-bridge th dport 53 accept && " NFT
+         "input iifname mesos-bridge tcp dport {2} accept && " NFT
+         "forward iifname mesos-bridge accept && " NFT
+         "forward oifname mesos-bridge ct state established,related accept && " NFT
+         "forward oifname mesos-bridge ct status dnat accept",
+     NFT "input udp dport 789 accept"},
+};
+
+static const struct firewall *find(const char *name)
+{
+    static const struct firewall unknown = {.name = "unknown"};
+    for (size_t i = 0; i < ARRAY_COUNT(firewalls); i++)
+        if (text_is_equal(name, firewalls[i].name))
+            return &firewalls[i];
+    return &unknown;
+}
+
+const char *firewalls_find_name(const char *name)
+{
+    return find(name)->name;
+}
+
+const char *firewalls_find_command(const struct trouble *trouble)
+{
+    if (trouble->kind == TROUBLE_BRIDGE_BLOCKED)
+        return find(trouble->values[0])->opens_bridge;
+    return trouble->kind == TROUBLE_PRIVATE_PORT_CLOSED ? find(trouble->values[0])->opens_port
+                                                        : NULL;
+}
