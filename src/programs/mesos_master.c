@@ -345,6 +345,11 @@ static int check_settings(int argc, char *const argv[], char *const environment[
         r = read_rate_limits(&flags, arena, &limits, err);
     if (r == 0)
         r = daemon_check_shared_flags(&flags.daemon, err);
+    if (r == 0 && flags.alert != NULL && flags.alert[0] == '/' && access(flags.alert, X_OK) < 0)
+        r = error_set(err, -EINVAL,
+                      "The program of 'alert' cannot be run on the leading master: %s. Install it "
+                      "on each master first",
+                      strerror(errno));
     mem_free(roles.names);
     master_flags_free(&flags);
     return r;

@@ -1,14 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reports of troubles. What a set has taken is JSON again, and can be reported on.
+// The same holds for the state of alerts.
 
 #include <stdint.h>
 
 #include "base/check.h"
-#include "model/trouble.h"
+#include "model/trouble_alerts.h"
 #include "wire/json_tree.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char *name_no_node(void *ctx, const char *host)
+{
+    (void)ctx, (void)host;
+    return NULL;
+}
+
+// Takes the input as the stored state of alerts too.
+static void review(struct troubles *set, const uint8_t *data, size_t size, struct instant now)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_BUF struct buf state = BUF_INIT;
+    struct json_tree *json;
+    struct trouble_alerts *alerts =
+        trouble_alerts_new(arena_strndup(arena, (const char *)data, size), NS_PER_S, now);
+    troubles_find_causes(set, name_no_node, NULL);
+    for (int i = 0; i < 3; i++, now.mono += 60 * NS_PER_S)
+        trouble_alerts_review(alerts, set, "c", true, now);
+    trouble_alerts_put(alerts, &state);
+    CHECK(json_tree_read(arena, state.data, state.size, &json, NULL) == 0);
+    trouble_alerts_free(alerts);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -24,6 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         troubles_put_report(set, &report);
         CHECK(troubles_take_report(set, &source, report.data, report.size, now, NULL) == 0);
     }
+    review(set, data, size, now);
     troubles_drop_source(set, source.name);
     for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
         CHECK(troubles_count(set, kind) == 0);

@@ -249,6 +249,8 @@ def make_master_guards():
     yield Report(m, "/troubles/report", report)
     yield Guard(m, "/troubles/backup", ["view_roles", "view_flags"],
                 lambda w, login, _: w.master.post("/troubles/backup", "kind=registry", login=login), **all_or_nothing)
+    yield Guard(m, "/troubles/alert", ["view_roles", "view_flags"],  # 404: no alert is set
+                lambda w, login, _: w.master.post("/troubles/alert", "", login=login), ok=(404,), **all_or_nothing)
     yield Guard(m, "/troubles/loss", ["view_roles", "view_flags"],  # 404: there is no loss
                 lambda w, login, _: w.master.request("DELETE", "/troubles/loss", login=login), ok=(404,), **all_or_nothing)
     yield Free(m, "/metrics/targets", get(m, "/metrics/targets"))

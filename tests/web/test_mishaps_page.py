@@ -10,7 +10,8 @@ from lib.mishaps import MISHAPS, NIGHT, Site, Watch
 # Unfolds the list, and gives its kinds.
 KINDS = """(document.querySelector('#troubles .trouble-more button')?.click(),
     document.querySelector('#troubles.good, #troubles li') ?
-    [...document.querySelectorAll('#troubles li')].map((one) => one.dataset.kind).sort() : ['not known'])"""
+    [...document.querySelectorAll('#troubles :is(li, .trouble-effect)')].map((one) => one.dataset.kind ?? one.dataset.effect).sort()
+    : ['not known'])"""
 
 
 @pytest.mark.root
@@ -23,6 +24,9 @@ def test_the_home_page_names_each_trouble(cluster, pages, names):
         page.wait("%s.filter((kind) => !%s.includes(kind)).join() == '%s'" % (
             KINDS, json.dumps(list(site.noise)), ",".join(sorted(troubles))), "the troubles %s" % sorted(troubles), 60)
         for kind, trouble in troubles.items():
+            if "cause" in trouble:
+                assert trouble["text"] in page.text("#troubles li [data-effect=%s]" % kind)
+                continue
             shown = page.text("#troubles [data-kind=%s]" % kind)
             assert trouble["text"] in shown and trouble["remedy"].replace("`", "") in shown and trouble["command"] in shown
             place = page.text("#troubles [data-kind=%s] .trouble-command .muted" % kind) or ""

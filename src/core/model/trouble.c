@@ -36,6 +36,11 @@ const char *trouble_severity_name(enum trouble_severity severity)
     return names[severity];
 }
 
+bool trouble_is_of_part(enum trouble_kind kind, const char *part)
+{
+    return strcmp(trouble_row(kind)->part, part) == 0;
+}
+
 // Makes the buffer a C string, even if nothing is appended.
 static void terminate(struct buf *out)
 {
@@ -216,6 +221,8 @@ static void entry_free(struct trouble_group *group, struct trouble_entry *e)
     map_remove(&group->by_id, e->id);
     mem_free(e->texts);
     mem_free(e->id);
+    mem_free(e->node);
+    mem_free(e->cause);
     mem_free(e);
 }
 
@@ -232,7 +239,7 @@ static bool has_same_texts(const struct trouble *a, const struct trouble *b)
         if (!text_is_equal(a->values[i], b->values[i]))
             return false;
     return text_is_equal(a->subject, b->subject) && text_is_equal(a->user, b->user) &&
-           text_is_equal(a->service, b->service) &&
+           text_is_equal(a->service, b->service) && text_is_equal(a->node, b->node) &&
            text_is_equal(a->service_address, b->service_address);
 }
 
@@ -242,12 +249,12 @@ static bool set_texts(struct trouble_entry *e, const struct trouble *from)
     if (has_same_texts(&e->facts, from))
         return false;
     struct trouble to = *from;
-    const char **places[4 + TROUBLE_VALUES_MAX] = {&to.subject, &to.user, &to.service,
-                                                   &to.service_address};
+    const char **places[5 + TROUBLE_VALUES_MAX] = {&to.subject, &to.user, &to.service,
+                                                   &to.service_address, &to.node};
     for (size_t i = 0; i < TROUBLE_VALUES_MAX; i++) {
         if (i > 0 && to.values[i - 1] == NULL)
             to.values[i] = NULL;
-        places[4 + i] = &to.values[i];
+        places[5 + i] = &to.values[i];
     }
     size_t starts[ARRAY_COUNT(places)];
     AUTO_BUF struct buf all = BUF_INIT;
@@ -267,12 +274,14 @@ static bool set_texts(struct trouble_entry *e, const struct trouble *from)
     e->facts.user = to.user;
     e->facts.service = to.service;
     e->facts.service_address = to.service_address;
+    e->facts.node = to.node;
     memcpy(e->facts.values, to.values, sizeof(to.values));
     return has_changed;
 }
 
-static void put_id(struct buf *out, const struct trouble_group *group, enum trouble_kind kind,
-                   const char *key)
+// Returns the size of the id without its source.
+static size_t put_id(struct buf *out, const struct trouble_group *group, enum trouble_kind kind,
+                     const char *key)
 {
     buf_puts(out, trouble_row(kind)->name);
     buf_putc(out, ':');
@@ -283,10 +292,12 @@ static void put_id(struct buf *out, const struct trouble_group *group, enum trou
             sum = sum * 31 + (unsigned char)*at;
         buf_printf(out, "%08x", sum);
     }
+    size_t own_size = out->size;
     if (group->name != NULL) {
         buf_putc(out, '@');
         put_clean(out, group->name);
     }
+    return own_size;
 }
 
 static struct trouble_entry *entry_new(struct troubles *set, struct trouble_group *group,
@@ -313,13 +324,15 @@ static void raise_in(struct troubles *set, struct trouble_group *group,
 {
     CHECK(trouble->subject != NULL);
     AUTO_BUF struct buf id = BUF_INIT;
-    put_id(&id, group, trouble->kind, trouble->key != NULL ? trouble->key : trouble->subject);
+    size_t own_id_size =
+        put_id(&id, group, trouble->kind, trouble->key != NULL ? trouble->key : trouble->subject);
     __auto_type kind = &set->kinds[trouble->kind];
     struct trouble_entry *e = map_get(&group->by_id, id.data);
     if (e == NULL && kind->held >= TROUBLES_PER_KIND_MAX)
         return;
     if (e == NULL)
         e = entry_new(set, group, trouble, id.data, now);
+    e->own_id_size = own_id_size;
     e->round = group->round;
     list_remove(&e->by_source);
     list_append(&group->entries, &e->by_source);
@@ -433,6 +446,18 @@ bool troubles_is_shown(const struct troubles *set, enum trouble_kind kind, const
 {
     const struct trouble_entry *e = find(set, kind, key);
     return e != NULL && is_shown(e);
+}
+
+void troubles_walk(struct troubles *set, void (*visit)(void *ctx, struct trouble_entry *e),
+                   void *ctx)
+{
+    LIST_FOREACH (&set->own.entries, struct trouble_entry, by_source, e)
+        visit(ctx, e);
+    MAP_FOREACH (&set->sources, entry) {
+        struct trouble_group *group = entry->value;
+        LIST_FOREACH (&group->entries, struct trouble_entry, by_source, e)
+            visit(ctx, e);
+    }
 }
 
 void troubles_begin_survey(struct troubles *set)

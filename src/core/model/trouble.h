@@ -68,6 +68,7 @@ struct trouble {
     // Set if the reporter is not the service that `mesos` finds by itself. Commands then get the
     // address as --service. Without an address, there is no command.
     const char *service, *service_address;
+    const char *node; // whose loss would explain it; NULL: none, or its kind tells
 };
 
 // Stands for a path that is not known, or not told. A command leaves it out.
@@ -115,6 +116,12 @@ struct trouble_view {
     size_t listed_max; // of one kind; 0: TROUBLES_LISTED_MAX
     bool hides_work;   // the reader may not see all users' work; the answer then says so
 };
+
+// Names the node of a host name or an IP address. Returns NULL if it knows none.
+typedef const char *trouble_name_node_fn(void *ctx, const char *host);
+// Records the node that each trouble concerns, and the trouble that causes it. The list then has
+// them as "node" and "cause". Call it after each survey.
+void troubles_find_causes(struct troubles *set, trouble_name_node_fn *name_node, void *ctx);
 
 // Ranks a part for sorting. Masters and services come first, since all other repairs need them.
 int trouble_rank_part(const char *part);

@@ -25,8 +25,8 @@ struct item {
     size_t order; // breaks ties; in a report, its place among those of its kind and user
 };
 
-static void put_fields(struct json_writer *w, const struct trouble_entry *e,
-                       enum trouble_severity severity)
+void trouble_put_fields(struct json_writer *w, const struct trouble_entry *e,
+                        enum trouble_severity severity)
 {
     const struct trouble *trouble = &e->facts;
     const struct trouble_row *row = trouble_row(trouble->kind);
@@ -52,6 +52,12 @@ static void put_fields(struct json_writer *w, const struct trouble_entry *e,
         JSON_KEY_STRING(w, "user", trouble->user);
     if (trouble->service != NULL)
         JSON_KEY_STRING(w, "service", trouble->service);
+    if (e->node != NULL || trouble->node != NULL)
+        JSON_KEY_STRING(w, "node", e->node != NULL ? e->node : trouble->node);
+    if (e->cause != NULL)
+        JSON_KEY_STRING(w, "cause", e->cause);
+    if (trouble_is_outage(trouble->kind))
+        JSON_KEY_BOOL(w, "outage", true);
 }
 
 static enum trouble_severity severity_of(const struct item *item)
@@ -145,7 +151,7 @@ static void put_items(struct json_writer *w, const struct item *items, size_t fr
     json_array_open(w);
     for (size_t i = from; i < to; i++) {
         json_object_open(w);
-        put_fields(w, items[i].entry, severity_of(&items[i]));
+        trouble_put_fields(w, items[i].entry, severity_of(&items[i]));
         json_object_close(w);
     }
     json_array_close(w);
@@ -247,7 +253,7 @@ static void put_report_item(struct json_writer *w, const struct item *item)
 {
     json_object_open(w);
     // An earlier master would take a note for a warning. A later master goes by the kind.
-    put_fields(w, item->entry, MIN(severity_of(item), TROUBLE_IS_UNKNOWN));
+    trouble_put_fields(w, item->entry, MIN(severity_of(item), TROUBLE_IS_UNKNOWN));
     JSON_KEY_STRING(w, "key", strchr(item->entry->id, ':') + 1);
     if (item->more > 0)
         JSON_KEY_U64(w, "more", item->more < MORE_MAX ? item->more : MORE_MAX);
@@ -357,6 +363,8 @@ static int read_item(const struct json_tree *json, struct arena *arena, struct t
     };
     if (find_kind(name, &trouble.kind)) {
         size_t count = 0;
+        if (trouble_is_of_part(trouble.kind, "app") && json_tree_has(json, "node"))
+            trouble.node = json_tree_text(json, "node");
         JSON_TREE_FOREACH (json_tree_get(json, "values"), value) {
             if (value->type != JSON_TREE_TEXT)
                 return error_set(err, -EINVAL, "The 'values' of a problem must be texts");

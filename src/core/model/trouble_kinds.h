@@ -184,6 +184,11 @@
       "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
       "site refuse.",                                                                              \
       "mesos cluster authority")                                                                   \
+    K(ALERT_FAILED, "alert_failed", WARNING, "cluster",                                            \
+      "Alerts are not delivered: {1}. The leading master keeps them, and tries again.",            \
+      "Fix the program or the webhook of the setting `alert`. The log of the leading master has "  \
+      "a program's output.",                                                                       \
+      "mesos cluster test-alert")                                                                  \
     K(SETTING_OVERRIDDEN, "setting_overridden", WARNING, "cluster",                                \
       "mesos-{1} on {0} has local flags that override the cluster's settings: {2}.",               \
       "Remove these flags from /etc on that node, and restart the daemon. To keep an agent's "     \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The inside of `struct troubles`, for trouble.c and trouble_json.c.
+// The inside of `struct troubles`, for trouble*.c.
 
 #pragma once
 
@@ -13,6 +13,9 @@ struct trouble_entry {
     struct trouble facts;  // its texts lie in `texts`; `key` is NULL, and `since_ns` is set
     char *texts;           // one allocation
     char *id;              // "KIND:KEY", and "@SOURCE" for a reported one
+    size_t own_id_size;    // of "KIND:KEY"
+    char *node;            // that it concerns; or NULL. troubles_find_causes() sets these two
+    char *cause;           // the id of the trouble that causes it; or NULL
     struct list by_kind;   // set->shown, once it is shown
     struct list by_source; // its group's entries; the one that was raised last is the last
     struct timer wait;     // set until it is shown
@@ -44,6 +47,18 @@ struct troubles {
 
 // Appends the text of the trouble, with the service that it is from.
 void trouble_put_statement(struct buf *out, const struct trouble *trouble);
+
+// Appends the members of an item of a list.
+struct json_writer;
+void trouble_put_fields(struct json_writer *w, const struct trouble_entry *e,
+                        enum trouble_severity severity);
+
+bool trouble_is_of_part(enum trouble_kind kind, const char *part);
+bool trouble_is_outage(enum trouble_kind kind); // it says that a daemon does not answer
+
+// Visits all entries, also those that wait. `visit` must not add or remove any.
+void troubles_walk(struct troubles *set, void (*visit)(void *ctx, struct trouble_entry *e),
+                   void *ctx);
 
 // Replaces the troubles of a source by these.
 void troubles_replace_source(struct troubles *set, const char *name, const struct trouble *troubles,

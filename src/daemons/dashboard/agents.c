@@ -93,7 +93,7 @@ const char *dashboard_agent_state(const struct agent *a)
         return state;
     if (a->active)
         return "active";
-    if (a->channel == NULL)
+    if (a->channel == NULL || a->obstacle == NULL) // the latter: it is silent, and presumed dead
         return "disconnected";
     bool is_full = a->obstacle_cause == CODE_DISK_FULL;
     return is_full ? "disk_full" : "blocked";

@@ -191,6 +191,11 @@ static const struct flag rows[] = {
         "that has ended. The oldest rows go first. 0B: no task is recorded."),
     ROW(usage_max_age, FLAG_DURATION, "400days", FLAG_CLUSTER,
         "Not in Mesos. How long usage.db keeps a task after its end."),
+    ROW(alert, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_SECRET | FLAG_NOT_EMPTY,
+        "Not in Mesos. A webhook's URL, or a program's absolute path. It gets each problem of the "
+        "cluster when it appears, and when it clears."),
+    ROW(alert_delay, FLAG_DURATION, "30secs", FLAG_CLUSTER,
+        "Not in Mesos. How long a problem, or its end, must last before --alert gets it."),
     ROW(backup_dir, FLAG_TEXT, NULL, FLAG_CLUSTER,
         "Not in Mesos. In a secure cluster, the unit mesos-backup of each master saves the whole "
         "cluster to this directory, with its keys. Without it, no backups are scheduled."),
@@ -422,6 +427,22 @@ static int check_allocator(const struct master_flags *f, struct error *err)
     return r;
 }
 
+// The errors do not quote the value, which is a secret.
+static int check_alert(const struct master_flags *f, struct error *err)
+{
+    if (f->alert_delay < NS_PER_S || f->alert_delay > 3600 * NS_PER_S)
+        return error_set(err, -EINVAL, "Flag 'alert_delay' must be between 1secs and 1hrs");
+    if (f->alert == NULL || f->alert[0] == '/')
+        return 0;
+    bool is_url = text_starts_with(f->alert, "http://") || text_starts_with(f->alert, "https://");
+    if (is_url && strcspn(strstr(f->alert, "//") + 2, ":/?#") > 0 &&
+        strpbrk(f->alert, " \t\r\n") == NULL)
+        return 0;
+    return error_set(err, -EINVAL,
+                     "Flag 'alert' must be a program's absolute path, or a URL without spaces, "
+                     "such as https://chat.example.org/hooks/KEY");
+}
+
 static int check_backups(const struct master_flags *f, struct error *err)
 {
     if (f->backup_dir != NULL && f->backup_dir[0] != '\0' && f->backup_dir[0] != '/')
@@ -463,6 +484,8 @@ static int check_values(const struct master_flags *f, const bool *given, struct 
         r = check_allocator(f, err);
     if (r == 0)
         r = check_backups(f, err);
+    if (r == 0)
+        r = check_alert(f, err);
     if (r == 0)
         r = launch_ports_check_flag(f->launch_ports, err);
     if (r < 0)

@@ -29,6 +29,8 @@ struct master_flags {
     bool root_submissions;
     uint64_t usage_max_size; // 0: no ended task is recorded
     int64_t usage_max_age;
+    char *alert; // a program's path or a webhook's URL; NULL: no alerts are sent
+    int64_t alert_delay;
     char *backup_dir; // `mesos cluster backup --scheduled` reads these three
     int64_t backup_interval;
     size_t backup_keep;

@@ -8,8 +8,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/http_ask.h"
+#include "proto/registry.pb-c.h"
 #include "replica/follow/master_list.h"
 #include "wire/json_tree.h"
+#include "wire/wire.h"
 
 #define LOOK_NS (3 * NS_PER_S)
 #define TIMEOUT_NS (10 * NS_PER_S)
@@ -26,6 +28,7 @@ struct master_identity {
     bool is_storing;
     struct cluster_claim next;
     struct http_request *request; // that waits for the change; may be NULL
+    char *alerts; // the state of the alerts, which shares the claim's entry; or NULL
 };
 
 static int64_t now_s(const struct master_server *server)
@@ -43,6 +46,50 @@ bool master_identity_is_provisional(const struct master_server *server)
     return server->recovered && server->identity.is_in_zookeeper &&
            server->identity.given == NULL &&
            master_cluster_is_provisional(&server->claim, now_s(server));
+}
+
+// ---- the registry's entry ----
+
+void master_identity_load_alerts(struct master_server *server, const struct store_item *item)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    ProtobufCMessage *message;
+    if (wire_decode_own(&meseta__registry__minimum_capability__descriptor, arena, item->value,
+                        item->size, NULL, &message, NULL) < 0)
+        return; // master_cluster_settle() reports that
+    const char *alerts = ((Meseta__Registry__MinimumCapability *)message)->alerts;
+    server->keeper->alerts = alerts != NULL ? mem_strdup(alerts) : NULL;
+}
+
+const char *master_identity_alerts(const struct master_server *server)
+{
+    return server->keeper->alerts;
+}
+
+void master_identity_put_entry(const struct master_server *server, struct buf *out)
+{
+    const struct master_identity *k = server->keeper;
+    char name[] = CLUSTER_CAPABILITY;
+    Meseta__Registry__MinimumCapability rest = MESETA__REGISTRY__MINIMUM_CAPABILITY__INIT;
+    rest.name = name;
+    rest.alerts = k->alerts;
+    cluster_entry_encode(k->is_storing ? &k->next : &server->claim, out);
+    if (k->alerts != NULL)
+        wire_encode(&rest.base, out); // protobuf merges the two messages
+}
+
+static void store_entry(struct master_server *server)
+{
+    AUTO_BUF struct buf value = BUF_INIT;
+    master_identity_put_entry(server, &value);
+    master_server_apply(server, &(struct master_item){CLUSTER_KEY, value.data, value.size}, 1, 0);
+}
+
+void master_identity_store_alerts(struct master_server *server, const char *state)
+{
+    mem_free(server->keeper->alerts);
+    server->keeper->alerts = mem_strdup(state);
+    store_entry(server);
 }
 
 // ---- changing the claim ----
@@ -75,11 +122,8 @@ static void on_stored(void *ctx, int result, const struct error *err)
 
 static void store_next(struct master_identity *k)
 {
-    AUTO_BUF struct buf value = BUF_INIT;
-    cluster_entry_encode(&k->next, &value);
     k->is_storing = true;
-    master_server_apply(k->server, &(struct master_item){CLUSTER_KEY, value.data, value.size}, 1,
-                        0);
+    store_entry(k->server);
     store_apply(k->server->store, NULL, 0, on_stored, k);
 }
 
@@ -196,5 +240,6 @@ void master_identity_free(struct master_server *server)
     env_timer_cancel(server->env, &k->look);
     http_client_free(k->client);
     buf_free(&k->answer.body);
+    mem_free(k->alerts);
     mem_free(k);
 }

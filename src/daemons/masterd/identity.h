@@ -28,3 +28,10 @@ void master_identity_hear_agent(struct master_server *server, const char *id);
 void master_identity_log_loss(const struct master_server *server);
 // Clears the trouble registry_lost, and responds when that is stored.
 void master_identity_accept_loss(struct master_server *server, struct http_request *r);
+
+// The registry's entry CLUSTER_KEY has the claim, and the state of the alerts, since earlier
+// masters refuse a new key.
+void master_identity_put_entry(const struct master_server *server, struct buf *out);
+void master_identity_load_alerts(struct master_server *server, const struct store_item *item);
+const char *master_identity_alerts(const struct master_server *server); // NULL: none is stored
+void master_identity_store_alerts(struct master_server *server, const char *state);

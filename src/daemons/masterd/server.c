@@ -264,7 +264,7 @@ static void on_cluster_stored(void *ctx, int result, const struct error *err)
 static void store_cluster(struct master_server *server)
 {
     AUTO_BUF struct buf value = BUF_INIT;
-    cluster_entry_encode(&server->claim, &value);
+    master_identity_put_entry(server, &value);
     const struct store_item item = {CLUSTER_KEY, value.data, value.size};
     note_size(server, item.key, true, item.size);
     store_apply(server->store, &item, 1, on_cluster_stored, server);
@@ -282,6 +282,8 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
             copy[i] = (struct master_item){
                 .key = items[i].key, .value = items[i].value, .size = items[i].size};
             note_size(server, items[i].key, true, items[i].size);
+            if (strcmp(items[i].key, CLUSTER_KEY) == 0)
+                master_identity_load_alerts(server, &items[i]);
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
         server->identity.noted = master_identity_noted(server);

@@ -53,7 +53,7 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'ssh/notebook.c', 'ssh/notebook_relay.c', 'ssh/ssh_client.c', 'ssh/ssh_job.c',
   'move/cli_move.c', 'move/cli_move_flags.c', 'move/cli_move_look.c', 'move/cli_move_plan.c', 'move/cli_move_rights.c',
   'move/cli_move_settings.c', 'move/cli_move_tasks.c',
-  'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c', 'status/service_list.c',
+  'status/cli_status.c', 'status/may_stop.c', 'status/roll_call.c', 'status/service_list.c', 'status/test_alert.c',
   'status/inquiry_machines.c', 'status/inquiry_quorums.c', 'status/inquiry_service.c', 'status/inquiry_tasks.c',
   'packages/cli_package_changes.c', 'packages/cli_package_get.c', 'packages/cli_package_needs.c', 'packages/cli_package_remove.c',
   'packages/cli_package_accounts.c', 'packages/cli_package_warnings.c',

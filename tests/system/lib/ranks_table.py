@@ -61,7 +61,7 @@ MASTER = {
     "/meseta/secrets": MEMBERS, "/meseta/secrets/value": set(),  # a value is for a master's key
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
-    "/troubles/backup": ADMIN, "/troubles/loss": ADMIN, "/usage/backup": ADMIN,
+    "/troubles/alert": ADMIN, "/troubles/backup": ADMIN, "/troubles/loss": ADMIN, "/usage/backup": ADMIN,
     **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
     **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
     "/meseta/settings/report": set(),  # for a master's key

@@ -11,7 +11,8 @@ import { Code, Time } from './bits.js';
 
 /**
  * @typedef {{kind: string, severity: string, part: string, subject: string, id: string, since: number, text: string, remedy: string,
- *   command: string, values: string[], service?: string}} Trouble
+ *   command: string, values: string[], service?: string, node?: string, cause?: string, outage?: boolean}} Trouble
+ * @typedef {Trouble & {effects: Trouble[]}} Problem a trouble with its effects, and with the worst severity among them
  * @typedef {{troubles: Trouble[], unknown: Trouble[], notes?: Trouble[], omitted: number, isPartial?: boolean, hides_work?: boolean}} List
  *   `isPartial`: only a service's own; `hides_work`: without the work that the reader may not see
  */
@@ -41,9 +42,28 @@ const PLACES = {
 // Their part is `app`, but their subject is a volume.
 const OF_VOLUMES = ['volume_undecided', 'volume_missing', 'volume_move_stuck'];
 
+/** @type {(trouble: Trouble) => boolean} */
+const isOfWork = ({ part }) => ['app', 'job', 'run'].includes(part);
+
+/**
+ * Puts effects into their causes, and outages above the troubles of work, as `mesos status` does.
+ * @param {List} list
+ * @returns {Problem[]}
+ */
+function groupByCause(list) {
+  const all = [...list.troubles, ...list.unknown];
+  const ids = new Set(all.map((one) => one.id));
+  const problems = all.filter((one) => !ids.has(one.cause ?? '')).map((one) => {
+    const effects = all.filter((other) => other.cause === one.id);
+    return { ...one, effects, severity: effects[0]?.severity === 'critical' ? 'critical' : one.severity };
+  });
+  const rest = problems.splice(Math.max(problems.findIndex(isOfWork), 0));
+  return rest.some(isOfWork) ? [...problems, ...rest.filter((one) => one.outage), ...rest.filter((one) => !one.outage)] : rest;
+}
+
 /** @param {List} list */
 function sumUp(list) {
-  const count = list.troubles.length + list.omitted;
+  const count = groupByCause(list).filter((one) => one.severity !== 'unknown').length + list.omitted;
   const text = list.isPartial ? tn(count, 'At least {0} problem', 'At least {0} problems') : tn(count, '{0} problem', '{0} problems');
   if (count > 0) return { kind: SEVERITIES[list.troubles[0]?.severity]?.[0] ?? 'warn', text };
   if (list.unknown.length > 0) return { kind: 'warn', text: t('Not all is known') };
@@ -78,14 +98,25 @@ function machineOf({ command, part, subject }) {
   return isHost ? t('On {0}:', host) : t('On its node:');
 }
 
-/** @param {{trouble: Trouble}} props */
+/**
+ * The trouble's text, as a link to its page. With `isCause`, an outage stands under the name of its node.
+ * @param {{trouble: Trouble, isCause?: boolean}} props
+ */
+function Statement({ trouble, isCause }) {
+  const [words] = troubleWords(trouble);
+  const text = isCause && trouble.outage && trouble.node && trouble.node !== trouble.subject ? t('Node {0}: {1}', trouble.node, words) : words;
+  const to = PLACES[OF_VOLUMES.includes(trouble.kind) ? 'volume' : trouble.part]?.(trouble.subject, { service: /@service\/([^@]+)$/.exec(trouble.id)?.[1] });
+  return to ? html`<a href=${to}>${text}</a>` : text;
+}
+
+/** @param {{trouble: Problem}} props */
 function Item({ trouble }) {
   const [kind, name] = SEVERITIES[trouble.severity] ?? SEVERITIES.warning;
-  const [text, remedy] = troubleWords(trouble);
-  const to = PLACES[OF_VOLUMES.includes(trouble.kind) ? 'volume' : trouble.part]?.(trouble.subject, { service: /@service\/([^@]+)$/.exec(trouble.id)?.[1] });
+  const [, remedy] = troubleWords(trouble);
   return html`<li class=${kind} data-kind=${trouble.kind}>
     <p class="trouble-when"><span class=${`pill ${kind}`}>${name}</span> <span class="muted"><${Time} at=${trouble.since / 1000} /></span></p>
-    <div><p class="trouble-text">${to ? html`<a href=${to}>${text}</a>` : text}</p>
+    <div><p class="trouble-text"><${Statement} trouble=${trouble} isCause /></p>
+      ${trouble.effects.map((one) => html`<p key=${one.id} class="trouble-effect" data-effect=${one.kind}><${Statement} trouble=${one} /></p>`)}
       <p class="muted">${withCode(remedy)} <a class="trouble-manual" href=${href('/manual', { problem: trouble.kind })}>${t('Manual')}</a></p></div>
     ${trouble.command && html`<p class="trouble-command"><span class="muted">${machineOf(trouble)}</span> <${Code}>${trouble.command}<//></p>`}
   </li>`;
@@ -95,7 +126,7 @@ function Item({ trouble }) {
 export function Troubles({ isQuiet }) {
   const state = useTroubles();
   const [isOpen, setOpen] = useState(false);
-  const all = state?.list ? [...state.list.troubles, ...state.list.unknown] : [];
+  const all = state?.list ? groupByCause(state.list) : [];
   if (isQuiet && all.length === 0) return null;
   if (!state) return html`<div class="card troubles"><p class="trouble-sum muted" role="status">${t('Loading')}</p></div>`;
   const first = all.filter((one, i) => i < FOLDED || all.findIndex((other) => other.kind === one.kind) === i);

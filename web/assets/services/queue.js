@@ -18,7 +18,7 @@ import { REASONS, reasonOf, runHref } from './run_words.js';
  *   firstWaiting?: {place?: number, reason?: string, expectedStart?: number}}} Run
  * @typedef {{user: string, account: string, users: string[], weight: number, share: number, usage: number, waiting: number,
  *   running: Amounts, limits?: Amounts}} Share of a user or an account
- * @typedef {{name: string, state: string, reason?: string, rest?: string, total: Amounts, allocated: Amounts,
+ * @typedef {{name: string, state: string, masterState?: string, reason?: string, rest?: string, total: Amounts, allocated: Amounts,
  *   unavailability?: {start: number}}} Node
  * @typedef {{name: string, start: number, end: number, hosts: string[], users?: string[], accounts?: string[]}} Reservation
  */
@@ -131,7 +131,7 @@ const allocated = (name, hide) => ({
 });
 
 /** @param {Node} node */
-const stateOf = (node) => (node.rest && node.state === 'active' ? 'resting' : node.state);
+const stateOf = (node) => (node.rest && node.state === 'active' ? 'resting' : node.masterState ?? node.state);
 
 /** @param {Node} node */
 function nodeReason(node) {

@@ -299,6 +299,7 @@ export default {
   'No task uses it. It keeps its data and its disk space until it is removed.': 'Nenhuma tarefa o usa. Ele mantém os dados e o espaço em disco até ser removido.',
   'No volume yet': 'Nenhum volume ainda',
   'Node lost': 'Nó perdido',
+  'Node {0}: {1}': 'Nó {0}: {1}',
   'Nodes of window {0}': 'Nós da janela {0}',
   'Preempted': 'Interrompida',
   'Preempted for {0}': 'Interrompida para dar lugar a {0}',

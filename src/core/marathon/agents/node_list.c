@@ -235,7 +235,8 @@ static void read_window(const struct json_tree *json, struct node *node)
                    json_tree_has(json, "duration") ? &length : NULL);
 }
 
-static void read_state(struct arena *arena, const struct json_tree *json, struct node *node)
+static void read_state(struct arena *arena, const struct json_tree *json, bool is_awaited,
+                       struct node *node)
 {
     node->is_closed = json_tree_has(json, "drain_info") || json_tree_is_true(json, "deactivated");
     node->is_disconnected = json_tree_is_true(json, "disconnected");
@@ -250,10 +251,15 @@ static void read_state(struct arena *arena, const struct json_tree *json, struct
     } else if (json_tree_has(json, "obstacle")) {
         node->state = NODE_DEACTIVATED;
         node->reason = arena_strdup(arena, json_tree_text(json, "obstacle"));
+        bool is_full = strcmp(json_tree_text(json, "obstacle_code"), "disk_full") == 0;
+        node->master_state = node->is_disconnected ? "disconnected"
+                             : is_full             ? "disk_full"
+                                                   : "blocked";
     } else if (!json_tree_is_true(json, "active")) {
         node->state = NODE_UNREACHABLE;
         node->reason = "Not responding";
         node->since = read_ms(json, "unreachable_time");
+        node->master_state = node->is_lost ? NULL : is_awaited ? "awaited" : "disconnected";
     }
 }
 
@@ -288,7 +294,7 @@ static uint16_t read_port(const char *pid)
     return colon != NULL ? (uint16_t)strtoul(colon + 1, NULL, 10) : 0;
 }
 
-static void read_agents(struct node_list *list, const struct json_tree *agents, bool are_lost)
+static void read_agents(struct node_list *list, const struct json_tree *agents, const char *key)
 {
     struct arena *arena = list->arena;
     JSON_TREE_FOREACH (agents, json) {
@@ -304,9 +310,9 @@ static void read_agents(struct node_list *list, const struct json_tree *agents, 
         node->port = read_port(json_tree_text(json, "pid"));
         node->region = read_place(arena, json, "region");
         node->zone = read_place(arena, json, "zone");
-        node->is_lost = are_lost;
+        node->is_lost = strcmp(key, "unreachable_slaves") == 0;
         node->is_busy = is_busy(json);
-        read_state(arena, json, node);
+        read_state(arena, json, strcmp(key, "recovered_slaves") == 0, node);
         read_attributes(arena, json_tree_get(json, "attributes"), node);
         read_resources(arena, json, node);
         read_volumes(arena, json_tree_get(json, "reserved_resources_full"), node);
@@ -366,7 +372,7 @@ int node_list_read(struct node_list *list, const char *text, size_t size, struct
     list->is_without_own = json_tree_has(json, "without_framework");
     read_gpu_rule(list, json);
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
-        read_agents(list, json_tree_get(json, keys[i]), strcmp(keys[i], "unreachable_slaves") == 0);
+        read_agents(list, json_tree_get(json, keys[i]), keys[i]);
     read_down_nodes(list, json_tree_get(json, "down_nodes"));
     read_users(list, json_tree_get(json, "framework_users"));
     return 0;

@@ -48,6 +48,7 @@ struct node {
     const char *region, *zone; // NULL: none
     enum node_state state;     // by the master; node_state_of also knows the service's drains
     const char *reason;        // for that state; NULL while it is active
+    const char *master_state;  // the master's name for that state, if it differs; or NULL
     int64_t since;             // ms: in that state; 0: not known
     bool is_closed;            // an operator has drained or deactivated it
     bool is_disconnected;      // whatever its state; Apache Mesos does not tell

@@ -488,6 +488,7 @@ void nodes_note_loss(struct marathon *m, const char *agent_id)
     if (node == NULL || node->state == NODE_UNREACHABLE)
         return;
     node->state = NODE_UNREACHABLE;
+    node->master_state = NULL;
     node->reason = "Not responding";
     node->since = marathon_now_ms(m);
     m->nodes->is_outdated = true;

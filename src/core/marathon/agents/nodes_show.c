@@ -34,6 +34,8 @@ static void show_state(const struct marathon *m, const struct node *node, struct
     bool is_own_drain = state != node->state;
     int64_t since = is_own_drain ? closing_since(m, node->id) : node->since;
     JSON_KEY_STRING(w, "state", names[state]);
+    if (state != NODE_ACTIVE && !is_own_drain)
+        DOC_KEY_OPTIONAL(w, "masterState", node->master_state);
     DOC_KEY_OPTIONAL(w, "reason", is_own_drain ? "Drained by an operator" : node->reason);
     if (since != 0)
         JSON_KEY_I64(w, "since", since);

@@ -117,6 +117,7 @@ struct look {
     size_t sick, away;
     size_t volumes_away;               // of `away`: those that wait for their volumes' agent
     const struct instance *named_away; // one of those
+    const struct instance *inactive;   // an instance that was replaced for its lost agent; or NULL
     const char *gone_volume;           // that an instance waits for since a restore; NULL: none
     bool waits_by_design;              // for a grace period or a trial to end
     bool has_relaunch; // an instance of the current definition has had a task before
@@ -143,6 +144,8 @@ static void look_at_instance(const struct instance *i, int64_t proof, struct loo
     look->old += is_old;
     look->waits_by_design |= i->is_killing && instance_kill_end(i) > now;
     look->replaced += i->is_silent && i->state == INSTANCE_INACTIVE;
+    if (i->state == INSTANCE_INACTIVE)
+        look->inactive = i;
     if (!instance_is_alive(i))
         return;
     look->has_relaunch |= !is_old && i->incarnation > 1;
@@ -391,15 +394,23 @@ static const struct node *find_closed_agent(const struct app *app)
     return NULL;
 }
 
-// Adds the host and the id of the agent that `i` waits for. The id stands for an unknown host.
-static void name_away_agent(const struct instance *i, struct trouble *trouble)
+static const char *find_awaited_agent(const struct instance *i)
 {
-    bool has_task = i->state != INSTANCE_SCHEDULED;
-    const char *id = has_task ? i->agent_id : reservation_agent_with_data(i);
+    return i->state != INSTANCE_SCHEDULED ? i->agent_id : reservation_agent_with_data(i);
+}
+
+// Returns the node whose loss is the cause, or NULL. The agent's id stands for an unknown name.
+static const char *name_lost_node(const struct look *look, enum cause cause)
+{
+    const struct instance *i = cause == CAUSE_AWAY      ? look->named_away
+                               : cause == CAUSE_NO_ROOM ? look->inactive
+                                                        : NULL;
+    const char *id = i != NULL ? find_awaited_agent(i) : NULL;
+    if (id == NULL)
+        return NULL;
     const struct node *node = nodes_find(i->marathon, id);
     const char *host = node != NULL ? node->name : instance_node_name(i);
-    trouble->values[2] = host != NULL ? host : id;
-    trouble->values[3] = id;
+    return host != NULL ? host : id;
 }
 
 static bool is_deployed(const struct app *app)
@@ -455,11 +466,14 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
         return;
     }
     struct trouble trouble = {.kind = kinds[cause][look->ready > 0],
-                              .values = {ready, wanted, tell_detail(app, cause)}};
+                              .values = {ready, wanted, tell_detail(app, cause)},
+                              .node = name_lost_node(look, cause)};
     if (cause == CAUSE_NO_ROOM && app_tell_limit(app) != NULL)
         trouble.kind = TROUBLE_APP_OVER_LIMIT;
-    if (cause == CAUSE_AWAY && look->named_away != NULL)
-        name_away_agent(look->named_away, &trouble);
+    if (cause == CAUSE_AWAY && look->named_away != NULL) {
+        trouble.values[2] = trouble.node;
+        trouble.values[3] = find_awaited_agent(look->named_away);
+    }
     if (cause == CAUSE_AWAY && closed != NULL)
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
                                                            : TROUBLE_APP_DOWN_AGENT_CLOSED,
@@ -505,7 +519,8 @@ static void examine_deployment(struct findings *f, const struct app *app, const 
     if (cause == CAUSE_NONE || (cause == CAUSE_SLOW && waited_ns < LONG_PATIENCE_NS))
         return;
     struct trouble trouble = {.kind = TROUBLE_DEPLOYMENT_STUCK,
-                              .values = {changed->deployment->id, texts[cause]}};
+                              .values = {changed->deployment->id, texts[cause]},
+                              .node = name_lost_node(look, cause)};
     if (cause == CAUSE_SLOW && app->stopping_count > 0)
         trouble = (struct trouble){.kind = TROUBLE_DEPLOYMENT_NOT_ENDING,
                                    .values = {changed->deployment->id}};

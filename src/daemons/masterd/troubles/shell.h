@@ -21,6 +21,8 @@ struct master_troubles {
     struct master_survey survey;
     int64_t spent_ns; // on this survey
 
+    struct master_alerts *alerts; // alerts.c; NULL: none are sent
+
     // cluster.c
     struct map foreign_agents; // name -> struct foreign_agent
 
@@ -30,6 +32,13 @@ struct master_troubles {
     // peers.c
     struct standbys peers;
 };
+
+// ---- alerts.c ----
+void troubles_alerts_new(struct master_troubles *t, const struct master_flags *flags); // or NULL
+void troubles_alerts_free(struct master_troubles *t);
+void troubles_alerts_judge(const struct master_troubles *t, struct instant now);
+void troubles_alerts_review(const struct master_troubles *t, struct instant now); // after a survey
+void troubles_alerts_test(void *ctx, struct http_request *r);                     // /troubles/alert
 
 // ---- cluster.c ----
 void troubles_cluster_judge(struct master_troubles *t, struct instant now); // only on the leader

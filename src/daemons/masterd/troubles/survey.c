@@ -2,9 +2,11 @@
 //
 // Runs the surveys, and serves /troubles and the routes below it.
 
+#include <string.h>
 #include <time.h>
 
 #include "api/understood.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/access/secure.h"
@@ -40,6 +42,29 @@ static void judge_leader(struct master_troubles *t, struct instant now)
     master_access_judge(server, now);
     troubles_cluster_judge(t, now);
     troubles_peers_judge(t, now);
+    troubles_alerts_judge(t, now);
+}
+
+// Names the node of a master or service: by the roster, or else by the agent at that address.
+static const char *name_node(void *ctx, const char *host)
+{
+    const struct master_server *server = ctx;
+    AUTO_FREE char *place = mem_printf("@%s:", host);
+    if (membership_roster() != NULL)
+        return master_access_name_machine(server, &(Mesos__V1__MachineID){.ip = (char *)host});
+    if (host_is_loopback(host))
+        return NULL;
+    MAP_FOREACH (&server->core->agents, entry) {
+        const struct agent *a = entry->value;
+        if (a->pid != NULL && strstr(a->pid, place) != NULL)
+            return a->info->hostname;
+    }
+    MAP_FOREACH (&server->core->unreachable, entry) {
+        const struct unreachable_agent *u = entry->value;
+        if (u->pid != NULL && strstr(u->pid, place) != NULL)
+            return u->hostname;
+    }
+    return NULL;
 }
 
 static void go_on(struct env_hook *hook, struct instant now)
@@ -60,6 +85,10 @@ static void go_on(struct env_hook *hook, struct instant now)
         if (server->recovered)
             judge_leader(t, now);
         troubles_end_survey(t->set);
+    }
+    if (is_done && server->recovered) {
+        troubles_find_causes(t->set, name_node, server);
+        troubles_alerts_review(t, now);
     }
     t->spent_ns += processor_ns() - began;
     if (!is_done) {
@@ -204,6 +233,8 @@ static const struct api_route routes[] = {
 };
 
 static const struct api_route changing_routes[] = {
+    {"/troubles/alert", ACTION_VIEW_ROLE, "POST", troubles_alerts_test,
+     "Sends a test message to the program or webhook of --alert."},
     {"/troubles/backup", ACTION_VIEW_ROLE, "POST", take_backup,
      "Where a schedule of backups says how a round went."},
     {"/troubles/loss", ACTION_VIEW_ROLE, "DELETE", accept_loss,
@@ -229,6 +260,7 @@ void master_troubles_new(struct master_server *server, const struct master_serve
     const struct master_flags *flags = options->flag_values;
     if (flags != NULL && flags->backup_dir != NULL && flags->backup_dir[0] != '\0')
         t->backup_flags = flags;
+    troubles_alerts_new(t, flags);
     t->timer.run = on_survey_due;
     t->step.run = go_on;
     list_init(&t->step.link);
@@ -245,6 +277,7 @@ void master_troubles_free(struct master_server *server)
         return;
     env_timer_cancel(server->env, &t->timer);
     env_hook_cancel(&t->step);
+    troubles_alerts_free(t);
     troubles_masters_close(t);
     troubles_cluster_free(t);
     standbys_free(&t->peers);

@@ -13,6 +13,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/join/cli_join_rows.h"
+#include "cli/status/cli_status.h"
 #include "net/pki.h"
 #include "proto/access.pb-c.h"
 
@@ -107,8 +108,20 @@ int cli_cluster_authority(struct cli *cli, struct error *err)
     return r;
 }
 
-const struct cli_command cli_cluster_commands[] = {
-    CLI_CLUSTER_INIT,   CLI_CLUSTER_JOIN,     CLI_CLUSTER_START,          CLI_CLUSTER_LOCK,
-    CLI_CLUSTER_LEAVE,  CLI_CLUSTER_TOKEN,    CLI_CLUSTER_AUTHORITY,      CLI_CLUSTER_SET,
-    CLI_CLUSTER_UNSET,  CLI_CLUSTER_SETTINGS, CLI_CLUSTER_ADOPT_DEFAULTS, CLI_CLUSTER_READDRESS,
-    CLI_CLUSTER_BACKUP, CLI_CLUSTER_RESTORE,  CLI_CLUSTER_RECOVER,        {0}};
+const struct cli_command cli_cluster_commands[] = {CLI_CLUSTER_INIT,
+                                                   CLI_CLUSTER_JOIN,
+                                                   CLI_CLUSTER_START,
+                                                   CLI_CLUSTER_LOCK,
+                                                   CLI_CLUSTER_LEAVE,
+                                                   CLI_CLUSTER_TOKEN,
+                                                   CLI_CLUSTER_AUTHORITY,
+                                                   CLI_CLUSTER_SET,
+                                                   CLI_CLUSTER_UNSET,
+                                                   CLI_CLUSTER_SETTINGS,
+                                                   CLI_CLUSTER_ADOPT_DEFAULTS,
+                                                   CLI_CLUSTER_READDRESS,
+                                                   CLI_CLUSTER_BACKUP,
+                                                   CLI_CLUSTER_RESTORE,
+                                                   CLI_CLUSTER_RECOVER,
+                                                   CLI_CLUSTER_TEST_ALERT,
+                                                   {0}};

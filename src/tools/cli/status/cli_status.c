@@ -6,6 +6,7 @@
 #include "cli/status/cli_status.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -148,12 +149,33 @@ static size_t count_omitted(const struct report *report, size_t at)
     return all > count_listed(report, kind) ? all - count_listed(report, kind) : 0;
 }
 
+// Returns the listed item that causes this one, or NULL.
+static const struct json_tree *find_cause(const struct report *report, const struct json_tree *item)
+{
+    for (size_t i = 0; i < count_items(report) && json_tree_has(item, "cause"); i++)
+        if (has(items_of(report)[i], "id", json_tree_text(item, "cause")))
+            return items_of(report)[i];
+    return NULL;
+}
+
+// Returns the worst severity of an item and its effects. The items are sorted by severity.
+static enum trouble_severity weigh(const struct report *report, const struct json_tree *item)
+{
+    for (size_t i = 0; i < count_items(report) && json_tree_is_true(item, "outage"); i++)
+        if (has(items_of(report)[i], "cause", json_tree_text(item, "id")))
+            return MIN(severity_of(item), severity_of(items_of(report)[i]));
+    return severity_of(item);
+}
+
+// Counts the troubles as people see them: an effect is a part of its cause.
 static size_t count_of(const struct report *report, enum trouble_severity severity)
 {
     size_t count = 0;
-    for (size_t i = 0; i < count_items(report); i++)
-        if (severity_of(items_of(report)[i]) == severity)
-            count += 1 + count_omitted(report, i);
+    for (size_t i = 0; i < count_items(report); i++) {
+        const struct json_tree *item = items_of(report)[i];
+        count += find_cause(report, item) == NULL && weigh(report, item) == severity;
+        count += severity_of(item) == severity ? count_omitted(report, i) : 0;
+    }
     return count;
 }
 
@@ -393,25 +415,53 @@ static void put_manual_link(const struct roll_call *roll, const char *kind)
                                  is_tls ? "https" : "http", master->name, anchor));
 }
 
-static void put_item(const struct roll_call *roll, const struct json_tree *item, size_t omitted)
+static void put_omitted(const struct report *report, size_t at)
 {
-    struct cli *cli = roll->cli;
+    size_t omitted = count_omitted(report, at);
+    if (omitted > 0)
+        status_put_line(report->cli, "", NULL,
+                        arena_printf(report->cli->arena,
+                                     "There are %zu more of this kind (%s); see --limit.", omitted,
+                                     json_tree_text(items_of(report)[at], "kind")));
+}
+
+// Returns the item's text. A daemon that does not answer stands under the name of its node.
+static const char *tell(struct cli *cli, const struct json_tree *item)
+{
+    const char *node = json_tree_text(item, "node"), *text = json_tree_text(item, "text");
+    bool lacks_name =
+        json_tree_is_true(item, "outage") && node[0] != '\0' && !has(item, "subject", node);
+    return lacks_name ? arena_printf(cli->arena, "Node %s: %s", node, text) : text;
+}
+
+// Prints an item with its effects. An item that is an effect prints nothing.
+static void put_item(const struct report *report, const struct roll_call *roll, size_t at)
+{
     static const char *const colours[] = {"1;31", "33", "33"};
+    struct cli *cli = roll->cli;
+    const struct json_tree *item = items_of(report)[at];
+    if (find_cause(report, item) != NULL)
+        return;
     double since = json_tree_number(item, "since") / 1000;
     const char *age = since > 0 && cli_now() - since >= 1 ? cli_text_since(cli->arena, since) : "";
-    const char *severity = trouble_severity_name(severity_of(item));
+    enum trouble_severity severity = weigh(report, item);
     cli_print("\n");
-    status_put_line(cli, arena_printf(cli->arena, "%-8s %7s ", severity, age),
-                    colours[severity_of(item)], json_tree_text(item, "text"));
+    status_put_line(cli,
+                    arena_printf(cli->arena, "%-8s %7s ", trouble_severity_name(severity), age),
+                    colours[severity], tell(cli, item));
+    for (size_t i = 0; i < count_items(report) && json_tree_is_true(item, "outage"); i++) {
+        if (!has(items_of(report)[i], "cause", json_tree_text(item, "id")))
+            continue;
+        status_put_line(cli, "  effect", NULL, json_tree_text(items_of(report)[i], "text"));
+        put_omitted(report, i);
+    }
     if (!has(item, "remedy", ""))
         status_put_line(cli, "", NULL, json_tree_text(item, "remedy"));
     put_place(roll, item);
     status_put_command(cli, json_tree_text(item, "command"));
-    if (omitted > 0)
-        status_put_line(cli, "", NULL,
-                        arena_printf(cli->arena,
-                                     "There are %zu more of this kind (%s); see --limit.", omitted,
-                                     json_tree_text(item, "kind")));
+    put_omitted(report, at);
+    if (is_last_of_kind(report, at))
+        put_manual_link(roll, json_tree_text(item, "kind"));
 }
 
 static const char *tell_counts(const struct report *report)
@@ -450,22 +500,16 @@ static bool hides_work(const struct roll_call *roll)
            json_tree_has(roll->leader->troubles, "hides_work");
 }
 
-// Returns whether the item says that a node does not answer.
+// Returns whether the item says that a node does not answer. An earlier master tells only the kind.
 static bool is_outage(const struct json_tree *item)
 {
-    return has(item, "kind", "agent_disconnected") || has(item, "kind", "agent_unreachable");
+    return json_tree_is_true(item, "outage") || has(item, "kind", "agent_disconnected") ||
+           has(item, "kind", "agent_unreachable");
 }
 
 static bool is_of_work(const struct json_tree *item)
 {
     return has(item, "part", "app") || has(item, "part", "job") || has(item, "part", "run");
-}
-
-static void put_entry(const struct report *report, const struct roll_call *roll, size_t at)
-{
-    put_item(roll, items_of(report)[at], count_omitted(report, at));
-    if (is_last_of_kind(report, at))
-        put_manual_link(roll, json_tree_text(items_of(report)[at], "kind"));
 }
 
 // A lost node comes before the troubles of work, which may be its effects, even if those are worse.
@@ -475,13 +519,13 @@ static void put_causes_first(const struct report *report, const struct roll_call
     const struct json_tree **items = items_of(report);
     size_t count = count_items(report), first = 0;
     for (; first < count && !is_of_work(items[first]); first++)
-        put_entry(report, roll, first);
+        put_item(report, roll, first);
     for (size_t i = first; i < count; i++)
         if (is_outage(items[i]))
-            put_entry(report, roll, i);
+            put_item(report, roll, i);
     for (size_t i = first; i < count; i++)
         if (!is_outage(items[i]))
-            put_entry(report, roll, i);
+            put_item(report, roll, i);
 }
 
 static void put_notes(const struct report *report)
@@ -640,11 +684,13 @@ void cli_status_put_brief(struct cli *cli)
     cli_fieldf(cli, "Problems", "%s%s%s", tell_counts(&report),
                json_tree_has(list, "hides_work") ? " in the cluster and your work" : "",
                count > 0 ? "; `mesos status` says what to do" : "");
-    for (size_t i = 0; i < count && i < BRIEF_MAX; i++) {
+    for (size_t i = 0, shown = 0; i < count && shown < BRIEF_MAX; i++) {
         const struct json_tree *item = items_of(&report)[i];
-        status_put_line(cli,
-                        arena_printf(cli->arena, "  %s", trouble_severity_name(severity_of(item))),
-                        NULL, json_tree_text(item, "text"));
+        if (find_cause(&report, item) != NULL)
+            continue;
+        const char *severity = trouble_severity_name(weigh(&report, item));
+        status_put_line(cli, arena_printf(cli->arena, "  %s", severity), NULL, tell(cli, item));
+        shown++;
     }
     buf_free(&report.items);
 }

@@ -8,6 +8,7 @@
 
 int cli_status(struct cli *cli, struct error *err);
 void cli_status_put_brief(struct cli *cli); // the leading master's troubles, one line each
+int cli_cluster_test_alert(struct cli *cli, struct error *err);
 
 #define CLI_STATUS                                                                                 \
     {.name = "status",                                                                             \
@@ -31,3 +32,12 @@ void cli_status_put_brief(struct cli *cli); // the leading master's troubles, on
                   {"status -o json", "for a script"}},                                             \
      .has_output = true,                                                                           \
      .run = cli_status}
+
+#define CLI_CLUSTER_TEST_ALERT                                                                     \
+    {.name = "cluster test-alert",                                                                 \
+     .summary = "Send a test message to the cluster's alert program or webhook.",                  \
+     .help = "The leading master sends it as it sends an alert. The command fails unless the "     \
+             "message is delivered.",                                                              \
+     .examples = {{"cluster test-alert", "after `mesos cluster set alert=URL`"}},                  \
+     .has_output = true,                                                                           \
+     .run = cli_cluster_test_alert}

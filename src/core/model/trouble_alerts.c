@@ -1,0 +1,483 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An incident is a trouble under a key that is the same for every leader. A daemon's outage keeps
+// its key when its kind changes. The stored state is
+//   {"announced": {"KEY": RECORD, ...}, "messages": [MESSAGE, ...]}
+
+#include "model/trouble_alerts.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "model/trouble_set.h"
+#include "wire/json_tree.h"
+
+#define START_NS (15 * NS_PER_S)        // by then the standbys have reported to a new leader
+#define SAME_OUTAGE_NS (180 * NS_PER_S) // a dead node's last daemon has been missed by then
+
+// The state must fit into one write to ZooKeeper. Beyond these sizes, changes wait.
+enum { RECORDS_SIZE_MAX = 300 * 1024, MESSAGES_SIZE_MAX = 64 * 1024, INCIDENTS_MAX = 20000 };
+enum { LIST_SIZE_MAX = 8 * 1024 }; // of each list in a message; further troubles are counted
+
+struct incident {
+    struct arena *arena; // holds this struct too
+    // NULL while it is pending. It has the members of an item of "cleared", and `told` (wall clock,
+    // ms), `is_effect` (its cause's messages cover it), and `source` ("service" or "backup").
+    const struct json_tree *record;
+    size_t record_size;
+    int64_t changed; // monotonic: when it appeared, or went after its announcement; 0: neither
+    uint64_t round;  // of the last review that saw it
+};
+
+struct trouble_alerts {
+    int64_t delay_ns;
+    int64_t started, composed; // monotonic; the latter of the last message, or 0
+    uint64_t round;
+    struct map incidents; // key -> struct incident
+    size_t records_size;
+    struct buf messages; // each ends with a NUL
+};
+
+// One review, and the message that it may make.
+struct review {
+    struct trouble_alerts *alerts;
+    struct troubles *set;
+    struct instant now;
+    struct arena *arena;
+    struct map down; // the nodes with an outage, shown or not
+    struct map told; // node -> struct incident, its outage that was announced last
+    struct buf text, list;
+    struct json_writer writer; // of `list`
+    const char *headline;      // NULL: the message is empty so far
+    size_t count, omitted;     // the troubles in the message, and those of them that it only counts
+};
+
+// ---- incidents ----
+
+static struct incident *add_incident(struct trouble_alerts *a, const char *key)
+{
+    struct arena *arena = arena_new(256, 0);
+    struct incident *one = arena_zalloc(arena, sizeof(*one));
+    one->arena = arena;
+    map_put(&a->incidents, key, one);
+    return one;
+}
+
+static void remove_incident(struct trouble_alerts *a, const char *key)
+{
+    struct incident *one = map_remove(&a->incidents, key);
+    a->records_size -= one->record_size;
+    arena_free(one->arena);
+}
+
+static void set_record(struct trouble_alerts *a, const char *key, const struct buf *json)
+{
+    struct incident *one = map_get(&a->incidents, key);
+    struct json_tree *record;
+    char *copy = arena_strdup(one->arena, json->data);
+    if (json_tree_read(one->arena, copy, json->size, &record, NULL) < 0)
+        return;
+    one->record = record;
+    one->changed = 0;
+    one->record_size = strlen(key) + json->size;
+    a->records_size += one->record_size;
+}
+
+static const char *make_key(const struct review *r, const struct trouble_entry *e)
+{
+    const char *node = e->node != NULL ? e->node : "";
+    if (!trouble_is_outage(e->facts.kind))
+        return arena_printf(r->arena, "%.*s %s", (int)e->own_id_size, e->id, node);
+    const char *key = strchr(e->id, ':');
+    return arena_printf(r->arena, "%s%.*s", trouble_row(e->facts.kind)->part,
+                        (int)(e->id + e->own_id_size - key), key);
+}
+
+// Whether the operator is told of the trouble. Users' work is told only as an effect.
+static bool is_of_cluster(const struct trouble *trouble)
+{
+    enum trouble_kind kind = trouble->kind;
+    if (trouble_row(kind)->severity >= TROUBLE_IS_UNKNOWN || kind == TROUBLE_ALERT_FAILED)
+        return false;
+    if (trouble->user != NULL)
+        return trouble_is_of_part(kind, "agent") || trouble_is_of_part(kind, "backup") ||
+               trouble_is_of_part(kind, "cluster");
+    return !trouble_is_of_part(kind, "app") && !trouble_is_of_part(kind, "job") &&
+           !trouble_is_of_part(kind, "run");
+}
+
+// A trouble that is not shown yet starts no incident, but keeps an announced incident open.
+static void see_trouble(void *ctx, struct trouble_entry *e)
+{
+    struct review *r = ctx;
+    struct trouble_alerts *a = r->alerts;
+    if (!is_of_cluster(&e->facts))
+        return;
+    bool is_outage = trouble_is_outage(e->facts.kind);
+    bool is_news = !list_is_empty(&e->by_kind) && (e->cause == NULL || is_outage);
+    const char *key = make_key(r, e);
+    struct incident *one = map_get(&a->incidents, key);
+    if (is_outage)
+        map_put(&r->down, e->node, e);
+    if (one == NULL && is_news && a->incidents.count < INCIDENTS_MAX) {
+        one = add_incident(a, key);
+        one->changed = r->now.mono;
+    }
+    if (one != NULL && (is_news || one->record != NULL))
+        one->round = a->round;
+}
+
+// Whether the trouble may be missing from the set only because nobody can report it now.
+static bool is_in_doubt(const struct review *r, const struct json_tree *record, bool knows_backups)
+{
+    static const enum trouble_kind of_service[] = {
+        TROUBLE_SERVICE_MISSING, TROUBLE_SERVICE_DISCONNECTED, TROUBLE_SERVICE_REPLACED,
+        TROUBLE_SERVICE_SILENT, TROUBLE_SERVICE_UNREPORTED};
+    const char *source = json_tree_text(record, "source");
+    for (size_t i = 0; i < ARRAY_COUNT(of_service); i++)
+        if (r->set->kinds[of_service[i]].held > 0 && strcmp(source, "service") == 0)
+            return true;
+    return r->now.mono - r->alerts->started < START_NS ||
+           r->set->kinds[TROUBLE_MASTER_STARTS].held > 0 ||
+           map_has(&r->down, json_tree_text(record, "node")) ||
+           (strcmp(source, "backup") == 0 && !knows_backups);
+}
+
+static bool is_due(const struct review *r, const struct incident *one)
+{
+    return one != NULL && one->changed != 0 && r->now.mono - one->changed >= r->alerts->delay_ns;
+}
+
+// Updates the incidents, and returns whether a message is due. A due change waits for younger
+// changes for one more delay, since they often have the same cause.
+static bool follow_incidents(struct review *r, bool knows_backups)
+{
+    struct trouble_alerts *a = r->alerts;
+    int64_t oldest = 0, youngest = INT64_MAX; // the ages of the changes
+    MAP_FOREACH (&a->incidents, entry) {
+        struct incident *one = entry->value;
+        bool is_seen = one->round == a->round;
+        if (one->record == NULL && !is_seen) {
+            remove_incident(a, entry->key);
+            continue;
+        }
+        if (one->record != NULL && (is_seen || is_in_doubt(r, one->record, knows_backups)))
+            one->changed = 0;
+        else if (one->changed == 0)
+            one->changed = r->now.mono;
+        if (one->changed != 0) {
+            oldest = MAX(oldest, r->now.mono - one->changed);
+            youngest = MIN(youngest, r->now.mono - one->changed);
+        }
+    }
+    if (youngest == INT64_MAX || a->messages.size > MESSAGES_SIZE_MAX ||
+        (a->composed != 0 && r->now.mono - a->composed < a->delay_ns))
+        return false;
+    return youngest >= a->delay_ns || oldest >= 2 * a->delay_ns;
+}
+
+// ---- messages ----
+
+// Appends a line. A space keeps a chat from taking a part of it for a link or a mention.
+static void put_line(struct review *r, const char *label, const char *text)
+{
+    buf_puts(&r->text, label);
+    for (const char *at = text; *at != '\0'; at++) {
+        buf_putc(&r->text, *at);
+        bool starts_word = at == text || at[-1] == ' ' || at[-1] == '"';
+        if ((*at == '<' && at[1] != ' ') || (*at == '@' && starts_word))
+            buf_putc(&r->text, ' ');
+    }
+    buf_putc(&r->text, '\n');
+}
+
+// Returns the trouble's text. An outage is told under the name of its node.
+static const char *tell(const struct review *r, const struct trouble_entry *e)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (trouble_is_outage(e->facts.kind) && strcmp(e->node, e->facts.subject) != 0)
+        buf_printf(&text, "Node %s: ", e->node);
+    trouble_put_statement(&text, &e->facts);
+    return arena_strdup(r->arena, text.data);
+}
+
+// Counts a trouble. Returns whether the list has room for it, and then appends its first line.
+static bool begin_item(struct review *r, const char *label, const char *text)
+{
+    r->count++;
+    if (r->list.size > LIST_SIZE_MAX) {
+        r->omitted++;
+        return false;
+    }
+    size_t start = r->text.size + 1;
+    put_line(r, arena_printf(r->arena, "\n%s: ", label), text);
+    if (r->headline == NULL)
+        r->headline = arena_strndup(r->arena, r->text.data + start, r->text.size - start - 1);
+    return true;
+}
+
+static void put_effects(struct review *r, const struct trouble_entry *cause)
+{
+    size_t omitted = 0;
+    JSON_KEY(&r->writer, "effects");
+    json_array_open(&r->writer);
+    for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
+        enum trouble_severity severity = trouble_row(kind)->severity;
+        LIST_FOREACH (&r->set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
+            if (severity >= TROUBLE_IS_UNKNOWN || !text_is_equal(e->cause, cause->id))
+                continue;
+            if (r->list.size > LIST_SIZE_MAX) {
+                omitted++;
+                continue;
+            }
+            AUTO_BUF struct buf text = BUF_INIT;
+            trouble_put_statement(&text, &e->facts);
+            put_line(r, "- ", text.data);
+            json_object_open(&r->writer);
+            trouble_put_fields(&r->writer, e, severity);
+            json_object_close(&r->writer);
+        }
+    }
+    json_array_close(&r->writer);
+    if (omitted > 0)
+        buf_printf(&r->text, "- And %zu more.\n", omitted);
+}
+
+static void put_problem(struct review *r, const struct trouble_entry *e)
+{
+    const struct trouble_row *row = trouble_row(e->facts.kind);
+    if (!begin_item(r, row->severity == TROUBLE_IS_CRITICAL ? "Critical" : "Warning", tell(r, e)))
+        return;
+    AUTO_BUF struct buf remedy = BUF_INIT;
+    json_object_open(&r->writer);
+    trouble_put_fields(&r->writer, e, row->severity);
+    put_effects(r, e);
+    json_object_close(&r->writer);
+    trouble_put_text(&remedy, row->remedy, &e->facts);
+    put_line(r, "Fix: ", remedy.data);
+}
+
+static void announce(struct review *r, const char *key, const struct trouble_entry *e)
+{
+    bool is_outage = trouble_is_outage(e->facts.kind);
+    const struct incident *earlier = is_outage ? map_get(&r->told, e->node) : NULL;
+    if (e->cause != NULL && earlier == NULL)
+        return; // it waits for its cause
+    int64_t now_ms = r->now.wall / NS_PER_MS;
+    bool is_effect = earlier != NULL && json_tree_number(earlier->record, "told") >
+                                            (double)(now_ms - SAME_OUTAGE_NS / NS_PER_MS);
+    AUTO_BUF struct buf record = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &record);
+    json_object_open(&w);
+    JSON_KEY_STRING(&w, "kind", trouble_row(e->facts.kind)->name);
+    JSON_KEY_STRING(&w, "subject", e->facts.subject);
+    JSON_KEY_STRING(&w, "text", tell(r, e));
+    JSON_KEY_I64(&w, "told", now_ms);
+    if (e->node != NULL)
+        JSON_KEY_STRING(&w, "node", e->node);
+    if (is_outage)
+        json_key_bool(&w, is_effect ? "is_effect" : "outage", true);
+    if (text_starts_with(e->id + e->own_id_size, "@service/"))
+        JSON_KEY_STRING(&w, "source", "service");
+    else if (trouble_is_of_part(e->facts.kind, "backup"))
+        JSON_KEY_STRING(&w, "source", "backup");
+    json_object_close(&w);
+    set_record(r->alerts, key, &record);
+    if (is_effect)
+        return;
+    if (is_outage)
+        map_put(&r->told, e->node, map_get(&r->alerts->incidents, key));
+    put_problem(r, e);
+}
+
+static void note_told(struct review *r)
+{
+    MAP_FOREACH (&r->alerts->incidents, entry) {
+        const struct incident *one = entry->value;
+        if (one->record == NULL || !json_tree_is_true(one->record, "outage") || is_due(r, one))
+            continue;
+        map_put(&r->told, json_tree_text(one->record, "node"), entry->value);
+    }
+}
+
+// Announces the due troubles: the critical ones, then the warnings, then the effects.
+static void put_problems(struct review *r)
+{
+    note_told(r);
+    for (unsigned pass = TROUBLE_IS_CRITICAL; pass <= TROUBLE_IS_UNKNOWN; pass++) {
+        for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
+            LIST_FOREACH (&r->set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
+                unsigned turn = e->cause != NULL ? TROUBLE_IS_UNKNOWN : trouble_row(kind)->severity;
+                if (turn != pass || !is_of_cluster(&e->facts))
+                    continue;
+                const char *key = make_key(r, e);
+                const struct incident *one = map_get(&r->alerts->incidents, key);
+                if (is_due(r, one) && one->record == NULL &&
+                    r->alerts->records_size < RECORDS_SIZE_MAX)
+                    announce(r, key, e);
+            }
+        }
+    }
+}
+
+static void put_cleared(struct review *r)
+{
+    MAP_FOREACH (&r->alerts->incidents, entry) {
+        const struct incident *one = entry->value;
+        if (one->record == NULL || !is_due(r, one))
+            continue;
+        if (!json_tree_is_true(one->record, "is_effect") &&
+            begin_item(r, "Cleared", json_tree_text(one->record, "text")))
+            json_tree_put(&r->writer, one->record);
+        remove_incident(r->alerts, entry->key);
+    }
+}
+
+// Returns the JSON array that `put` fills.
+static const char *make_list(struct review *r, void (*put)(struct review *r))
+{
+    buf_clear(&r->list);
+    json_begin(&r->writer, &r->list);
+    json_array_open(&r->writer);
+    put(r);
+    json_array_close(&r->writer);
+    return arena_strdup(r->arena, r->list.data);
+}
+
+static void put_message(const struct review *r, const char *cluster, const char *problems,
+                        const char *cleared, struct buf *out)
+{
+    AUTO_BUF struct buf subject = BUF_INIT, text = BUF_INIT;
+    buf_printf(&subject, "[%s] %s", cluster, r->headline);
+    if (r->count > 1)
+        buf_printf(&subject, " (and %zu more)", r->count - 1);
+    buf_printf(&text, "[%s] %s", cluster, r->text.data + 1);
+    if (r->omitted > 0)
+        buf_printf(&text, "\nAnd %zu more. See `mesos status`.\n", r->omitted);
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    JSON_KEY_STRING(&w, "text", text.data);
+    JSON_KEY_STRING(&w, "subject", subject.data);
+    JSON_KEY_STRING(&w, "cluster", cluster);
+    JSON_KEY_I64(&w, "time", r->now.wall / NS_PER_MS);
+    JSON_KEY(&w, "problems");
+    json_raw(&w, problems, strlen(problems));
+    JSON_KEY(&w, "cleared");
+    json_raw(&w, cleared, strlen(cleared));
+    JSON_KEY_U64(&w, "omitted", r->omitted);
+    json_object_close(&w);
+}
+
+void trouble_alerts_put_test(const char *cluster, struct instant now, struct buf *out)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct review r = {.now = now, .arena = arena};
+    begin_item(&r, "Test", "The cluster's alerts arrive here.");
+    put_message(&r, cluster, "[]", "[]", out);
+    buf_free(&r.text);
+}
+
+bool trouble_alerts_review(struct trouble_alerts *a, struct troubles *set, const char *cluster,
+                           bool knows_backups, struct instant now)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct review r = {.alerts = a, .set = set, .now = now, .arena = arena};
+    size_t records_size = a->records_size;
+    a->round++;
+    troubles_walk(set, see_trouble, &r);
+    if (follow_incidents(&r, knows_backups)) {
+        const char *problems = make_list(&r, put_problems);
+        const char *cleared = make_list(&r, put_cleared);
+        if (r.count > 0) {
+            put_message(&r, cluster, problems, cleared, &a->messages);
+            buf_putc(&a->messages, '\0');
+            a->composed = now.mono;
+        }
+    }
+    map_free(&r.down);
+    map_free(&r.told);
+    buf_free(&r.text);
+    buf_free(&r.list);
+    return r.count > 0 || a->records_size != records_size;
+}
+
+const char *trouble_alerts_first(const struct trouble_alerts *a)
+{
+    return a->messages.size > 0 ? a->messages.data : NULL;
+}
+
+void trouble_alerts_drop_first(struct trouble_alerts *a)
+{
+    buf_consume(&a->messages, strlen(a->messages.data) + 1);
+}
+
+// ---- the stored state ----
+
+void trouble_alerts_put(const struct trouble_alerts *a, struct buf *out)
+{
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    JSON_KEY(&w, "announced");
+    json_object_open(&w);
+    MAP_FOREACH (&a->incidents, entry) {
+        const struct incident *one = entry->value;
+        if (one->record != NULL) {
+            json_key(&w, entry->key);
+            json_tree_put(&w, one->record);
+        }
+    }
+    json_object_close(&w);
+    JSON_KEY(&w, "messages");
+    json_array_open(&w);
+    for (size_t at = 0; at < a->messages.size; at += strlen(a->messages.data + at) + 1)
+        json_raw(&w, a->messages.data + at, strlen(a->messages.data + at));
+    json_array_close(&w);
+    json_object_close(&w);
+}
+
+static void put_tree(struct buf *out, const struct json_tree *json)
+{
+    struct json_writer w;
+    json_begin(&w, out);
+    json_tree_put(&w, json);
+}
+
+struct trouble_alerts *trouble_alerts_new(const char *stored, int64_t delay_ns, struct instant now)
+{
+    struct trouble_alerts *a = mem_alloc(sizeof(*a));
+    *a = (struct trouble_alerts){.delay_ns = delay_ns, .started = now.mono};
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *state;
+    if (stored == NULL || json_tree_read(arena, stored, strlen(stored), &state, NULL) < 0)
+        return a;
+    JSON_TREE_FOREACH (json_tree_get(state, "announced"), record) {
+        if (record->key == NULL || map_has(&a->incidents, record->key))
+            continue;
+        AUTO_BUF struct buf json = BUF_INIT;
+        put_tree(&json, record);
+        add_incident(a, record->key);
+        set_record(a, record->key, &json);
+    }
+    JSON_TREE_FOREACH (json_tree_get(state, "messages"), message) {
+        put_tree(&a->messages, message);
+        buf_putc(&a->messages, '\0');
+    }
+    return a;
+}
+
+struct trouble_alerts *trouble_alerts_free(struct trouble_alerts *a)
+{
+    if (a == NULL)
+        return NULL;
+    MAP_FOREACH (&a->incidents, entry)
+        remove_incident(a, entry->key);
+    map_free(&a->incidents);
+    buf_free(&a->messages);
+    mem_free(a);
+    return NULL;
+}

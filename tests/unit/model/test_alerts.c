@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The causes of troubles, and the alerts that a leader makes of them.
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/log.h"
+#include "base/text.h"
+#include "model/trouble_alerts.h"
+#include "wire/json_tree.h"
+
+#define DELAY_NS (30 * NS_PER_S)
+
+static struct troubles *set;
+static struct trouble_alerts *alerts;
+static struct arena *arena;
+static struct instant now;
+static struct buf stored;
+static bool knows_backups;
+
+static void ignore_log(void *ctx, enum log_level level, const char *file, int line,
+                       const char *text, size_t size)
+{
+    (void)ctx, (void)level, (void)file, (void)line, (void)text, (void)size;
+}
+
+static void elect(void)
+{
+    troubles_free(set);
+    trouble_alerts_free(alerts);
+    set = troubles_new();
+    alerts = trouble_alerts_new(stored.size > 0 ? stored.data : NULL, DELAY_NS, now);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    log_set_sink(ignore_log, NULL);
+    arena = arena_new(0, 0);
+    now = (struct instant){.mono = NS_PER_S, .wall = 1000 * NS_PER_S};
+    knows_backups = true;
+    elect();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    set = troubles_free(set);
+    alerts = trouble_alerts_free(alerts);
+    buf_free(&stored);
+    arena_free(arena);
+    return 0;
+}
+
+static const char *name_node(void *ctx, const char *host)
+{
+    (void)ctx;
+    return strcmp(host, "10.0.0.3") == 0 ? "m3" : NULL;
+}
+
+static void store(void)
+{
+    buf_clear(&stored);
+    trouble_alerts_put(alerts, &stored);
+}
+
+static void pass(int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        now.mono += NS_PER_S;
+        now.wall += NS_PER_S;
+        troubles_step(set, now);
+        troubles_find_causes(set, name_node, NULL);
+        if (trouble_alerts_review(alerts, set, "shop", knows_backups, now))
+            store();
+    }
+}
+
+static void raise_one(enum trouble_kind kind, const char *subject)
+{
+    troubles_raise(set, &(struct trouble){.kind = kind, .subject = subject}, now);
+}
+
+static const struct json_tree *deliver(void)
+{
+    struct json_tree *json;
+    assert_non_null(trouble_alerts_first(alerts));
+    const char *text = arena_strdup(arena, trouble_alerts_first(alerts));
+    assert_int_equal(json_tree_read(arena, text, strlen(text), &json, NULL), 0);
+    trouble_alerts_drop_first(alerts);
+    store();
+    return json;
+}
+
+// Delivers the only message, which must have so many problems and ends.
+static const struct json_tree *expect(size_t problems, size_t cleared)
+{
+    const struct json_tree *message = deliver();
+    assert_null(trouble_alerts_first(alerts));
+    assert_int_equal(json_tree_get(message, "problems")->count, problems);
+    assert_int_equal(json_tree_get(message, "cleared")->count, cleared);
+    return message;
+}
+
+static void expect_silence(int seconds)
+{
+    pass(seconds);
+    assert_null(trouble_alerts_first(alerts));
+}
+
+static void a_dead_node_is_two_messages(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    raise_one(TROUBLE_NO_QUORUM_MARGIN, "masters");
+    expect_silence(15);
+    raise_one(TROUBLE_AGENT_DISCONNECTED, "m3");
+    troubles_raise(
+        set, &(struct trouble){TROUBLE_APP_DOWN_NO_ROOM, "/db", .user = "ann", .node = "m3"}, now);
+    pass(35);
+    const struct json_tree *problem = json_tree_get(expect(1, 0), "problems")->first;
+    assert_string_equal(json_tree_text(problem, "subject"), "m3");
+    assert_int_equal(json_tree_get(problem, "effects")->count, 3);
+
+    raise_one(TROUBLE_SERVICE_DOWN, "10.0.0.3:8080");
+    troubles_clear(set, TROUBLE_AGENT_DISCONNECTED, "m3");
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "m3");
+    expect_silence(300);
+    troubles_clear(set, TROUBLE_AGENT_UNREACHABLE, "m3");
+    expect_silence(100);
+    troubles_clear(set, TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    troubles_clear(set, TROUBLE_NO_QUORUM_MARGIN, "masters");
+    expect_silence(100);
+    troubles_clear(set, TROUBLE_SERVICE_DOWN, "10.0.0.3:8080");
+    pass(300);
+    assert_true(text_starts_with(json_tree_text(expect(0, 1), "text"), "[shop] Cleared: Agent m3"));
+}
+
+static void a_daemon_that_fails_much_later_is_news(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_AGENT_DISCONNECTED, "m3");
+    pass(3600);
+    expect(1, 0);
+    raise_one(TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    pass(60);
+    assert_non_null(strstr(json_tree_text(expect(1, 0), "subject"), "Node m3: Master 10.0.0.3"));
+}
+
+static void work_and_passing_troubles_are_not_sent(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_APP_DOWN_CRASHES, "/web");
+    raise_one(TROUBLE_AGENTS_UNREPORTED, "n1");
+    raise_one(TROUBLE_GPU_IDLE, "n1");
+    raise_one(TROUBLE_ALERT_FAILED, "cluster");
+    raise_one(TROUBLE_SERVICE_MISSING, "cluster");
+    expect_silence(20);
+    troubles_clear(set, TROUBLE_SERVICE_MISSING, "cluster");
+    expect_silence(300);
+}
+
+static void report(const char *source, const char *json)
+{
+    const struct trouble_source from = {source, .count_max = 10};
+    assert_int_equal(troubles_take_report(set, &from, json, strlen(json), now, NULL), 0);
+}
+
+static void a_new_leader_announces_no_end_that_it_cannot_know(void **state)
+{
+    (void)state;
+    report("service/f1", "{\"troubles\": [{\"kind\": \"state_lost\", \"subject\": \"marathon\"}]}");
+    report("10.0.0.3:5050",
+           "{\"troubles\": [{\"kind\": \"disk_full\", \"subject\": \"10.0.0.3:5050\"}]}");
+    raise_one(TROUBLE_BACKUP_FAILED, "m1");
+    pass(60);
+    expect(3, 0);
+
+    elect();
+    knows_backups = false;
+    raise_one(TROUBLE_MASTER_STARTS, "m3:5050");
+    raise_one(TROUBLE_SERVICE_UNREPORTED, "marathon");
+    expect_silence(100);
+    troubles_clear(set, TROUBLE_MASTER_STARTS, "m3:5050");
+    raise_one(TROUBLE_DISK_FULL, "10.0.0.3:5050"); // now its own
+    expect_silence(100);
+    troubles_clear(set, TROUBLE_SERVICE_UNREPORTED, "marathon");
+    knows_backups = true;
+    pass(60);
+    expect(0, 2);
+}
+
+static void a_dead_nodes_own_troubles_do_not_clear(void **state)
+{
+    (void)state;
+    report("agent/S1", "{\"troubles\": [{\"kind\": \"gpu_failed\", \"subject\": \"n1\"}]}");
+    pass(60);
+    expect(1, 0);
+    troubles_drop_source(set, "agent/S1");
+    raise_one(TROUBLE_AGENT_DISCONNECTED, "n1");
+    pass(300);
+    expect(1, 0);
+}
+
+static void undelivered_messages_survive_a_failover(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_NO_AGENTS, "cluster");
+    pass(60);
+    troubles_clear(set, TROUBLE_NO_AGENTS, "cluster");
+    pass(60);
+    elect();
+    pass(100);
+    assert_int_equal(json_tree_get(deliver(), "problems")->count, 1);
+    expect(0, 1);
+}
+
+static void a_thousand_nodes_are_a_few_messages(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 1000; i++) {
+        const struct trouble trouble = {
+            TROUBLE_AGENT_UNREACHABLE, arena_printf(arena, "node%d", i),
+            .key = arena_printf(arena, "beed2e72-8e03-4895-bbee-06fe84e2b6c3-S%d", i)};
+        troubles_raise(set, &trouble, now);
+        pass(i % 25 == 0);
+    }
+    pass(120);
+    size_t count = 0, told = 0;
+    for (; trouble_alerts_first(alerts) != NULL; count++) {
+        assert_true(stored.size < 512 * 1024);
+        const struct json_tree *message = deliver();
+        assert_true(strlen(json_tree_text(message, "text")) < 16000); // Mattermost's limit
+        told += json_tree_get(message, "problems")->count +
+                (size_t)json_tree_integer(message, "omitted");
+    }
+    assert_int_equal(count, 2);
+    assert_int_equal(told, 1000);
+    elect();
+    pass(120);
+    const struct json_tree *message = deliver();
+    assert_int_equal(json_tree_get(message, "cleared")->count +
+                         (size_t)json_tree_integer(message, "omitted"),
+                     1000);
+}
+
+static void a_text_mentions_nobody(void **state)
+{
+    (void)state;
+    troubles_raise(
+        set, &(struct trouble){TROUBLE_AGENT_UNHEALTHY, "n1", .values = {"<!channel> @all"}}, now);
+    pass(60);
+    assert_non_null(strstr(json_tree_text(expect(1, 0), "text"), "< !channel> @ all"));
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        CASE(a_dead_node_is_two_messages),
+        CASE(a_daemon_that_fails_much_later_is_news),
+        CASE(work_and_passing_troubles_are_not_sent),
+        CASE(a_new_leader_announces_no_end_that_it_cannot_know),
+        CASE(a_dead_nodes_own_troubles_do_not_clear),
+        CASE(undelivered_messages_survive_a_failover),
+        CASE(a_thousand_nodes_are_a_few_messages),
+        CASE(a_text_mentions_nobody),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
