@@ -59,7 +59,7 @@ static bool judge_member(struct master_troubles *t, struct member *member,
     // Before a group is founded, none of its members has a vote.
     if (trouble.kind != TROUBLE_MASTER_BEHIND || member_leader(member) != NULL)
         troubles_raise(t->set, &trouble, now);
-    return one->role == GROUP_VOTER && one->trouble == GROUP_BEHIND;
+    return trouble.kind == TROUBLE_MASTER_BEHIND && one->role == GROUP_VOTER;
 }
 
 static void judge_group(struct master_troubles *t, struct member *member, struct instant now)
