@@ -75,7 +75,7 @@ def test_make_the_pictures(cluster, pages):
     time.sleep(SECONDS / len(RUNS))
     wait_for(lambda: len(masters.ask("GET", "/troubles").json()["troubles"]) == 3, 120, "the troubles")
 
-    take(page, "#/", "document.querySelectorAll('#troubles li').length == 3 && document.querySelectorAll('.measured a').length == 2",
+    take(page, "#/", "document.querySelectorAll('#troubles li').length == 2 && document.querySelectorAll('.measured a').length == 2",
          "problems", 940)
     take(page, "#/queue", "document.querySelectorAll('#pending tr[data-row]').length > 1 && !!document.querySelector('#trouble-badge')",
          "queue", 360)

@@ -135,10 +135,12 @@ def test_the_night(cluster, pages):
     page.wait_text(" problems", "document.querySelector('#trouble-badge')", 120)
     page.click("#trouble-badge")
     arrive(page, leader, "Cluster")
-    wait_troubles(page, "master_down", "no_quorum_margin", "run_never_fits")
+    wait_troubles(page, "master_down", "run_never_fits")
+    assert "Only 2 of 3" in page.text("[data-kind=master_down] [data-effect=no_quorum_margin]")
     for trouble in get(leader.address, "/troubles").json()["troubles"]:
         shown = page.text("#troubles")
-        assert trouble["text"] in shown and trouble["remedy"].replace("`", "") in shown and trouble["command"] in shown
+        assert trouble["text"] in shown
+        assert "cause" in trouble or trouble["remedy"].replace("`", "") in shown and trouble["command"] in shown
     assert page.run("document.querySelector('[data-kind=run_never_fits] a').hash").startswith("#/runs/%d?service=" % run)
     for theme, width in (("light", 1360), ("dark", 360)):
         page.resize(width, 800)
@@ -152,7 +154,7 @@ def test_the_night(cluster, pages):
     assert not any(one["remedy"][:20] in page.text("#troubles") for one in get(leader.address, "/troubles").json()["troubles"])
     page.click(".language[lang=en]")
     assert marathon.ask("POST", "/v1/runs/%d/actions/cancel" % run).status == 200
-    wait_troubles(page, "master_down", "no_quorum_margin")
+    wait_troubles(page, "master_down")
 
     leader.kill()
     page.wait_text("Status not known", "document.querySelector('#trouble-badge')", 30)

@@ -29,12 +29,16 @@ def start_scene(cluster):
 
 
 def test_a_silent_node_gets_stand_ins_until_it_returns(cluster):
-    _, victim, service = start_scene(cluster)
+    master, victim, service = start_scene(cluster)
     web, database = list_running(service, "web"), list_running(service, "db")
     victim.send_signal(signal.SIGSTOP)
     try:
         wait_for(lambda: list_running(service, "web") - web, 30, "the stand-in")
         assert service.get("/v2/apps/db")["app"]["tasksHealthy"] == 0
+        assert sorted(row["state"] for row in master.get("/dashboard/agents").json()["rows"]) == ["active", "disconnected"]
+        wait_for(lambda: "disconnected" in [node.get("masterState") for node in service.get("/v1/queue/nodes")["nodes"]], 30, "the same state")
+        text = wait_for(lambda: re.search(r"(?s)Problems: .*effect .*", Cli(cluster, master).run("status").stdout.decode()), 30, "the effect")
+        assert re.search(r"\ncritical .* Agent \S+ does not answer.*\n  effect +/db is down", text[0])
     finally:
         victim.send_signal(signal.SIGCONT)
     wait_for(lambda: {task["id"] for task in service.tasks("web")} == web, 30, "the end of the stand-in")

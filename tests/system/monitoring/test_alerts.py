@@ -52,7 +52,8 @@ def test_the_leaders_node_is_one_problem_and_two_messages(cluster, hook):
 
     cli = Cli(cluster, masters.wait_leader())
     text = " ".join(cli(["status", PATIENT], DOUBTFUL).split())
-    assert f"Agent {node} does not answer, and gets no new tasks. effect Master {leader.address} does not answer. effect Only 2" in text
+    assert f"Agent {node} does not answer, and gets no new tasks. effect " in text
+    assert f" effect Master {leader.address} does not answer." in text and " effect Only 2 of 3 masters" in text
     answer = json.loads(cli(["status", PATIENT, "-o", "json"], DOUBTFUL))
     assert {one["kind"] for one in answer["troubles"] if one.get("cause") == problem["id"]} == {"master_down", "no_quorum_margin"}
     assert answer["counts"]["master_down"] == 1
