@@ -14,7 +14,7 @@
 #include "model/trouble_set.h"
 #include "wire/json_tree.h"
 
-#define START_NS (15 * NS_PER_S)        // by then the standbys have reported to a new leader
+#define START_NS (15 * NS_PER_S)        // plus the delay: a new leader has all reports by then
 #define SAME_OUTAGE_NS (180 * NS_PER_S) // a dead node's last daemon has been missed by then
 
 // The state must fit into one write to ZooKeeper. Beyond these sizes, changes wait.
@@ -139,7 +139,7 @@ static bool is_in_doubt(const struct review *r, const struct json_tree *record, 
     for (size_t i = 0; i < ARRAY_COUNT(of_service); i++)
         if (r->set->kinds[of_service[i]].held > 0 && strcmp(source, "service") == 0)
             return true;
-    return r->now.mono - r->alerts->started < START_NS ||
+    return r->now.mono - r->alerts->started < START_NS + r->alerts->delay_ns ||
            r->set->kinds[TROUBLE_MASTER_STARTS].held > 0 ||
            map_has(&r->down, json_tree_text(record, "node")) ||
            (strcmp(source, "backup") == 0 && !knows_backups);
@@ -250,13 +250,16 @@ static void put_problem(struct review *r, const struct trouble_entry *e)
     const struct trouble_row *row = trouble_row(e->facts.kind);
     if (!begin_item(r, row->severity == TROUBLE_IS_CRITICAL ? "Critical" : "Warning", tell(r, e)))
         return;
-    AUTO_BUF struct buf remedy = BUF_INIT;
+    AUTO_BUF struct buf remedy = BUF_INIT, command = BUF_INIT;
     json_object_open(&r->writer);
     trouble_put_fields(&r->writer, e, row->severity);
     put_effects(r, e);
     json_object_close(&r->writer);
     trouble_put_text(&remedy, row->remedy, &e->facts);
     put_line(r, "Fix: ", remedy.data);
+    trouble_put_command(&command, &e->facts);
+    if (command.size > 0)
+        put_line(r, "$ ", command.data);
 }
 
 static void announce(struct review *r, const char *key, const struct trouble_entry *e)
