@@ -36,8 +36,9 @@ def test_a_silent_node_gets_stand_ins_until_it_returns(cluster):
         wait_for(lambda: list_running(service, "web") - web, 30, "the stand-in")
         assert service.get("/v2/apps/db")["app"]["tasksHealthy"] == 0
         assert sorted(row["state"] for row in master.get("/dashboard/agents").json()["rows"]) == ["active", "disconnected"]
-        wait_for(lambda: "disconnected" in [node.get("masterState") for node in service.get("/v1/queue/nodes")["nodes"]], 30, "the same state")
-        text = wait_for(lambda: re.search(r"(?s)Problems: .*effect .*", Cli(cluster, master).run("status").stdout.decode()), 30, "the effect")
+        wait_for(lambda: "disconnected" in [node.get("masterState") for node in service.get("/v1/queue/nodes")["nodes"]], 30, "the state")
+        mesos = Cli(cluster, master)
+        text = wait_for(lambda: re.search(r"(?s)Problems: .*effect .*", mesos.run("status").stdout.decode()), 30, "the effect")
         assert re.search(r"\ncritical .* Agent \S+ does not answer.*\n  effect +/db is down", text[0])
     finally:
         victim.send_signal(signal.SIGCONT)
