@@ -153,7 +153,7 @@ COMMANDS = {
     "group recover": (ADMIN, "MASTER --yes", "has a leader"),
     "cluster token": (ADMIN, "agent"), "cluster authority": (ADMIN, ""),
     "cluster settings": (ADMIN, ""), "cluster set": (ADMIN, "none=1", "no setting"), "cluster unset": (ADMIN, "none", "no setting"),
-    "cluster adopt-defaults": (ADMIN, "--dry-run"),
+    "cluster adopt-defaults": (ADMIN, "--dry-run"), "cluster test-alert": (ADMIN, "", "sends no alerts"),
     "machine list": (ADMIN, ""), "machine vouch": (ADMIN, "a1 --off"), "machine remove": (ADMIN, "none --yes", "no machine"),
     "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
