@@ -104,7 +104,7 @@ ROWS = [
     ("cluster leave", "--yes --membership={newcomer_folder}", {"done": "left"}),
     ("cluster lock", "--check", "has not joined in place"),
     ("cluster start", "", "membership"),
-    ("cluster adopt-defaults", "--dry-run", {"done": "checked"}),
+    ("cluster adopt-defaults", "--dry-run", {"done": "checked"}), ("cluster test-alert", "", "sends no alerts"),
     ("machine vouch", "newcomer --off", {}), ("machine remove", "newcomer --yes", {"done": "removed"}),
     ("agent info", "{agent}", {}), ("agent deactivate", "{agent}", {}), ("agent reactivate", "{agent}", {}),
     ("node info", "{agent}", {"name": "a1"}), ("node label", "a1 rack=r7", {"labels": {"rack": "r7"}}),

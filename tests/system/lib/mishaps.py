@@ -307,7 +307,8 @@ class Watch:
         expected = [FAILED] if "critical" in severities else [DOUBTFUL] if severities else [DONE, DOUBTFUL] if self.site.noise else [DONE]
         assert done.returncode in expected, done
         text = done.stdout.decode()
-        assert [kind for kind, one in self.troubles.items() if one["remedy"] not in text or one["command"] not in text] == []
+        shown = {kind: ["text"] if "cause" in one else ["remedy", "command"] for kind, one in self.troubles.items()}
+        assert [kind for kind, keys in shown.items() if any(self.troubles[kind][key] not in text for key in keys)] == []
 
     def check_alerts(self, signs):
         noise = (*self.site.noise, "MesetaTroubleGrows")

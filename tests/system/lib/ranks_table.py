@@ -189,4 +189,4 @@ PROGRAMS = {
 }
 # The daemons, what they start, and the programs of the other tables.
 NO_CLIENTS = ("volume-archive master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus "
-              "http-check image job-files logrotate-logger network tcp-connect slurm-container slurm-node slurm")
+              "alert http-check image job-files logrotate-logger network tcp-connect slurm-container slurm-node slurm")
