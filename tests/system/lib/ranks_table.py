@@ -61,7 +61,7 @@ MASTER = {
     "/meseta/secrets": MEMBERS, "/meseta/secrets/value": set(),  # a value is for a master's key
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
-    "/troubles/backup": ADMIN, "/troubles/loss": ADMIN, "/usage/backup": ADMIN,
+    "/troubles/alert": ADMIN, "/troubles/backup": ADMIN, "/troubles/loss": ADMIN, "/usage/backup": ADMIN,
     **rows(set(), "RegisterSlaveMessage ReregisterSlaveMessage", "/mesos.internal."),  # agents of Apache Mesos have no key
     **rows(set(), "/members/link /meseta/pass"),  # for a master's key, and for an agent's that may vouch
     "/meseta/settings/report": set(),  # for a master's key
@@ -153,7 +153,7 @@ COMMANDS = {
     "group recover": (ADMIN, "MASTER --yes", "has a leader"),
     "cluster token": (ADMIN, "agent"), "cluster authority": (ADMIN, ""),
     "cluster settings": (ADMIN, ""), "cluster set": (ADMIN, "none=1", "no setting"), "cluster unset": (ADMIN, "none", "no setting"),
-    "cluster adopt-defaults": (ADMIN, "--dry-run"),
+    "cluster adopt-defaults": (ADMIN, "--dry-run"), "cluster test-alert": (ADMIN, "", "sends no alerts"),
     "machine list": (ADMIN, ""), "machine vouch": (ADMIN, "a1 --off"), "machine remove": (ADMIN, "none --yes", "no machine"),
     "user list": (ADMIN, ""), "user add": (ADMIN, "zoe"), "user token": (ADMIN, "zoe"), "user remove": (ADMIN, "zoe"),
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
@@ -189,4 +189,4 @@ PROGRAMS = {
 }
 # The daemons, what they start, and the programs of the other tables.
 NO_CLIENTS = ("volume-archive master agent marathon door local containerizer executor default-executor docker-executor fetcher gpus "
-              "http-check image job-files logrotate-logger network tcp-connect slurm-container slurm-node slurm")
+              "alert http-check image job-files logrotate-logger network tcp-connect slurm-container slurm-node slurm")
