@@ -21,10 +21,10 @@
 enum { LOOKS_PER_SLICE = 2000 };
 
 static findings_fn *const parts[] = {
-    apps_find_troubles,         jobs_find_troubles,   runs_find_troubles,
-    quarantine_find_troubles,   status_find_troubles, inherit_find_troubles,
-    inherit_find_down_apps,     loss_find_trouble,    volumes_find_troubles,
-    reservations_find_troubles, ingress_find_troubles};
+    apps_find_troubles,         jobs_find_troubles,    runs_find_troubles,
+    quarantine_find_troubles,   status_find_troubles,  inherit_find_troubles,
+    inherit_find_down_apps,     loss_find_trouble,     volumes_find_troubles,
+    reservations_find_troubles, ingress_find_troubles, backups_find_troubles};
 
 struct inspection {
     struct findings findings;

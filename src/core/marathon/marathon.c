@@ -132,6 +132,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     yielding_begin(m);
     apps_begin(m);
     ingress_begin(m, apps_all(m));
+    backups_begin(m);
     jobs_begin(m);
     runs_begin(m, &order_listener);
     order_begin(m);
@@ -150,6 +151,7 @@ struct marathon *marathon_free(struct marathon *m)
     holds_free(m);
     quotas_free(m);
     offers_drop(m);
+    backups_free(m);
     ingress_free(m);
     apps_free(m);
     runs_free(m);

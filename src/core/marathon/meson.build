@@ -31,6 +31,7 @@ marathon_sources = files(
   'apps/apps_restore.c',
   'apps/autoscale.c',
   'apps/census.c',
+  'apps/backups.c',
   'apps/change.c',
   'apps/daemon.c',
   'apps/deployed.c',

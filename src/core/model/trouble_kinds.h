@@ -557,6 +557,18 @@
       "Bring both nodes back, and the move goes on. `mesos volume move --cancel` returns to the "  \
       "original.",                                                                                 \
       "mesos volume list")                                                                         \
+    K(VOLUME_BACKUP_FAILED, "volume_backup_failed", WARNING, "backup",                             \
+      "The last backup of the volume {0} has failed: {1}",                                         \
+      "Fix that. The backup is tried again within 15 minutes, or by `mesos volume backup`.",       \
+      "mesos volume backups {0}")                                                                  \
+    K(REMOTE_BACKUP_FAILED, "remote_backup_failed", WARNING, "backup",                             \
+      "The last backup by {0} has failed: {1}",                                                    \
+      "Fix that. The backup is tried again within 15 minutes, or by `mesos volume backup`.",       \
+      "mesos app logs {0}")                                                                        \
+    K(REMOTE_BACKUP_OVERDUE, "remote_backup_overdue", WARNING, "backup",                           \
+      "{0} has completed no backup for over two of its intervals, or does not report.",            \
+      "Its task needs a master that takes work, and a repository that answers.",                   \
+      "mesos app info {0}")                                                                        \
     K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
       "{0} is down and starts no instance, since the account that made it may not any more.",      \
       "Give that account its role back. Or take the app over: deploy it without the label "        \

@@ -71,7 +71,8 @@ command_lib = static_library('meseta-command', ssh_scripts, files(
   'service/cli_run_fetch.c', 'service/cli_run_upload.c',
   'secret/secret_ask.c', 'secret/secret_commands.c', 'secret/secret_input.c', 'secret/secret_users.c',
   'ingress/ingress_apps.c', 'ingress/ingress_commands.c',
-  'volume/volume_archive.c', 'volume/volume_ask.c', 'volume/volume_change.c', 'volume/volume_commands.c', 'volume/volume_list.c',
+  'volume/volume_archive.c', 'volume/volume_ask.c', 'volume/volume_backups.c', 'volume/volume_change.c',
+  'volume/volume_commands.c', 'volume/volume_list.c',
   'volume/volume_move.c', 'volume/volume_transfer.c',
   'service/cli_run_submit.c', 'service/cli_runs.c'), include_directories: inc, dependencies: command_deps)
 command_dep = declare_dependency(link_with: command_lib, include_directories: inc, dependencies: command_deps)

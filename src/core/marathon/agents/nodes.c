@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "auth/roster.h"
 #include "marathon/agents/closing.h"
 #include "marathon/agents/moved.h"
 #include "marathon/agents/partitions.h"
@@ -176,10 +177,24 @@ struct node_search nodes_search(const struct marathon *m, const char *word)
     return search;
 }
 
+// Returns the value of the field "@master", which only a secure cluster has. The master gives a
+// node its name by its key, so a plain agent cannot pose as a master.
+static const char *tell_if_master(const struct marathon *m, const struct node *node)
+{
+    if (m->options.roster == NULL)
+        return NULL;
+    WIRE_FOREACH (roster_message(m->options.roster), masters, master)
+        if (text_is_equal(master->name, node->name))
+            return "true";
+    return "false";
+}
+
 bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
                      const struct node *node, size_t instances)
 {
     const struct node_names own_names = node_names_of(node), *names = &own_names;
+    if (c->field[0] == '@' && strcmp(c->field, "@master") == 0)
+        return constraint_allows(c, tally, tell_if_master(m, node), instances);
     if (c->field[0] != '@' || strcmp(c->field, "@hostname") != 0)
         return constraint_allows(c, tally, node_value_of(node, c->field), instances);
     if (!constraint_allows_node(c, tally, names, instances))

@@ -27,6 +27,7 @@ static const struct placeholder {
     {"deploymentId", "The id of a deployment.", NULL, "5ed4c0c5-9ff8-4a6f-a0cd-f57f59a34b43"},
     {"agentId", "The whole id of an agent.", NULL, "5ed4c0c5-S0"},
     {"volume", "A volume's name, or the id of a copy.", NULL, "pgdata"},
+    {"requestId", "The id of a request to the package backup.", NULL, "1769855400000-1"},
     {"hostName", "A host name of the ingress.", NULL, "shop.example.com"},
     {"owner", "A user's name, or project:NAME.", NULL, "ann"},
     {"jobId", "A job's id.", NULL, "report"},

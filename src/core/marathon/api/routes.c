@@ -264,6 +264,16 @@ const struct route marathon_routes[] = {
          {"useCopy", "POST", "/v2/volumes/{volume}/use", "Goes on with the data of that copy.",
           ANSWER(one_volume), .errors = "409"})},
 
+    {"/v2/backups", "Not in Marathon. Requests to the package backup.", FOR_OWNERS,
+     .handler = rest_backups, .section = "volumes",
+     OPERATIONS({"askBackups", "POST", "/v2/backups", "Lists, makes or restores backups.",
+                 .answers = {{202, .shape = &shape_backup_progress}},
+                 BODY(backup_request, "{\"action\":\"list\"}"), .errors = "409 422 429"},
+                {"getBackupRequest", "GET", "/v2/backups/{requestId}",
+                 "Shows the result, once there is one. Ask at least every 30 seconds.",
+                 ANSWER(backup_progress), .errors = "409"})},
+    {"/v2/backups/task", NULL, FOR_ADMINS, .handler = rest_backup_task},
+
     {"/v1/jobs", "Jobs, their schedules and runs.", AS_JOBS, .section = "jobs",
      OPERATIONS(
          {"listJobs", "GET", "/v1/jobs", "Lists the jobs.", ANSWER(job_statuses), QUERY(job_query)},

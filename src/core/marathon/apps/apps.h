@@ -36,7 +36,14 @@ void apps_count(const struct marathon *m, struct marathon_counts *counts);
 bool apps_find_troubles(struct findings *f);                 // a findings_fn
 void deployments_cancel(struct marathon *m, const char *id); // if there is one; without a rollback
 
+// ---- the package `backup` (backups.c) ----
+void backups_begin(struct marathon *m);
+void backups_free(struct marathon *m);
+bool backups_find_troubles(struct findings *f); // a findings_fn
+
 // ---- the API ----
+void rest_backups(struct rest_call *c);
+void rest_backup_task(struct rest_call *c);
 void rest_apps(struct rest_call *c);
 void rest_pods(struct rest_call *c);
 void rest_groups(struct rest_call *c);

@@ -23,7 +23,7 @@ enum constraint_operator {
 };
 
 struct constraint {
-    const char *field; // "@hostname", "@region", "@zone", or an attribute's name
+    const char *field; // "@hostname", "@region", "@zone", "@master", or an attribute's name
     enum constraint_operator op;
     const char *value;       // NULL: none
     int64_t number;          // of GROUP_BY (0: none) and MAX_PER

@@ -301,6 +301,9 @@ static void translate_service(struct compose *c, const struct json_tree *service
     add_environment(&t);
     add_labels(&t, json_tree_get(service, "labels"));
     add_labels(&t, json_tree_get(json_tree_get(service, "deploy"), "labels"));
+    if (compose_find(service, "x-backup") != NULL)
+        compose_set_copy(c, compose_member(c, t.app, "labels", JSON_TREE_OBJECT), "BACKUP_COMMAND",
+                         compose_find(service, "x-backup"));
     add_cpus(&t);
     add_memory(&t);
     add_gpus(&t, compose_find(service, "gpus"));

@@ -117,8 +117,9 @@ struct why {
     double ready, instances; // of all its apps
     bool is_held;            // by a pause, a lack of room or a failure; then a bar would mislead
     bool tells_failures, tells_unhealthy;
-    struct app_watch *watch; // may be NULL
-    bool is_given_up;        // by the watch
+    struct buf *first_failure; // see check_start; may be NULL
+    struct app_watch *watch;   // may be NULL
+    bool is_given_up;          // by the watch
 };
 
 static struct buf *next_part(struct why *why)
@@ -243,6 +244,23 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
     put_ending_tasks(cli, view, has_only_surplus, why);
 }
 
+// A package's app can ask that a failed start ends the wait. The failure that the first look finds
+// does not count, since its cause may be fixed by now. `first` keeps its task's id.
+static int check_start(const struct app_view *view, struct buf *first, struct error *err)
+{
+    if (!json_tree_has(json_tree_get(view->definition, "labels"), "MESOS_PACKAGE_FAILS_FAST"))
+        return 0;
+    bool has_failed = view->failure_count > 0 && view->failures[0].is_current;
+    if (first->size == 0)
+        buf_puts(first, has_failed ? view->failures[0].id : "-");
+    if (!has_failed || strcmp(first->data, view->failures[0].id) == 0)
+        return 0;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "%s cannot start, and keeps trying. Fix what is named above, or change an "
+                     "option by `mesos package update NAME --force --set OPTION=VALUE`",
+                     view->id);
+}
+
 static int add_action(struct cli *cli, const struct json_tree *action,
                       const struct json_tree *queue, struct why *why, struct error *err)
 {
@@ -272,6 +290,8 @@ static int add_action(struct cli *cli, const struct json_tree *action,
     if (why->tells_unhealthy)
         cli_app_tell_unhealthy(cli, &view);
     r = why->watch != NULL ? cli_app_watch_start(cli, why->watch, &view, err) : 0;
+    if (r == 0 && why->first_failure != NULL)
+        r = check_start(&view, why->first_failure, err);
     why->is_given_up = r != 0;
     return r;
 }
@@ -293,6 +313,7 @@ struct waiting {
     struct app_watch *watch; // may be NULL
     unsigned round, next_look;
     struct why why; // as last found
+    struct buf first_failure;
 };
 
 static bool is_awaited(const struct waiting *w, const struct json_tree *deployment)
@@ -343,6 +364,7 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
         buf_free(&w->why.text);
         w->why = (struct why){.tells_failures = true,
                               .tells_unhealthy = w->round >= UNHEALTHY_AFTER,
+                              .first_failure = &w->first_failure,
                               .watch = w->watch};
         r = find_why(cli, one, &w->why, err);
         *ret_is_over = w->why.is_given_up;
@@ -358,6 +380,7 @@ static int wait_for(struct cli *cli, struct waiting *waiting, struct error *err)
 {
     int r = cli_app_look_on(cli, look_at_deployment, waiting, err);
     buf_free(&waiting->why.text);
+    buf_free(&waiting->first_failure);
     cli_progress_hide();
     return r;
 }

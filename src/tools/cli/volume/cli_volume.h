@@ -45,9 +45,9 @@ void cli_volume_measure(struct cli *cli, const struct json_tree *rows);
 // ---- changes (volume_change.c) ----
 
 int cli_volume_read_size(const char *text, int64_t *ret_megabytes, struct error *err);
-// Creates the volume that the first word names, by --node and --user, and waits until it exists.
-int cli_volume_make(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
-                    struct error *err);
+// Creates the volume, by --node and --project, and waits until it exists. `user` may be NULL.
+int cli_volume_make(struct cli *cli, const char *name, const char *user, int64_t megabytes,
+                    const struct json_tree **ret_row, struct error *err);
 // Resizes the volume, and waits until it has that size.
 int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
                         struct error *err);
@@ -61,5 +61,8 @@ int cli_volume_resize(struct cli *cli, struct error *err);
 int cli_volume_use(struct cli *cli, struct error *err);
 int cli_volume_remove(struct cli *cli, struct error *err);
 int cli_volume_move(struct cli *cli, struct error *err);
+int cli_volume_backup(struct cli *cli, struct error *err);
+int cli_volume_backups(struct cli *cli, struct error *err);
+int cli_volume_restore(struct cli *cli, struct error *err);
 int cli_volume_run_export(struct cli *cli, struct error *err);
 int cli_volume_run_import(struct cli *cli, struct error *err);

@@ -106,25 +106,30 @@ static int await_size(struct cli *cli, const char *name, int64_t size, struct er
 
 // ---- create ----
 
-int cli_volume_make(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
-                    struct error *err)
+int cli_volume_make(struct cli *cli, const char *name, const char *user, int64_t megabytes,
+                    const struct json_tree **ret_row, struct error *err)
 {
-    static const char *const flags[] = {"node", "user"};
-    const char *name = cli->words[0];
+    const char *node = cli_flag_value(cli, "node");
+    const struct json_tree *rows;
     struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(body, "name", json_tree_new(cli->arena, JSON_TREE_TEXT, name));
     json_tree_set(body, "size", json_tree_new_integer(cli->arena, megabytes));
-    for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
-        if (cli_has_flag(cli, flags[i]))
-            json_tree_set(body, flags[i],
-                          json_tree_new(cli->arena, JSON_TREE_TEXT, cli_flag_value(cli, flags[i])));
+    if (node != NULL)
+        json_tree_set(body, "node", json_tree_new(cli->arena, JSON_TREE_TEXT, node));
+    if (user != NULL)
+        json_tree_set(body, "user", json_tree_new(cli->arena, JSON_TREE_TEXT, user));
     struct volume_change change = {.method = "POST", .body = body};
     int r = cli_project_assign(cli, body, "user", err);
     if (r == 0)
         r = cli_volume_change(cli, &change, NULL, err);
     if (r == 0)
         r = await_size(cli, name, megabytes, err);
-    return r != 0 ? r : cli_volume_find(cli, ret_row, err);
+    if (r != 0 || (r = cli_volume_read_rows(cli, &rows, err)) != 0)
+        return r;
+    *ret_row = cli_volume_row_with(rows, "name", name);
+    return *ret_row != NULL
+               ? 0
+               : error_set(err, CLI_ERROR_FAILED, "The volume '%s' was removed meanwhile", name);
 }
 
 int cli_volume_create(struct cli *cli, struct error *err)
@@ -136,7 +141,7 @@ int cli_volume_create(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_volume_read_rows(cli, &rows, err); // it names an older service
     if (r == 0)
-        r = cli_volume_make(cli, size, &row, err);
+        r = cli_volume_make(cli, cli->words[0], cli_flag_value(cli, "user"), size, &row, err);
     if (r == 0)
         cli_done(cli, "volume", cli->words[0], "created", "Created the volume %s of %s on %s",
                  cli->words[0], cli_text_megabytes(cli->arena, (double)size),

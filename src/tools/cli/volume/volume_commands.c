@@ -11,6 +11,7 @@
     {0,    "node",   "NODE", "Create it on this node. Default: the node with the most free disk.", \
      NULL, CLI_AGENT}
 #define NEW_USER {0, "user", "USER", "Create it for this user. Default: you.", NULL, 0}
+#define OWNER {0, "user", "USER", "For an admin: only the backups of this owner.", NULL, 0}
 
 const struct cli_command cli_volume_commands[] = {
     {.name = "volume list",
@@ -93,6 +94,37 @@ const struct cli_command cli_volume_commands[] = {
      .has_output = true,
      .has_ids = true,
      .run = cli_volume_run_import},
+    {.name = "volume backup",
+     .summary = "Back up the cluster and all volumes now.",
+     .help = "It needs the package backup, and an admin.",
+     .words = {OPTIONAL("NAME", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"volume backup", "everything"}, {"volume backup pgdata", "only this volume"}},
+     .has_output = true,
+     .run = cli_volume_backup},
+    {.name = "volume backups",
+     .summary = "List the backups of volumes.",
+     .help = "A member sees her own, also of removed volumes.",
+     .words = {OPTIONAL("NAME", CLI_TEXT)},
+     .flags = {AT_SERVICE, OWNER, CLI_PROJECT_FLAG},
+     .examples = {{"volume backups pgdata", "the oldest first"}},
+     .has_output = true,
+     .run = cli_volume_backups},
+    {.name = "volume restore",
+     .summary = "Fill a volume from one of its backups.",
+     .help = "A missing volume is created. No task may have the volume.",
+     .words = {NAME},
+     .flags = {AT_SERVICE,
+               {0, "snapshot", "ID", "Default: the newest whose command has not failed.", NULL, 0},
+               {0, "as", "NEW", "Fill this volume instead.", NULL, 0},
+               NEW_NODE,
+               OWNER,
+               CLI_PROJECT_FLAG,
+               YES},
+     .examples = {{"volume restore pgdata --as=old", "beside the present data"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_volume_restore},
     {.name = "volume move",
      .summary = "Move a volume to another node.",
      .help = "Its apps stop, the files are copied and verified, and the apps start on NODE. The "

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs programs with a time limit, alone or as a pipeline that never passes a cut stream off as whole."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from typing import IO, Any
+
+Json = dict[str, Any]
+
+
+class Failure(Exception):
+    """Its text is for the owner of the volume."""
+
+
+class TimeIsUp(Failure):
+    pass
+
+
+def log(text: object) -> None:
+    print(time.strftime("%Y-%m-%d %H:%M:%S"), text, file=sys.stderr, flush=True)
+
+
+@dataclasses.dataclass
+class Program:
+    words: list[str]
+    env: dict[str, str]
+    failure: type[Failure] = Failure  # is raised if it fails
+
+
+def pick_error(text: str) -> str:
+    """Returns the lines with the cause. restic follows it with hints, and ssh's line comes before restic's."""
+    lines = [line.strip() for line in text.splitlines() if line.strip()]
+    end = next((at + 1 for at, line in enumerate(lines) if line.startswith("Fatal:")), len(lines))
+    return "; ".join(lines[max(end - 2, 0):end])[-350:]
+
+
+@dataclasses.dataclass
+class Process:
+    program: Program
+    child: subprocess.Popen[bytes]
+    errors: IO[bytes]
+
+    def check(self) -> None:
+        if self.child.returncode != 0:
+            self.errors.seek(max(self.errors.seek(0, 2) - 8192, 0))
+            text = pick_error(self.errors.read().decode(errors="replace"))
+            raise self.program.failure(text or f"{self.program.words[0]} has ended with status {self.child.returncode}")
+
+
+@contextlib.contextmanager
+def start(program: Program, **streams: Any) -> Iterator[Process]:
+    """The process ends with the block. SIGINT comes first, so that restic removes its lock."""
+    with tempfile.TemporaryFile() as errors:
+        child = subprocess.Popen(program.words, env=program.env, **{"stdin": subprocess.DEVNULL, "stderr": errors, **streams})
+        try:
+            yield Process(program, child, errors)
+        finally:
+            child.send_signal(signal.SIGINT)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                child.wait(5)
+            child.kill()
+            child.wait()
+
+
+def wait(process: Process, seconds: float) -> int:
+    try:
+        return process.child.wait(seconds)
+    except subprocess.TimeoutExpired:
+        raise TimeIsUp(f"{process.program.words[0]} has not finished in time") from None
+
+
+def run(program: Program, seconds: float) -> str:
+    with tempfile.TemporaryFile() as output, start(program, stdout=output) as process:
+        wait(process, seconds)
+        process.check()
+        output.seek(0)
+        return output.read().decode()
+
+
+def pipe(source: Program, sink: Program, seconds: float) -> None:
+    """Feeds the source's output to the sink, which reads an end of file only after the source has succeeded.
+
+    The two talk over a pair of sockets, and the sink holds both. So no process's death ends the stream, not even that of this one.
+    Only the shutdown below does.
+    """
+    deadline = time.monotonic() + seconds
+    inlet, outlet = socket.socketpair()
+    with inlet, outlet, start(sink, stdin=outlet, stdout=subprocess.DEVNULL, pass_fds=[inlet.fileno()]) as reader, \
+            start(source, stdout=inlet) as writer:
+        while writer.child.poll() is None:
+            if reader.child.poll() is not None:
+                reader.check()
+            if time.monotonic() > deadline:
+                raise TimeIsUp("The copy has not finished in time (option copy_hours)")
+            time.sleep(0.05)
+        writer.check()
+        inlet.shutdown(socket.SHUT_WR)
+        wait(reader, deadline - time.monotonic())
+        reader.check()

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The restic repository: its secrets, and what its snapshots record."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import json
+import os
+import re
+import shlex
+import threading
+import urllib.parse
+from collections.abc import Iterator
+
+import cluster
+from process import Failure, Json, Program, TimeIsUp, pipe, run
+
+PLACE = os.environ["REPOSITORY"]
+COPY_S = float(os.environ["COPY_HOURS"]) * 3600
+PROBE_S, READ_S = 25, 600
+CLUSTER_FILE = "cluster.tar"
+pruning = threading.Lock()  # a prune moves the data that a restore reads
+
+
+class RepositoryFailure(Failure):
+    """Its text is for admins, since it may name the repository's place."""
+
+
+def read_time(text: str) -> float:
+    """Reads RFC 3339. Python 3.9 takes neither nanoseconds nor the Z."""
+    fraction = re.search(r"\.\d+", text)
+    whole = datetime.datetime.fromisoformat(re.sub(r"\.\d+", "", text).replace("Z", "+00:00"))
+    return whole.timestamp() + (float(fraction[0]) if fraction else 0)
+
+
+def read_snapshot(listed: Json) -> Json:
+    """Returns a BackupSnapshot of the service's API, with `cluster` and `path` added."""
+    tags = {key: urllib.parse.unquote(value) for key, _, value in (tag.partition("=") for tag in listed["tags"])}
+    snapshot = {"id": listed["short_id"], "time": read_time(listed["time"]), "cluster": listed["hostname"], "path": listed["paths"][0]}
+    if "volume" in tags and "user" in tags:
+        snapshot.update(volume=tags["volume"], user=tags["user"], size=int(tags.get("size", 1)), unprepared="unprepared" in tags)
+    return snapshot
+
+
+class Repository:
+    def __init__(self, env: dict[str, str], options: list[str]):
+        self.env, self.options = env, options
+
+    def restic(self, *words: str) -> Program:
+        return Program(["restic", *self.options, *words], self.env, RepositoryFailure)
+
+    def run(self, seconds: float, *words: str) -> str:
+        try:
+            return run(self.restic(*words), seconds)
+        except TimeIsUp:
+            raise RepositoryFailure(f"The repository {PLACE} has not answered within {seconds:.0f} seconds") from None
+
+    def probe(self, may_create: bool) -> None:
+        """Fails soon if the repository cannot be used. restic itself would retry for many minutes."""
+        if PLACE.startswith("/") and not os.path.isdir(PLACE):
+            raise RepositoryFailure(f"{os.environ['HOST']} has no directory {PLACE}. Mount or create it on all masters")
+        try:
+            self.run(PROBE_S, "cat", "config", "--no-lock")
+        except RepositoryFailure as failure:
+            if "wrong password" in str(failure):
+                raise RepositoryFailure(f"The secret backup_password does not open the repository {PLACE}") from None
+            if not may_create or "has not answered" in str(failure):
+                raise
+            self.run(PROBE_S, "init")  # it refuses where a repository exists
+
+    def list_snapshots(self) -> list[Json]:
+        """The oldest first."""
+        listed = json.loads(self.run(READ_S, "snapshots", "--json", "--no-lock", "--tag=meseta")) or []
+        return sorted(map(read_snapshot, listed), key=lambda one: one["time"])
+
+    def measure(self, snapshot: Json) -> int:
+        lines = self.run(READ_S, "ls", "--json", "--no-lock", snapshot["id"]).splitlines()
+        return sum(json.loads(line).get("size", 0) for line in lines)
+
+    def save(self, source: Program, cluster_id: str, volume: Json | None = None, is_prepared: bool = True) -> None:
+        """Without `volume`, the source is the cluster's backup."""
+        tags = ["meseta", "good" if is_prepared else "unprepared"]
+        if volume is not None:
+            tags += [f"{tag}={urllib.parse.quote(str(volume[key]))}" for tag, key in (("volume", "name"), ("user", "user"), ("size", "size"))]
+        name = CLUSTER_FILE if volume is None else volume["id"] + ".tar"
+        pipe(source, self.restic("backup", "--quiet", "--stdin", "--stdin-filename=" + name, "--host=" + cluster_id, "--tag=" + ",".join(tags)), COPY_S)
+
+    def load(self, snapshot: Json, sink: Program) -> None:
+        with pruning:
+            pipe(self.restic("dump", "--no-lock", snapshot["id"], snapshot["path"]), sink, COPY_S)
+
+    def remove_stale_locks(self) -> None:
+        self.run(READ_S, "unlock")
+
+    def remove_old(self, cluster_id: str) -> None:
+        """Each volume id has its own series, and so have its unprepared snapshots. The rules count snapshots, not their age."""
+        with pruning:
+            for kind in "good", "unprepared":
+                self.run(COPY_S, "forget", "--quiet", "--prune", "--host=" + cluster_id, "--tag=meseta," + kind, "--group-by=host,paths",
+                         *os.environ["KEEP"].split())
+
+
+def read_credentials() -> dict[str, str]:
+    lines = (cluster.read_secret("backup_credentials") or b"").decode(errors="replace").splitlines()
+    pairs = [re.fullmatch(r"(?:export +)?(\w+)=([^\0]*)", line.strip()) for line in lines if line.strip() and line[0] != "#"]
+    if not all(pairs):
+        raise RepositoryFailure("Each line of the secret backup_credentials must be like AWS_ACCESS_KEY_ID=VALUE")
+    return {pair[1]: pair[2].strip("\"'") for pair in pairs if pair}
+
+
+@contextlib.contextmanager
+def memory_file(content: bytes) -> Iterator[str]:
+    """Yields a path that only root can open. The content is on no disk, and ends with this process."""
+    with open(os.memfd_create("secret"), "wb") as file:
+        os.fchmod(file.fileno(), 0o600)
+        file.write(content)
+        file.flush()
+        yield f"/proc/{os.getpid()}/fd/{file.fileno()}"
+
+
+def make_sftp_option(key_path: str) -> str:
+    """restic 0.14 takes no further arguments for ssh, only the whole command."""
+    url = urllib.parse.urlsplit(PLACE)
+    host = ["ssh://" + url.netloc] if url.netloc else [PLACE.split(":")[1]]
+    options = ["BatchMode=yes", "ConnectTimeout=15", "ServerAliveInterval=30", "StrictHostKeyChecking=accept-new", "LogLevel=ERROR"]
+    return "sftp.command=" + shlex.join(["ssh", "-i", key_path, *("-o" + option for option in options), *host, "-s", "sftp"])
+
+
+@contextlib.contextmanager
+def open_repository(may_create: bool = False) -> Iterator[Repository]:
+    """Reads the secrets anew, so that a change needs no restart."""
+    password = cluster.read_secret("backup_password")
+    if not password:
+        raise RepositoryFailure("The repository's password is not set. Run: mesos secret set backup_password --user=root")
+    if not re.match(r"/|[a-z0-9]+:.", PLACE) or PLACE.startswith("local:"):
+        raise RepositoryFailure("The option repository must be like sftp:user@host:/srv/restic, s3:https://host/bucket or /mnt/nas/restic")
+    key = (cluster.read_secret("backup_ssh_key") or b"").rstrip() + b"\n"
+    with memory_file(password) as password_path, memory_file(key) as key_path:
+        env = {"PATH": os.environ["PATH"], "RESTIC_CACHE_DIR": os.path.abspath("cache"), "GOGC": "25", **read_credentials(),
+               "RESTIC_REPOSITORY": PLACE, "RESTIC_PASSWORD_FILE": password_path}
+        repository = Repository(env, ["-o", make_sftp_option(key_path)] if PLACE.startswith("sftp:") else [])
+        repository.probe(may_create)
+        yield repository

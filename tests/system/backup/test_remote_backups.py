@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The package backup with real restic, in a secure cluster. The repository is a directory."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+import pytest
+
+from harness import BIN, ROOT, find_port, wait_for
+from lib.node_volumes import make_tar
+
+pytestmark = pytest.mark.skipif(shutil.which("restic") is None, reason="needs restic")
+PASSWORD = "a long password"
+APP = "/backup/restic"
+
+
+class World:
+    """The master runs tasks too. The volumes are on the plain agent a1."""
+
+    def __init__(self, secure):
+        self.secure = secure
+        secure.start(services=True, master_flags={"allocation_interval": "50ms"}, service_flags={"mesos_role": "services"},
+                     agent_flags={"resources": "cpus:8;mem:8192;disk:10000"})
+        secure["m1"].start_agent()
+        self.place = pathlib.Path(secure.cluster.path("repository"))
+        self.place.mkdir()
+
+    def run(self, who, line, *more, **options):
+        done = self.secure.run(who, "mesos", *line.split(), *more, timeout=120, **options)
+        return done.returncode, done.stdout + done.stderr
+
+    def do(self, who, line, *more, **options):
+        return self.secure.mesos(who, *line.split(), *more, timeout=120, **options)
+
+    def refusal(self, who, line, *more):
+        status, said = self.run(who, line, *more)
+        assert status != 0, said
+        return said
+
+    def options(self, **options):
+        options = {"repository": self.place, "programs": BIN, "membership": self.secure["m1"].folder, **options}
+        return ["--catalogue=" + os.path.join(ROOT, "catalogue"), *(f"--set={key}={value}" for key, value in options.items())]
+
+    def install(self, **options):
+        self.do("admin", "secret set backup_password", stdin=PASSWORD)
+        self.do("admin", "package install backup", *self.options(**options))
+
+    def restic(self, *words):
+        return subprocess.run(["restic", "--no-cache", "-r", self.place, *words], env={**os.environ, "RESTIC_PASSWORD": PASSWORD},
+                              check=True, capture_output=True, text=True, input="old").stdout
+
+    def fill(self, who, name, text, *flags):
+        path = pathlib.Path(self.secure.home(who), "in.tar")
+        path.write_bytes(make_tar(("file", text.encode())))
+        if self.run(who, "volume info " + name)[0] != 0:
+            self.do(who, f"volume create {name} --size=20 --node=a1", *flags)
+        self.do(who, f"volume import --replace {name} {path}")
+
+    def read(self, who, name, file="file"):
+        return self.secure.run(who, "sh", "-c", f"mesos volume export --live {name} - | tar -xO ./{file}").stdout
+
+    def list(self, who, *words):
+        return json.loads(self.do(who, "volume backups -o json", *words))
+
+    def problems(self, who="admin"):
+        listed = json.loads(self.secure.run(who, "mesos", "status", "-o", "json").stdout)["troubles"]
+        return {(one["kind"], one["subject"]): one["text"] for one in listed if "backup" in one["kind"]}
+
+    def deploy(self, who, name, command):
+        app = {"id": name, "cmd": "exec sleep 9999", "cpus": 0.1, "mem": 32, "labels": {"BACKUP_COMMAND": command},
+               "container": {"type": "MESOS", "volumes": [{"volume": name, "containerPath": "data"}]}}
+        self.do(who, "app deploy - --wait", stdin=json.dumps(app))
+
+
+def test_bad_input_fails_the_installation_and_is_reported_later(secure):
+    w = World(secure)
+    assert "not installed" in w.refusal("ann", "volume backups")
+    assert "--set repository=" in w.refusal("admin", "package install backup", w.options()[0])
+    assert "mesos secret set backup_password" in w.refusal("admin", "package install backup", *w.options())
+    w.restic("init")
+    w.do("admin", "secret set backup_password", stdin="wrong")
+    for place, words in ((w.place, "does not open the repository"), (w.place / "absent", "has no directory"), ("here", "must be like"),
+                         (f"rest:http://127.0.0.1:{find_port()}/", "127.0.0.1")):
+        said = w.refusal("admin", "package update backup --force", *w.options(repository=place))
+        assert words in said and "cannot start" in said, said
+    wait_for(lambda: ("remote_backup_failed", APP) in w.problems(), 30, w.problems)
+    w.do("admin", "secret set backup_password", stdin=PASSWORD)
+    w.do("admin", "package update backup --force", *w.options())
+    assert "(cluster)" in w.do("admin", "volume backup")
+    wait_for(lambda: not w.problems(), 30, w.problems)
+
+    # The secrets are in no definition, and neither a member nor a plain agent can read them.
+    assert PASSWORD not in w.do("admin", "app info -o json " + APP)
+    for who in "ann", "ada", "agent":
+        assert secure.request(who, "GET", "/meseta/secrets/value?owner=root&name=backup_password").status == 403
+    task, = secure.request("admin", "GET", "/v2/apps" + APP, to=secure.service).json()["app"]["tasks"]
+    assert task["slaveId"] == secure.wait_registered(secure["m1"].agent)["id"]
+    assert "one package backup" in w.refusal("admin", "package install backup", *w.options(id="/second"))
+    w.do("admin", "package uninstall /second --yes")
+
+    # The mount is gone. No new repository hides that.
+    away = w.place.rename(w.place.with_name("away"))
+    w.place.mkdir()
+    assert "not complete" in w.refusal("admin", "volume backup") and not list(w.place.iterdir())
+    assert str(w.place) not in w.refusal("ann", "volume backups")
+    wait_for(lambda: ("remote_backup_failed", APP) in w.problems(), 30, w.problems)
+    assert w.problems("ann") == {}
+    away.rename(w.place)
+
+    w.do("admin", "package update backup", *w.options(hours=0.001))
+    newest = w.list("admin")[-1]["id"]
+    wait_for(lambda: w.list("admin")[-1]["id"] != newest and not w.problems(), 60, "a scheduled backup")
+    w.do("admin", f"app scale {APP} 0 --wait")
+    wait_for(lambda: ("remote_backup_overdue", APP) in w.problems(), 60, w.problems)
+    w.do("admin", "package uninstall backup --yes")
+    wait_for(lambda: not w.problems(), 30, w.problems)
+
+
+def test_a_member_restores_only_her_own(secure):
+    w = World(secure)
+    w.install()
+    w.do("admin", "project create shop ann")
+    w.fill("ann", "notes", "first")
+    w.fill("ann", "stock", "of the team", "--project=shop")
+    w.do("admin", "volume backup")
+    w.fill("ann", "notes", "second")
+    w.do("admin", "volume backup notes")
+    first, second = (one["id"] for one in w.list("ann", "notes")[-2:])
+    assert {one["volume"] for one in w.list("ann")} == {"notes"} and {one["volume"] for one in w.list("ann", "--project=shop")} == {"stock"}
+
+    w.fill("ann", "notes", "third")
+    assert "--yes" in w.refusal("ann", "volume restore notes") and w.read("ann", "notes") == "third"
+    w.do("ann", "volume restore notes --yes")
+    w.do("ann", f"volume restore notes --snapshot={first} --as=older")
+    assert (w.read("ann", "notes"), w.read("ann", "older")) == ("second", "first")
+    assert "no such backup" in w.refusal("ann", "volume restore notes --snapshot=12345678")
+    w.do("ann", "volume restore stock --as=stock2")
+    assert json.loads(w.do("ann", "volume info stock2 -o json"))["user"] == "project:shop"
+
+    # The name changes hands.
+    w.do("ann", "volume remove notes --yes")
+    w.fill("bob", "notes", "of bob")
+    assert w.list("bob") == []
+    for words in "notes", f"notes --snapshot={second}", "stock --as=mine":
+        assert "no such backup" in w.refusal("bob", "volume restore --yes " + words)
+    for line in "volume backups --user=ann", "volume backups --project=shop", "volume restore notes --user=ann --as=mine", "volume backup":
+        assert "may not" in w.refusal("bob", line)
+    assert "may not" in w.refusal("vic", "volume backups")
+    w.do("admin", "volume backup notes")
+    assert "another user's" in w.refusal("ann", "volume restore notes --yes")
+
+    def ask(who, **request):
+        path = "/v2/backups/" + secure.request(who, "POST", "/v2/backups", request, to=secure.service).json()["id"]
+        assert secure.request("ann", "GET", path, to=secure.service).status == 404
+        return wait_for(lambda: secure.request(who, "GET", path, to=secure.service).json().get("result"), 60, "the result")
+
+    ids = {row["name"]: row["id"] for row in json.loads(w.do("admin", "volume list -o json"))}
+    assert ask("bob", action="restore", volume="notes", snapshot=second, target=ids["notes"])["notFound"]
+    assert ask("bob", action="restore", volume="notes", target=ids["older"])["notFound"]
+    assert (w.read("bob", "notes"), w.read("ann", "older")) == ("of bob", "first")
+    for method in "GET", "POST":
+        assert secure.request("bob", method, "/v2/backups/task", {"app": APP}, to=secure.service).status == 403
+    for bad in {}, {"action": "drop"}, {"action": "list", "volume": "x" * 300}, {"action": "list", "user": ""}:
+        assert secure.request("bob", "POST", "/v2/backups", bad, to=secure.service).status == 422
+
+    w.do("bob", "volume remove notes --yes")
+    assert "Several owners" in w.refusal("admin", "volume restore notes")
+    w.do("ann", "volume restore notes --node=a1")
+    assert w.read("ann", "notes") == "second"
+
+    # A damaged repository changes nothing.
+    w.fill("ann", "large", os.urandom(4 << 20).hex())
+    w.do("admin", "volume backup large")
+    w.fill("ann", "large", "newer")
+    pack = max((path for path in (w.place / "data").rglob("*") if path.is_file()), key=lambda path: path.stat().st_size)
+    with pack.open("r+b") as file:
+        file.seek(pack.stat().st_size // 2)
+        file.write(b"damage")
+    for words in "--yes", "--as=other":
+        assert "nothing was changed" in w.refusal("ann", "volume restore large " + words)
+    assert w.read("ann", "large") == "newer" and "other" not in w.do("ann", "volume list -q").split()
+
+
+def test_commands_failures_and_retention(secure):
+    w = World(secure)
+    w.restic("init")
+    for day in 1, 2, 3:  # of another cluster
+        w.restic("backup", "--stdin", "--stdin-filename=cluster.tar", "--host=former", "--tag=meseta,good", f"--time=2020-01-0{day} 00:00:00")
+    w.install(keep_last=1, keep_daily=0, keep_weekly=0, keep_monthly=0, command_minutes=0.1)
+    for name in "db", "slow":
+        w.fill("ann", name, "x")
+        w.deploy("ann", name, "id -un >data/dump; test ! -e data/fail" if name == "db" else "test ! -e data/hang || exec sleep 7777")
+    secure.join("agent").start_agent()
+    w.do("bob", "volume create far --size=20 --node=a2")
+    w.do("admin", "volume backup")
+    w.do("ann", "volume restore db --as=copy")
+    assert w.read("ann", "copy", "dump") == "ann\n"
+    assert "mesos app stop" in w.refusal("ann", "volume restore db --yes")
+    good = {one["volume"]: one["id"] for one in w.list("admin") if "volume" in one}
+
+    w.do("ann", "app exec db touch data/fail")
+    w.do("ann", "app exec slow touch data/hang")
+    secure["a2"].agent.kill()
+    for _ in range(2):
+        said = w.refusal("admin", "volume backup")
+    assert "of /db has ended with status 1" in said and "of /slow was killed" in said and "Warning: far:" in said, said
+    assert subprocess.run(["pgrep", "-xf", "sleep 7777"], capture_output=True, check=False).returncode == 1
+    wait_for(lambda: len(w.problems()) == 3, 30, w.problems)
+    assert set(w.problems("bob")) == {("volume_backup_failed", "far")}
+    listed = w.list("admin")
+    assert sorted((one["volume"], one["unprepared"]) for one in listed if "volume" in one) == [
+        ("copy", False), ("db", False), ("db", True), ("far", False), ("slow", False), ("slow", True)]
+    assert set(good.values()) < {one["id"] for one in listed} and sum("volume" not in one for one in listed) == 3 + 1
+    assert good["db"] in w.do("ann", "volume restore db --as=copy --yes")
+
+    # A restic that was killed has left its lock.
+    holder = secure.cluster.popen(["restic", "--no-cache", "-r", str(w.place), "backup", "--stdin"], stdin=subprocess.PIPE,
+                                  stdout=subprocess.DEVNULL, env={**os.environ, "RESTIC_PASSWORD": PASSWORD})
+    wait_for(lambda: any(len(path.name) == 64 for path in (w.place / "locks").iterdir()), 30, "the lock")
+    holder.kill()
+    holder.communicate()
+    w.do("admin", "volume backup copy")
+    assert not list((w.place / "locks").iterdir())
+
+
+@pytest.mark.parametrize("end", ["exit 1", "kill -9 $PPID"])
+def test_a_cut_export_becomes_no_snapshot(tmp_path, end):
+    """The source fails half-way, or the package's process is killed with it."""
+    env = {**os.environ, "RESTIC_PASSWORD": PASSWORD, "RESTIC_REPOSITORY": str(tmp_path), "RESTIC_CACHE_DIR": str(tmp_path / "cache")}
+    subprocess.run(["restic", "init", "-q"], env=env, check=True)
+    script = ("import os, sys; from process import *; env = dict(os.environ)\n"
+              "pipe(Program(['sh', '-c', sys.argv[1]], env), Program(['restic', 'backup', '--stdin'], env), 100)")
+    task = subprocess.Popen([sys.executable, "-Bc", script, "head -c 5000000 /dev/urandom; " + end], env=env, start_new_session=True,
+                            cwd=os.path.join(ROOT, "catalogue/backup"), stderr=subprocess.DEVNULL)
+    assert task.wait(100) != 0
+    if "kill" in end:
+        time.sleep(3)  # restic still runs, and would write its snapshot now
+        os.killpg(task.pid, signal.SIGKILL)
+    assert not list((tmp_path / "snapshots").iterdir())
+
+
+def test_compose_names_the_command(secure):
+    secure.start(services=True, people=["ann"])
+    compose = "name: shop\nservices:\n  db: {image: postgres, x-backup: pg_dumpall -f /data/all.sql}\n"
+    shown = secure.mesos("ann", "app", "check", "-", "-o", "json", stdin=compose)
+    assert '"BACKUP_COMMAND":"pg_dumpall -f /data/all.sql"' in shown.replace('": "', '":"')
