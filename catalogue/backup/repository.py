@@ -37,7 +37,7 @@ def read_time(text: str) -> float:
 def read_snapshot(listed: Json) -> Json:
     """Returns a BackupSnapshot of the service's API, with `cluster` and `path` added."""
     tags = {key: urllib.parse.unquote(value) for key, _, value in (tag.partition("=") for tag in listed["tags"])}
-    snapshot = {"id": listed["short_id"], "time": read_time(listed["time"]), "cluster": listed["hostname"], "path": listed["paths"][0]}
+    snapshot = {"id": listed["id"][:8], "time": read_time(listed["time"]), "cluster": listed["hostname"], "path": listed["paths"][0]}
     if "volume" in tags and "user" in tags:
         snapshot.update(volume=tags["volume"], user=tags["user"], size=int(tags.get("size", 1)), unprepared="unprepared" in tags)
     return snapshot

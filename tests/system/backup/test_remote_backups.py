@@ -85,7 +85,7 @@ def test_bad_input_fails_the_installation_and_is_reported_later(secure):
     assert "mesos secret set backup_password" in w.refusal("admin", "package install backup", *w.options())
     w.restic("init")
     w.do("admin", "secret set backup_password", stdin="wrong")
-    for place, words in ((w.place, "does not open the repository"), (w.place / "absent", "has no directory"), ("here", "must be like"),
+    for place, words in ((w.place / "absent", "has no directory"), (w.place, "does not open the repository"), ("here", "must be like"),
                          (f"rest:http://127.0.0.1:{find_port()}/", "127.0.0.1")):
         said = w.refusal("admin", "package update backup --force", *w.options(repository=place))
         assert words in said and "cannot start" in said, said
@@ -220,11 +220,11 @@ def test_commands_failures_and_retention(secure):
     assert good["db"] in w.do("ann", "volume restore db --as=copy --yes")
 
     # A restic that was killed has left its lock.
-    holder = secure.cluster.popen(["restic", "--no-cache", "-r", str(w.place), "backup", "--stdin"], stdin=subprocess.PIPE,
-                                  stdout=subprocess.DEVNULL, env={**os.environ, "RESTIC_PASSWORD": PASSWORD})
-    wait_for(lambda: any(len(path.name) == 64 for path in (w.place / "locks").iterdir()), 30, "the lock")
-    holder.kill()
-    holder.communicate()
+    holder = subprocess.Popen(["restic", "--no-cache", "-r", str(w.place), "backup", "--stdin"], stdin=subprocess.PIPE,
+                              stdout=subprocess.DEVNULL, env={**os.environ, "RESTIC_PASSWORD": PASSWORD})
+    with holder:
+        wait_for(lambda: any(len(path.name) == 64 for path in (w.place / "locks").iterdir()), 30, "the lock")
+        holder.kill()
     w.do("admin", "volume backup copy")
     assert not list((w.place / "locks").iterdir())
 
@@ -243,10 +243,3 @@ def test_a_cut_export_becomes_no_snapshot(tmp_path, end):
         time.sleep(3)  # restic still runs, and would write its snapshot now
         os.killpg(task.pid, signal.SIGKILL)
     assert not list((tmp_path / "snapshots").iterdir())
-
-
-def test_compose_names_the_command(secure):
-    secure.start(services=True, people=["ann"])
-    compose = "name: shop\nservices:\n  db: {image: postgres, x-backup: pg_dumpall -f /data/all.sql}\n"
-    shown = secure.mesos("ann", "app", "check", "-", "-o", "json", stdin=compose)
-    assert '"BACKUP_COMMAND":"pg_dumpall -f /data/all.sql"' in shown.replace('": "', '":"')

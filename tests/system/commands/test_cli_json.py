@@ -55,6 +55,7 @@ ROWS = [
     ("volume resize", "data 20", {"done": "resized"}), ("volume export", "data {folder}/data.tar", {"done": "exported"}),
     ("volume import", "data {folder}/data.tar", {"done": "imported"}), ("volume move", "data a1", {"done": "unchanged"}),
     ("volume use", "data", {"done": "chosen"}), ("volume remove", "data --yes", {"done": "removed"}),
+    ("volume backup", "", "not installed"), ("volume backups", "", "not installed"), ("volume restore", "data", "not installed"),
     ("secret set", "key --file={folder}/job.json", {"secret": "key", "done": "created"}),
     ("secret list", "", [{"owner": "root", "name": "key"}]), ("secret remove", "key", {"done": "removed"}),
     ("queue user", "root --weight=2", {}),

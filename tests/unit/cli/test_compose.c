@@ -420,6 +420,13 @@ static void test_the_home_directory_is_not_uploaded(void **state)
     assert_non_null(app("web"));
 }
 
+static void test_backup_command(void **state)
+{
+    (void)state;
+    load(WEB "  x-backup: pg_dumpall -f $$PGDATA/all.sql\n");
+    expect(app("web"), "labels.BACKUP_COMMAND", "'pg_dumpall -f $PGDATA/all.sql'");
+}
+
 static void test_secrets(void **state)
 {
     (void)state;
@@ -544,6 +551,7 @@ int main(void)
         TEST(test_a_copy_lacks_the_volumes_below_it),
         TEST(test_two_directories_never_share_a_volume),
         TEST(test_the_home_directory_is_not_uploaded),
+        TEST(test_backup_command),
         TEST(test_secrets),
         TEST(test_uploaded_directory),
         TEST(test_all_findings_come_at_once),
