@@ -52,7 +52,7 @@ def connect(master: Json, daemon: str) -> http.client.HTTPSConnection:
     connection = http.client.HTTPSConnection(master.get("hosts", [host])[0].strip("[]"), int(port), timeout=10, context=context)
     connection.connect()
     connection.auto_open = 0  # a silent reconnection would skip the check
-    if fingerprint(connection.sock.getpeercert(binary_form=True)) != master["key"]:
+    if fingerprint(connection.sock.getpeercert(binary_form=True) or b"") != master["key"]:
         connection.close()
         raise OSError(f"{master['name']} has another key than the roster says")
     return connection
@@ -61,6 +61,7 @@ def connect(master: Json, daemon: str) -> http.client.HTTPSConnection:
 def ask(daemon: str, target: str, body: Json | None = None) -> bytes:
     """`daemon` is the roster's word: "service", or "address" for the master. Each is tried until one answers for the leader."""
     masters = [one for one in json.loads((FOLDER / "roster.json").read_text())["masters"] if daemon in one]
+    method, text = ("GET", None) if body is None else ("POST", json.dumps(body))
     why: object = "there is none"
     for master in [None, *masters]:
         connection = vars(connections).pop(daemon, None)
@@ -68,7 +69,7 @@ def ask(daemon: str, target: str, body: Json | None = None) -> bytes:
             connection = connection if master is None else connect(master, daemon)
             if connection is None:
                 continue
-            connection.request("GET" if body is None else "POST", target, body and json.dumps(body), {"Content-Type": "application/json"})
+            connection.request(method, target, text, {"Content-Type": "application/json"})
             response = connection.getresponse()
             answer = response.read()
             if response.status != 307 and response.status < 500:

@@ -64,7 +64,7 @@ class Task:
         state = problems, saved_at = self.rounds.problems, self.rounds.saved_at
         if not results and state == self.reported and time.monotonic() < self.reported_at + REPORT_S:
             return
-        report = {"app": os.environ["MARATHON_APP_ID"], "problems": list(problems.values()), "results": results}
+        report: Json = {"app": os.environ["MARATHON_APP_ID"], "problems": list(problems.values()), "results": results}
         if saved_at is not None:
             report["overdueInSeconds"] = saved_at + 2 * INTERVAL_S + SLACK_S - time.time()
         cluster.ask_service(PATH, report)

@@ -82,9 +82,11 @@ class Repository:
         """Without `volume`, the source is the cluster's backup."""
         tags = ["meseta", "good" if is_prepared else "unprepared"]
         if volume is not None:
-            tags += [f"{tag}={urllib.parse.quote(str(volume[key]))}" for tag, key in (("volume", "name"), ("user", "user"), ("size", "size"))]
+            facts = {"volume": volume["name"], "user": volume["user"], "size": str(volume["size"])}
+            tags += [f"{tag}={urllib.parse.quote(value)}" for tag, value in facts.items()]
         name = CLUSTER_FILE if volume is None else volume["id"] + ".tar"
-        pipe(source, self.restic("backup", "--quiet", "--stdin", "--stdin-filename=" + name, "--host=" + cluster_id, "--tag=" + ",".join(tags)), COPY_S)
+        sink = self.restic("backup", "--quiet", "--stdin", "--stdin-filename=" + name, "--host=" + cluster_id, "--tag=" + ",".join(tags))
+        pipe(source, sink, COPY_S)
 
     def load(self, snapshot: Json, sink: Program) -> None:
         with pruning:

@@ -79,7 +79,8 @@ class Rounds:
     def save_all(self, repository: Repository, cluster_id: str, is_asked: bool) -> None:
         """Saves what is due. The repository says what that is, so a task on another master goes on with an interrupted round."""
         now = time.time()
-        good = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id and not one.get("unprepared") and one["time"] < now + 60]
+        own = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id]
+        good = [one for one in own if not one.get("unprepared") and one["time"] < now + 60]  # a clock may have been wrong
         began = max((one["time"] for one in good if "volume" not in one), default=0)
         self.saved_at = began or self.saved_at or now
         cluster_failure = None
@@ -96,7 +97,8 @@ class Rounds:
         volumes = cluster.list_volumes()
         for name in set(self.problems) - {"", *(one["name"] for one in volumes)}:
             self.clear(name)
-        self.save_volumes(repository, cluster_id, [one for one in volumes if f"/{one['id']}.tar" not in done or one["name"] in self.problems])
+        due = [one for one in volumes if f"/{one['id']}.tar" not in done or one["name"] in self.problems]
+        self.save_volumes(repository, cluster_id, due)
         repository.remove_old(cluster_id)
         if cluster_failure is None:
             self.clear("")

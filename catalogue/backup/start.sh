@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # The task that makes and restores the backups. main.py does the work.
 set -eu
 PATH=${PROGRAMS:+$PROGRAMS:}$PATH

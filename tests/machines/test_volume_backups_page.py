@@ -49,7 +49,7 @@ def test_all_machines_are_lost(lab, tmp_path):
 
     reader = pages.Reader(lab, PAGE, user="ann")
     reader.follow("Back up volumes with restic")
-    m1.wait("mesos volume create ann.shop_data --node=n4", "ann")
+    m1.wait("mesos volume create ann.shop_data --node=n4 --size=300M", "ann")
     m1.check("mesos app deploy compose.yaml --wait", "ann")
     ask(m1, "create table rows as select n as id, md5(random()::text) as word from generate_series(1, 100000) n")
     reader.follow("Back up now, list and restore")

@@ -191,7 +191,8 @@ def test_commands_failures_and_retention(secure):
     w = World(secure)
     w.restic("init")
     for day in 1, 2, 3:  # of another cluster
-        w.restic("backup", "--stdin", "--stdin-filename=cluster.tar", "--host=former", "--tag=meseta,good", f"--time=2020-01-0{day} 00:00:00")
+        w.restic("backup", "--stdin", "--stdin-filename=cluster.tar", "--host=former", "--tag=meseta,good",
+                 f"--time=2020-01-0{day} 00:00:00")
     w.install(keep_last=1, keep_daily=0, keep_weekly=0, keep_monthly=0, command_minutes=0.1)
     for name in "db", "slow":
         w.fill("ann", name, "x")
