@@ -220,6 +220,12 @@ def test_commands_failures_and_retention(secure):
     assert set(good.values()) < {one["id"] for one in listed} and sum("volume" not in one for one in listed) == 3 + 1
     assert good["db"] in w.do("ann", "volume restore db --as=copy --yes")
 
+    # The node will not return.
+    assert "is unreachable" in w.refusal("bob", "volume restore far --yes")
+    w.do("admin", "node remove a2 --yes --abandon-volumes")
+    w.do("bob", "volume restore far --node=a1")
+    assert json.loads(w.do("bob", "volume info far -o json"))["state"] == "ready"
+
     # A restic that was killed has left its lock.
     holder = subprocess.Popen(["restic", "--no-cache", "-r", str(w.place), "backup", "--stdin"], stdin=subprocess.PIPE,
                               stdout=subprocess.DEVNULL, env={**os.environ, "RESTIC_PASSWORD": PASSWORD})

@@ -137,6 +137,19 @@ int cli_volume_backups(struct cli *cli, struct error *err)
 
 // ---- restore ----
 
+// A volume whose node is gone has no data, so it only has to make way. Its spare copies may have.
+static int remove_lost(struct cli *cli, const struct json_tree *rows, const char *name,
+                       struct error *err)
+{
+    if (cli_volume_row_with(rows, "copyOf", name) != NULL)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The volume '%s' has another copy. Run `mesos volume use COPY` first",
+                         name);
+    return cli_volume_change(cli, &(struct volume_change){.method = "DELETE", .name = name}, NULL,
+                             err);
+}
+
+// Asks only if the volume has data.
 static int confirm_replacing(struct cli *cli, const struct json_tree *row,
                              const struct json_tree *snapshot, struct error *err)
 {
@@ -149,10 +162,12 @@ static int confirm_replacing(struct cli *cli, const struct json_tree *row,
                          "The volume '%s' is mounted by %s. Run `mesos app stop APP`, or give "
                          "--as=NEW",
                          name, users);
+    if (cli_volume_is(row, "missing"))
+        return 0;
     if (!cli_volume_is(row, "ready"))
         return error_set(err, CLI_ERROR_FAILED,
                          "The volume '%s' is %s. If its data is lost, run `mesos volume remove` "
-                         "first. Or give --as=NEW",
+                         "first. Otherwise wait, or give --as=NEW",
                          name, json_tree_text(row, "state"));
     if (cli_has_flag(cli, "node"))
         return error_set(err, CLI_ERROR_USAGE, "--node is for a new volume, but '%s' exists", name);
@@ -172,10 +187,15 @@ static int restore_into(struct cli *cli, const char *name, const struct json_tre
     if (r != 0)
         return r;
     const struct json_tree *row = cli_volume_row_with(rows, "name", name);
-    bool is_new = row == NULL, grows = !is_new && needed > json_tree_integer(row, "size");
+    if (row != NULL && (r = confirm_replacing(cli, row, snapshot, err)) != 0)
+        return r;
+    bool is_new = row == NULL || cli_volume_is(row, "missing");
+    bool grows = !is_new && needed > json_tree_integer(row, "size");
+    if (is_new && row != NULL && (r = remove_lost(cli, rows, name, err)) != 0)
+        return r;
     if (is_new)
         r = cli_volume_make(cli, name, user, former > needed ? former : needed, &row, err);
-    else if ((r = confirm_replacing(cli, row, snapshot, err)) == 0 && grows)
+    else if (grows)
         r = cli_volume_set_size(cli, row, needed, err);
     if (r != 0)
         return r;
