@@ -62,7 +62,8 @@ def test_all_machines_are_lost(lab, tmp_path):
     ask(desk, "insert into rows values (0, 'the last order')")
     rows = ask(desk, DIGEST)
     desk.check("mesos volume backup")
-    assert rows.startswith("100001|") and n4.run("grep -rlF 'kept in a safe' /var/lib/mesos* /run/mesos* /var/log/mesos")[1].count("/") == 0
+    assert rows.startswith("100001|")
+    assert n4.run(f"grep -rlsF '{PASSWORD.strip()}' /var/lib/mesos* /run/mesos* /var/log/mesos")[1] == ""
 
     for machine in m1, m2, m3, n4:
         if machine is not first:

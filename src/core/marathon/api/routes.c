@@ -272,7 +272,6 @@ const struct route marathon_routes[] = {
                 {"getBackupRequest", "GET", "/v2/backups/{requestId}",
                  "Shows the result, once there is one. Ask at least every 30 seconds.",
                  ANSWER(backup_progress), .errors = "409"})},
-    {"/v2/backups/task", NULL, FOR_ADMINS, .handler = rest_backup_task},
 
     {"/v1/jobs", "Jobs, their schedules and runs.", AS_JOBS, .section = "jobs",
      OPERATIONS(

@@ -43,7 +43,6 @@ bool backups_find_troubles(struct findings *f); // a findings_fn
 
 // ---- the API ----
 void rest_backups(struct rest_call *c);
-void rest_backup_task(struct rest_call *c);
 void rest_apps(struct rest_call *c);
 void rest_pods(struct rest_call *c);
 void rest_groups(struct rest_call *c);

@@ -31,7 +31,6 @@ struct backup_request {
 
 struct backups {
     char *app;                        // the package's app; NULL: none is known
-    bool has_looked;                  // for that app, among all
     int64_t heard_at;                 // monotonic: the last report, or when the app was found
     int64_t overdue_at;               // monotonic
     struct arena *arena;              // of `problems`
@@ -102,7 +101,6 @@ bool backups_find_troubles(struct findings *f)
         if ((entry = findings_next(f, apps_all(m))) == NULL)
             break;
     }
-    all->has_looked = true;
     drop_requests(all, m->now.mono - LEFT_NS);
     if (all->app != NULL && m->now.mono > all->overdue_at)
         findings_raise(
@@ -154,8 +152,11 @@ static bool check_request(struct rest_call *c, Marathon__BackupRequest *given)
         const struct backup_request *other = entry->value;
         open += other->answer == NULL && text_is_equal(other->given->user, given->user);
     }
-    if (!find_app(c->marathon, NULL))
-        marathon_answer_error(c->answer, all->has_looked ? 409 : 503,
+    if (!find_app(c->marathon, NULL)) // a new leader may not have inspected the apps yet
+        MAP_FOREACH (apps_all(c->marathon), entry)
+            find_app(c->marathon, entry->value);
+    if (all->app == NULL)
+        marathon_answer_error(c->answer, 409,
                               "The package backup is not installed. An admin runs `mesos package "
                               "install backup`");
     else if (open >= OPEN_PER_USER_MAX)
@@ -205,18 +206,6 @@ static void poll_request(struct rest_call *c, const char *id)
     }
 }
 
-void rest_backups(struct rest_call *c)
-{
-    const char *id = c->request->path + strlen("/v2/backups");
-    id += id[0] == '/';
-    if (id[0] == '\0' && rest_is(c, "POST"))
-        add_request(c);
-    else if (id[0] != '\0' && rest_is_get(c))
-        poll_request(c, id);
-    else
-        rest_refuse_method(c, id[0] == '\0' ? "POST" : "GET,HEAD");
-}
-
 // ---- the task ----
 
 static void take_report(struct rest_call *c)
@@ -264,14 +253,21 @@ static void list_open_requests(struct rest_call *c)
     json_object_close(&w);
 }
 
-void rest_backup_task(struct rest_call *c)
+void rest_backups(struct rest_call *c)
 {
-    if (c->request->rights != MARATHON_ADMIN)
+    const char *id = c->request->path + strlen("/v2/backups");
+    id += id[0] == '/';
+    bool is_task = strcmp(id, "task") == 0;
+    if (is_task && c->request->rights != MARATHON_ADMIN)
         asker_refuse(c, "act as the package backup");
-    else if (rest_is_get(c))
-        list_open_requests(c);
-    else if (rest_is(c, "POST"))
+    else if (is_task && rest_is(c, "POST"))
         take_report(c);
+    else if (is_task && rest_is_get(c))
+        list_open_requests(c);
+    else if (id[0] == '\0' && rest_is(c, "POST"))
+        add_request(c);
+    else if (id[0] != '\0' && rest_is_get(c))
+        poll_request(c, id);
     else
-        rest_refuse_method(c, "GET,HEAD,POST");
+        rest_refuse_method(c, is_task ? "GET,HEAD,POST" : id[0] == '\0' ? "POST" : "GET,HEAD");
 }
