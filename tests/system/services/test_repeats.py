@@ -88,5 +88,6 @@ def test_a_change_with_if_match_needs_that_version(cluster, master):
     assert ask("DELETE", "/v2/groups/shop", group) == 412
     assert ask("PUT", "/v2/apps/other", first, WORK) == 412
     assert ask("POST", "/v1/runs", first, {"run": WORK}) == 412
+    assert marathon.ask("POST", "/v1/runs", {"run": WORK}, headers={"If-Match": "*"}).status == 201
     assert [(app["id"], app["mem"]) for app in marathon.get("/v2/apps")["apps"]] == [("/shop/web", 64)]
     assert ask("DELETE", "/v2/groups/shop?force=true", marathon.get("/v2/groups/shop")["version"]) == 200

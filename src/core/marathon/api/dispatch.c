@@ -74,7 +74,7 @@ static bool check_version(struct rest_call *c, const struct route *route)
 {
     const char *wanted = c->request->if_match, *tail = c->request->path + strlen(route->path);
     char text[TIME_TEXT_SIZE];
-    if (wanted == NULL || rest_is_get(c))
+    if (wanted == NULL || rest_is_get(c) || (!route->has_versions && strcmp(wanted, "*") == 0))
         return true;
     if (c->id == NULL && !rest_read_id(c, arena_strndup(c->arena, tail, strcspn(tail, ":"))))
         return false;
