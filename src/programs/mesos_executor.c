@@ -604,6 +604,7 @@ int main(int argc, char **argv)
     }
     begin(&e, &early);
     status = env_run(e.one.env);
+    port_watch_free(&e.ports);
     one_task_end(&e.one);
     mem_free(e.launcher_dir);
     mem_free(e.hold.awaited);

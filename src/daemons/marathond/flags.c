@@ -103,6 +103,10 @@ static const struct flag rows[] = {
         "Not in Marathon. In a secure cluster, keeps the names below a host name for its owner, "
         "and the DNS names of the group /NAME and the cron jobs NAME.* for the owner of that "
         "group. `mesos cluster init` sets it."),
+    ROW(request_before_ready, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. A new instance with a host name, and without a health or readiness "
+        "check, is ready only once it answers a GET of its first route with a status below 500. "
+        "`mesos cluster init` sets it."),
     ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "

@@ -83,6 +83,7 @@ struct marathon_flags {
     bool personal_groups;
     char *compatibility_level;
     bool owned_domains;
+    bool request_before_ready;
     const char *job_access;
     bool job_requeue;
     bool job_node_names;

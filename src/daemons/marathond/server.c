@@ -648,6 +648,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                     ? COMPATIBILITY_AS_0_4
                                     : COMPATIBILITY_AS_0_5;
     options.has_owned_domains = flags->owned_domains;
+    options.requests_before_ready = flags->request_before_ready;
     options.lets_jobs_use_queue = strcmp(flags->job_access, JOB_ACCESS_QUEUE) == 0;
     options.requeues_sbatch_jobs = flags->job_requeue;
     options.names_slurm_nodes = flags->job_node_names;

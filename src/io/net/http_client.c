@@ -475,7 +475,9 @@ static void put_request(const struct http_client *c, const struct http_call_opti
 {
     bool bare_ip6 = strchr(c->host, ':') != NULL && c->host[0] != '[';
     buf_printf(out, "%s %s HTTP/1.1\r\n", o->method, o->target);
-    if (c->host[0] == '/') // a domain socket
+    if (o->host != NULL)
+        buf_printf(out, "Host: %s\r\n", o->host);
+    else if (c->host[0] == '/') // a domain socket
         buf_puts(out, "Host: localhost\r\n");
     else
         buf_printf(out, "Host: %s%s%s:%u\r\n", bare_ip6 ? "[" : "", c->host, bare_ip6 ? "]" : "",

@@ -19,6 +19,7 @@ struct tls_trust;
 struct http_call_options {
     const char *method;                // "POST"
     const char *target;                // "/api/v1/scheduler"
+    const char *host;                  // for the header Host; NULL: the server's address
     const struct http_header *headers; // Host, Content-Length are added
     size_t header_count;
     const void *body; // copied

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Later releases of a stack: one digest for each image, and instances that count only once they are ready."""
 
+import base64
 import json
 import os
 import pathlib
@@ -203,6 +204,28 @@ def test_old_replicas_serve_until_the_new_replicas_listen(team):
     for task in new:
         team.lab.mesos("ann", "task", "exec", task, "busybox", "touch", "/tmp/go")
     harness.wait_for(lambda: sorted(team.list_tasks("site")) == sorted(new), 60, "the end of the old replicas")
+    team.run("delete", "site", "--yes", "--wait")
+
+
+def test_a_release_that_answers_with_errors_is_not_ready(team):
+    """The page fails only under the site's name, and until /tmp/go exists."""
+    page = r"""#!/bin/sh
+[ "$HTTP_HOST $HTTP_X_FORWARDED_PROTO" = "site.example.com https" ] && [ ! -e /tmp/go ] && printf 'Status: 500 Broken\r\n'
+printf 'Content-Type: text/plain\r\n\r\n'"""
+    broken = (f"cd /tmp; mkdir cgi-bin; echo {base64.b64encode(page.encode()).decode()} | busybox base64 -d >cgi-bin/index.cgi; "
+              "busybox chmod +x cgi-bin/index.cgi; " + SERVE)
+    team.deploy(SITE, "--wait", COMMAND=SERVE)
+    old = team.list_tasks("site")
+    assert "answers with server errors" in team.deploy(SITE, "--wait", "--watch=6", status=1, COMMAND=broken)
+    assert team.list_tasks("site").keys() >= old.keys()
+    assert "ends with the status 500" in team.run("logs", "site/web")
+    new = [task for task in team.list_tasks("site") if task not in old]
+    for task in new:
+        team.lab.mesos("ann", "task", "exec", task, "busybox", "touch", "/tmp/go")
+    harness.wait_for(lambda: sorted(team.list_tasks("site")) == sorted(new), 60, "the end of the old replicas")
+
+    # A health check takes the request's place.
+    team.deploy(SITE + "    healthcheck: {test: [CMD, busybox, 'true'], interval: 1s}", "--wait", COMMAND=broken)
     team.run("delete", "site", "--yes", "--wait")
 
 

@@ -413,10 +413,23 @@ static void add_image_variables(const struct launch *l, Mesos__V1__Environment *
     add_variable(environment, IMAGE_FALLBACK_VARIABLE, former != NULL ? former : "tag", arena);
 }
 
+// Names the page that stands in for a health check. A wildcard's page is that of "www".
+static void add_ready_page(const Marathon__IngressRoute *route, int port, Mesos__V1__Labels *labels,
+                           struct arena *arena)
+{
+    bool is_wildcard = route->host[0] == '*';
+    task_add_label(labels, READY_PAGE_LABEL,
+                   arena_printf(arena, "%d %s %s%s %s", port, route->tls ? "https" : "http",
+                                is_wildcard ? "www" : "", route->host + is_wildcard, route->path),
+                   arena);
+}
+
 // Names the ports at which the task itself must listen for the ingress.
 static void add_ready_ports(const struct launch *l, Mesos__V1__Labels *labels, struct arena *arena)
 {
     const Marathon__App *app = l->version->definition;
+    bool needs_page = l->instance->app->marathon->options.requests_before_ready &&
+                      app->n_health_checks == 0 && app->n_readiness_checks == 0;
     AUTO_BUF struct buf ports = BUF_INIT;
     WIRE_FOREACH (app, ingress, route) {
         int at = ingress_route_port_index(app, route);
@@ -424,6 +437,10 @@ static void add_ready_ports(const struct launch *l, Mesos__V1__Labels *labels, s
         int32_t port = is_mapped ? task_inner_port(l, (size_t)at) : route->port;
         if (port > 0)
             buf_printf(&ports, "%s%d", ports.size > 0 ? " " : "", (int)port);
+        if (port > 0 && needs_page && route->redirect == NULL) {
+            add_ready_page(route, (int)port, labels, arena);
+            needs_page = false;
+        }
     }
     if (ports.size > 0)
         task_add_label(labels, READY_PORTS_LABEL, arena_strdup(arena, ports.data), arena);
@@ -447,7 +464,7 @@ Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID 
     task->health_check = app_health_make(l, arena);
     task->check = task_check_make(l, arena);
     task_add_limits(task, app->resource_limits, arena);
-    task->labels = task_labels(app->labels, app->n_labels, 1, arena);
+    task->labels = task_labels(app->labels, app->n_labels, 2, arena);
     add_ready_ports(l, task->labels, arena);
     task->discovery = task_discovery(l, 0, l->version->spec.port_count, arena);
     if (app->has_task_kill_grace_period_seconds)

@@ -71,6 +71,9 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "owner_limits", "standard",
      .effect = "Members can store only so much for each owner, such as 300 apps and 1,000 routes. "
                "An owner keeps what she has, but only the newest 16MB of earlier versions."},
+    {"marathon", "request_before_ready", "true",
+     .effect = "A new instance with a host name gets traffic only once its first route answers "
+               "with a status below 500. An app whose route always fails needs a health check."},
     {"marathon", "headroom", "0.2",
      .effect = "Batch jobs leave room for one node's stateless instances, a rolling update and "
                "`mesos app run`, up to a fifth of the cluster. Without apps they leave nothing."},

@@ -101,7 +101,7 @@ static const char *name_health(const struct json_tree *app, const struct json_tr
     if (json_tree_is_true(task, "agentSilent"))
         return "agent silent";
     if (json_tree_is_true(task, "awaitsPort"))
-        return "not listening";
+        return "not serving";
     if (results->count == 0 && wanted == 0)
         return NULL;
     JSON_TREE_FOREACH (results, result)

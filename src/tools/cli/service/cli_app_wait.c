@@ -230,8 +230,8 @@ static void put_state(struct cli *cli, const struct app_view *view, const struct
     else if (has_only_surplus)
         put_ending(app, running - view->instances, out);
     else if (cli_app_count_not_listening(view) > 0)
-        put_count(cli_app_count_not_listening(view), "does not listen at its routed port yet",
-                  "do not listen at their routed port yet", out);
+        put_count(cli_app_count_not_listening(view), "does not serve its routed port yet",
+                  "do not serve their routed port yet", out);
     else
         buf_printf(out, "%.0f of %.0f %sinstances %s", view->ready, view->instances,
                    view->outdated > 0 ? "new " : "", is_checked ? "are healthy" : "run");

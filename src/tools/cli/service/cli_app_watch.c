@@ -247,9 +247,10 @@ static int check_listening(struct newcomer *n, const struct app_view *view, doub
         return 0;
     return error_set(
         err, CLI_ERROR_FAILED,
-        "%s runs, but does not listen at the port of its ingress, or only on 127.0.0.1. It gets "
-        "requests as soon as it does. Correct the port, or wait longer with --watch",
-        view->id);
+        "%s runs, but does not listen at the port of its ingress, or only on 127.0.0.1, or answers "
+        "with server errors. It gets requests as soon as that ends. Read `mesos app logs %s`, or "
+        "wait longer with --watch",
+        view->id, view->id);
 }
 
 // ---- the watch ----
