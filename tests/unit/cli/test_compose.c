@@ -425,6 +425,12 @@ static void test_backup_command(void **state)
     (void)state;
     load(WEB "  x-backup: pg_dumpall -f $$PGDATA/all.sql\n");
     expect(app("web"), "labels.BACKUP_COMMAND", "'pg_dumpall -f $PGDATA/all.sql'");
+    const char *const foreign[] = {"{schedule: daily}", "[data]", "false"};
+    for (size_t i = 0; i < ARRAY_COUNT(foreign); i++) {
+        load(arena_printf(arena, WEB "  x-backup: %s\n", foreign[i]));
+        expect_finding("W compose.yaml:4 'x-backup' has no effect");
+        expect(app("web"), "labels.BACKUP_COMMAND", "null");
+    }
 }
 
 static void test_secrets(void **state)

@@ -301,9 +301,12 @@ static void translate_service(struct compose *c, const struct json_tree *service
     add_environment(&t);
     add_labels(&t, json_tree_get(service, "labels"));
     add_labels(&t, json_tree_get(json_tree_get(service, "deploy"), "labels"));
-    if (compose_find(service, "x-backup") != NULL)
-        compose_set_copy(c, compose_member(c, t.app, "labels", JSON_TREE_OBJECT), "BACKUP_COMMAND",
-                         compose_find(service, "x-backup"));
+    const struct json_tree *backup = compose_find(service, "x-backup");
+    if (backup != NULL && (backup->text == NULL || words_have("true false", backup->text)))
+        WARN(c, backup, "'x-backup' has no effect unless it is a command, as one text");
+    else if (backup != NULL)
+        compose_set_text(c, compose_member(c, t.app, "labels", JSON_TREE_OBJECT), "BACKUP_COMMAND",
+                         backup->text);
     add_cpus(&t);
     add_memory(&t);
     add_gpus(&t, compose_find(service, "gpus"));

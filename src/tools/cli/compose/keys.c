@@ -283,7 +283,7 @@ static const struct compose_key service_keys[] = {
     {"user", STRING},
     {"volumes", LIST_OF(mount_keys), .expand = compose_expand_volumes, .identity = "target"},
     {"working_dir", STRING},
-    {"x-backup", STRING},
+    {"x-backup", .form = FORM_ANY}, // other tools have this key too
     {"x-ingress", LIST_OF(route_keys), .expand = compose_expand_routes, .is_sequence = true},
     {"x-once", .form = FORM_BOOL},
     {"x-secrets", PAIRS},

@@ -17,7 +17,7 @@ enum compose_form {
     FORM_DURATION,
     FORM_MODE,
     FORM_OBJECT,
-    FORM_ANY, // is kept as it is; only for hints and refused keys
+    FORM_ANY, // is kept as it is; for hints, refused keys and x-backup
 };
 
 enum compose_shape { SHAPE_ONE, SHAPE_LIST, SHAPE_MAP };
