@@ -25,14 +25,19 @@ OWN_MEMBERS = ("cluster", "path")  # of a snapshot; the API does not show them
 
 class Task:
     def __init__(self) -> None:
-        self.rounds = Rounds()
+        self.rounds = Rounds(cluster.ask_service(PATH + "?report=true").get("report", {}), self.is_awaited)
         self.round: Future[Json] | None = None  # the scheduled one
         self.open: Json = {}  # the service's open requests, by id
         self.work: dict[str, Future[Json]] = {}  # by the request's id
+        self.saves: list[Future[Json]] = []  # the work of the open requests to save
         readers = ThreadPoolExecutor(2)
         self.threads = {"save": ThreadPoolExecutor(1), "restore": ThreadPoolExecutor(1), "list": readers, "find": readers}
         self.reported: object = None
         self.reported_at = 0.0
+
+    def is_awaited(self) -> bool:
+        """Whether a request to save waits for the scheduled round's thread."""
+        return any(not work.done() for work in self.saves)
 
     def serve(self, key: str, request: Json) -> Json:
         if request["action"] == "save":
@@ -48,9 +53,10 @@ class Task:
         self.open = cluster.ask_service(PATH)
         self.work = {key: work for key, work in self.work.items() if key in self.open}
         for key, request in self.open.items():
+            request["action"] = request["action"].lower()
             if key not in self.work:
-                request["action"] = request["action"].lower()
                 self.work[key] = self.threads[request["action"]].submit(self.serve, key, request)
+        self.saves = [self.work[key] for key, request in self.open.items() if request["action"] == "save"]
 
     def start_round(self) -> None:
         if self.round is not None and self.round.done():
@@ -64,9 +70,9 @@ class Task:
         state = problems, saved_at = self.rounds.problems, self.rounds.saved_at
         if not results and state == self.reported and time.monotonic() < self.reported_at + REPORT_S:
             return
-        report: Json = {"app": os.environ["MARATHON_APP_ID"], "problems": list(problems.values()), "results": results}
-        if saved_at is not None:
-            report["overdueInSeconds"] = saved_at + 2 * INTERVAL_S + SLACK_S - time.time()
+        report: Json = {"app": os.environ["MARATHON_APP_ID"], "problems": list(problems.values()), "savedAt": saved_at, "results": results}
+        if saved_at:
+            report["overdueInSeconds"] = min(saved_at.values()) + 2 * INTERVAL_S + SLACK_S - time.time()
         cluster.ask_service(PATH, report)
         self.reported, self.reported_at = state, time.monotonic()
 
@@ -97,8 +103,8 @@ class Task:
 
 
 def main() -> None:
-    task = Task()
     try:
+        task = Task()
         task.check_start()
         task.run()
     except Exception as error:

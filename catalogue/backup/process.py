@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from collections.abc import Iterator
 from typing import IO, Any
 
@@ -27,6 +28,14 @@ class TimeIsUp(Failure):
 
 def log(text: object) -> None:
     print(time.strftime("%Y-%m-%d %H:%M:%S"), text, file=sys.stderr, flush=True)
+
+
+def describe(error: Exception) -> Failure:
+    """Returns a Failure as it is. Any other error is a bug, and only the log gets its details."""
+    if isinstance(error, Failure):
+        return error
+    log("".join(traceback.format_exception(type(error), error, error.__traceback__)))
+    return Failure(f"The package has met a {type(error).__name__}. Its log has the details")
 
 
 @dataclasses.dataclass
@@ -60,7 +69,10 @@ class Process:
 def start(program: Program, **streams: Any) -> Iterator[Process]:
     """The process ends with the block. SIGINT comes first, so that restic removes its lock."""
     with tempfile.TemporaryFile() as errors:
-        child = subprocess.Popen(program.words, env=program.env, **{"stdin": subprocess.DEVNULL, "stderr": errors, **streams})
+        try:
+            child = subprocess.Popen(program.words, env=program.env, **{"stdin": subprocess.DEVNULL, "stderr": errors, **streams})
+        except (OSError, ValueError) as error:  # such as a word that is too long, or has a NUL
+            raise program.failure(str(error)) from None
         try:
             yield Process(program, child, errors)
         finally:

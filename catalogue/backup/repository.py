@@ -19,12 +19,19 @@ from process import Failure, Json, Program, TimeIsUp, pipe, run
 PLACE = os.environ["REPOSITORY"]
 COPY_S = float(os.environ["COPY_HOURS"]) * 3600
 PROBE_S, READ_S = 25, 600
-CLUSTER_FILE = "cluster.tar"
 pruning = threading.Lock()  # a prune moves the data that a restore reads
 
 
 class RepositoryFailure(Failure):
-    """Its text is for admins, since it may name the repository's place."""
+    """Its text is for admins, since it may name the repository's place. It never has the password of a URL."""
+
+    def __init__(self, text: str):
+        super().__init__(re.sub(r"(://[^/:\s]*:)\S*@", r"\1***@", text))
+
+
+def path_of(volume: Json | None) -> str:
+    """The one file in the snapshots of a volume, or of the cluster."""
+    return "/cluster.tar" if volume is None else f"/{volume['id']}.tar"
 
 
 def read_time(text: str) -> float:
@@ -84,7 +91,7 @@ class Repository:
         if volume is not None:
             facts = {"volume": volume["name"], "user": volume["user"], "size": str(volume["size"])}
             tags += [f"{tag}={urllib.parse.quote(value)}" for tag, value in facts.items()]
-        name = CLUSTER_FILE if volume is None else volume["id"] + ".tar"
+        name = path_of(volume).lstrip("/")
         sink = self.restic("backup", "--quiet", "--stdin", "--stdin-filename=" + name, "--host=" + cluster_id, "--tag=" + ",".join(tags))
         pipe(source, sink, COPY_S)
 
@@ -137,6 +144,9 @@ def open_repository(may_create: bool = False) -> Iterator[Repository]:
         raise RepositoryFailure("The repository's password is not set. Run: mesos secret set backup_password --user=root")
     if not re.match(r"/|[a-z0-9]+:.", PLACE) or PLACE.startswith("local:"):
         raise RepositoryFailure("The option repository must be like sftp:user@host:/srv/restic, s3:https://host/bucket or /mnt/nas/restic")
+    login = re.search(r"://[^/:]*:(.*)@", PLACE, re.DOTALL)
+    if login and not re.fullmatch(r"(%[0-9a-fA-F]{2}|[-\w.~!$&'()*+,;=:@])*", login[1], re.ASCII):  # restic would quote parts of it
+        raise RepositoryFailure("The password in the option repository must be percent-encoded, such as %2F for /")
     key = (cluster.read_secret("backup_ssh_key") or b"").rstrip() + b"\n"
     with memory_file(password) as password_path, memory_file(key) as key_path:
         env = {"PATH": os.environ["PATH"], "RESTIC_CACHE_DIR": os.path.abspath("cache"), "GOGC": "25", **read_credentials(),

@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import time
+
 import cluster
-from process import Failure, Json, log
+from process import Failure, Json, describe, log
 from repository import Repository, RepositoryFailure, open_repository
 
 
@@ -13,11 +15,15 @@ class NotFound(Failure):
 
 
 def select(repository: Repository, request: Json) -> list[Json]:
-    return [one for one in repository.list_snapshots() if all(one.get(key) == request[key] for key in ("user", "volume") if key in request)]
+    """Marks a snapshot as `earlier` if its owner has since had another volume of that name saved."""
+    keys = [key for key in ("user", "volume") if key in request]
+    found = [one for one in repository.list_snapshots() if all(one.get(key) == request[key] for key in keys)]
+    last = {(one["user"], one["volume"]): one["path"] for one in found if "volume" in one}
+    return [{**one, "earlier": one["path"] != last[one["user"], one["volume"]]} if "volume" in one else one for one in found]
 
 
-def choose(repository: Repository, request: Json) -> Json:
-    snapshots = [one for one in select(repository, request) if "volume" in one]
+def choose(found: list[Json], request: Json) -> Json:
+    snapshots = [one for one in found if "volume" in one]
     name = request.get("volume", "")
     if "snapshot" in request:
         snapshots = [one for one in snapshots if one["id"] == request["snapshot"][:8]]
@@ -31,6 +37,19 @@ def choose(repository: Repository, request: Json) -> Json:
     return good[-1]
 
 
+def describe_choice(repository: Repository, found: list[Json], snapshot: Json, request: Json) -> Json:
+    """The newest snapshot may be of an empty volume that has replaced a lost one. So a warning names the last of the other volume."""
+    size = repository.measure(snapshot)
+    warnings = ["The app's command had failed before this backup"] if snapshot["unprepared"] else []
+    others = [one for one in found if "volume" in one and one["path"] != snapshot["path"]]
+    if others and "snapshot" not in request:
+        other = ([one for one in others if not one["unprepared"]] or others)[-1]
+        taken = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(other["time"]))
+        warnings.append(f"This backup has {size:,} bytes. The last one of another volume with this name has "
+                        f"{repository.measure(other):,} bytes, and is of {taken}. For that one, give --snapshot={other['id']}")
+    return {"snapshots": [{**snapshot, "bytes": size}], "warnings": warnings}
+
+
 def restore(repository: Repository, snapshot: Json, target: str | None) -> None:
     """The target is an id. Unlike a name, an id never passes to another owner."""
     if not any(row["id"] == target and row["user"] == snapshot["user"] for row in cluster.list_volumes()):
@@ -42,15 +61,16 @@ def restore(repository: Repository, snapshot: Json, target: str | None) -> None:
 def serve(request: Json) -> Json:
     try:
         with open_repository() as repository:
+            found = select(repository, request)
             if request["action"] == "list":
-                return {"snapshots": select(repository, request)}
-            snapshot = choose(repository, request)
+                return {"snapshots": found}
+            snapshot = choose(found, request)
             if request["action"] == "find":
-                return {"snapshots": [{**snapshot, "bytes": repository.measure(snapshot)}],
-                        "warnings": ["The app's command had failed before this backup"] if snapshot["unprepared"] else []}
+                return describe_choice(repository, found, snapshot, request)
             restore(repository, snapshot, request.get("target"))
             return {"snapshots": [snapshot]}
-    except Failure as failure:
+    except Exception as error:
+        failure = describe(error)
         log(f"A request to {request['action']} has failed: {failure}")
         if isinstance(failure, RepositoryFailure) and "user" in request:
             return {"error": "The repository cannot be read, and nothing was changed. An admin finds the cause in the package's log"}

@@ -4,102 +4,113 @@
 from __future__ import annotations
 
 import os
-import subprocess
 import time
+from collections.abc import Callable
 
 import cluster
-from process import Failure, Json, TimeIsUp, log, start, wait
-from repository import Repository, RepositoryFailure, open_repository
+from preparation import Commands, Postponed
+from process import Failure, Json, describe, log
+from repository import Repository, RepositoryFailure, open_repository, path_of
 
 INTERVAL_S = float(os.environ["HOURS"]) * 3600
-COMMAND_S = float(os.environ["COMMAND_MINUTES"]) * 60
 RETRY_S = min(INTERVAL_S, 900)
-LABEL = "BACKUP_COMMAND"
 
 
-def find_commands() -> dict[str, str]:
-    """Returns each running app's command, by the app's id."""
-    apps = cluster.ask_service("/v2/apps?embed=apps.counts&label=" + LABEL)["apps"]
-    return {app["id"]: app["labels"][LABEL] for app in apps if app["labels"].get(LABEL) and app["tasksRunning"] > 0}
-
-
-def run_command(app: str, command: str) -> str | None:
-    """Returns how it has failed. Its output is the owner's, so it goes into no log."""
-    with start(cluster.mesos("app", "exec", app, "sh", "-c", command), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            status = wait(process, COMMAND_S)
-        except TimeIsUp:
-            process.child.kill()  # the agent ends the command with its connection
-            return f"The {LABEL} of {app} was killed after {COMMAND_S:.0f} seconds"
-    return f"The {LABEL} of {app} has ended with status {status}" if status != 0 else None
+class Interrupted(Exception):
+    """A scheduled round makes way for a request. It stays due."""
 
 
 class Rounds:
-    """One thread calls the methods. Others may read the members, which are replaced and never changed in place."""
+    """One thread calls the methods. Others may read `problems` and `saved_at`, which are replaced and never changed in place."""
 
-    def __init__(self) -> None:
-        self.problems: dict[str, Json] = {}  # by the volume's name; "" is for the cluster and the repository
-        self.saved_at: float | None = None  # the start of the last round that has saved the cluster, or of the first attempt
-        self.due_at = 0.0
+    def __init__(self, report: Json, is_awaited: Callable[[], bool]):
+        """`report` is the last one of the task before this, if any. `is_awaited` tells whether a request waits for the thread."""
+        # By the volume's name; "" is for the cluster and the repository.
+        self.problems: dict[str, Json] = {one.get("volume", ""): one for one in report.get("problems", [])}
+        # By the snapshots' path: the time of the last good one, or else of the first round that owed one.
+        self.saved_at: dict[str, float] = report.get("savedAt", {})
+        self.is_awaited = is_awaited
+        self.due_at = self.prune_at = 0.0
 
     def note(self, failure: object, volume: Json | None = None) -> None:
+        """A volume's `failedAt` is its place in the next round. A postponed volume keeps its place."""
         name = volume["name"] if volume else ""
         log(f"{name or 'The backup'}: {failure}")
-        problem = {"volume": name, "user": volume["user"]} if volume else {}
+        failed_at = self.failed_at(name) if isinstance(failure, Postponed) else time.time()
+        problem = {"volume": name, "user": volume["user"], "failedAt": failed_at} if volume else {}
         self.problems = {**self.problems, name: {**problem, "text": str(failure)}}
+
+    def failed_at(self, name: str) -> float:
+        return float(self.problems.get(name, {}).get("failedAt", 0))
 
     def clear(self, name: str) -> None:
         self.problems = {key: problem for key, problem in self.problems.items() if key != name}
 
-    def save_volume(self, repository: Repository, cluster_id: str, volume: Json, command_failure: str | None) -> None:
+    def save_volume(self, repository: Repository, cluster_id: str, volume: Json, commands: Commands, has_copy: bool) -> None:
+        """With `has_copy`, a failed command leads to no further one."""
         try:
             if volume["state"] in ("unreachable", "missing", "undecided"):
                 raise Failure(f"It is {volume['state']} (node {volume['node']})")
-            repository.save(cluster.mesos("volume", "export", "--live", volume["id"], "-"), cluster_id, volume, command_failure is None)
-            if command_failure is not None:
-                raise Failure(command_failure + ". The files were saved anyway")
+            failure = commands.prepare(volume)
+            if failure is None or not has_copy:
+                repository.save(cluster.mesos("volume", "export", "--live", volume["id"], "-"), cluster_id, volume, failure is None)
+            if failure is not None:
+                raise type(failure)(f"{failure}. The files are saved without it, once in each interval")
             log("Saved " + volume["name"])
+            self.saved_at = {**self.saved_at, path_of(volume): time.time()}
             self.clear(volume["name"])
-        except RepositoryFailure as failure:
-            log(failure)
+        except RepositoryFailure as error:
+            log(error)
             self.note("The repository has not taken it. The package's log has the cause", volume)
             repository.probe(may_create=False)  # ends the round if no other volume can be saved either
-        except Failure as failure:
-            self.note(failure, volume)
+        except Exception as error:  # whatever one volume causes, the others are saved
+            self.note(describe(error), volume)
 
-    def save_volumes(self, repository: Repository, cluster_id: str, volumes: list[Json]) -> None:
-        """Volumes without a command come first, so that a slow command does not delay them."""
-        commands = find_commands()
-        outcomes: dict[str, str | None] = {}
-        for volume in sorted(volumes, key=lambda one: any(app in commands for app in one["usedBy"])):
-            apps = [app for app in volume["usedBy"] if app in commands and volume["state"] != "unreachable"]
-            outcomes.update({app: run_command(app, commands[app]) for app in apps if app not in outcomes})
-            self.save_volume(repository, cluster_id, volume, next(filter(None, map(outcomes.get, apps)), None))
+    def save_volumes(self, repository: Repository, cluster_id: str, volumes: list[Json], is_asked: bool, copied: set[str]) -> None:
+        """Volumes without a command come first, and the latest failure comes last. `copied` has the paths saved in this interval."""
+        commands = Commands()
+        for volume in sorted(volumes, key=lambda one: (self.failed_at(one["name"]), bool(commands.find(one)))):
+            if not is_asked and self.is_awaited():
+                raise Interrupted
+            self.save_volume(repository, cluster_id, volume, commands, path_of(volume) in copied)
+
+    def take_stock(self, snapshots: list[Json], volumes: list[Json], now: float) -> None:
+        """Brings `saved_at` and `problems` in line with the repository and the volumes that exist."""
+        good_at = {one["path"]: one["time"] for one in snapshots if not one.get("unprepared")}
+        self.saved_at = {path: good_at.get(path, self.saved_at.get(path, now)) for path in map(path_of, [None, *volumes])}
+        for name in set(self.problems) - {"", *(one["name"] for one in volumes)}:
+            self.clear(name)
+        newest = {one["path"]: one for one in snapshots}
+        for volume in volumes:  # a new leader has no report to hand over
+            if newest.get(path_of(volume), {}).get("unprepared") and volume["name"] not in self.problems:
+                self.note("Its app's command had not succeeded before the last copy", volume)
 
     def save_all(self, repository: Repository, cluster_id: str, is_asked: bool) -> None:
         """Saves what is due. The repository says what that is, so a task on another master goes on with an interrupted round."""
         now = time.time()
-        own = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id]
-        good = [one for one in own if not one.get("unprepared") and one["time"] < now + 60]  # a clock may have been wrong
-        began = max((one["time"] for one in good if "volume" not in one), default=0)
-        self.saved_at = began or self.saved_at or now
+        # A clock may have been wrong.
+        own = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id and one["time"] < now + 60]
+        began = max((one["time"] for one in own if "volume" not in one), default=0)
+        volumes = cluster.list_volumes()
+        self.take_stock(own, volumes, now)
         cluster_failure = None
         if is_asked or began + INTERVAL_S <= now:
             try:
                 repository.save(cluster.mesos("cluster", "backup", "-"), cluster_id)
-                began = self.saved_at = now
+                began = now
+                self.saved_at = {**self.saved_at, path_of(None): now}
                 log("Saved the cluster")
             except Failure as failure:
                 cluster_failure = failure
                 self.note(failure)
-        self.due_at = began + INTERVAL_S
-        done = {one["path"] for one in good if one["time"] >= max(began, now - INTERVAL_S) and not is_asked}
-        volumes = cluster.list_volumes()
-        for name in set(self.problems) - {"", *(one["name"] for one in volumes)}:
-            self.clear(name)
-        due = [one for one in volumes if f"/{one['id']}.tar" not in done or one["name"] in self.problems]
-        self.save_volumes(repository, cluster_id, due)
-        repository.remove_old(cluster_id)
+        copied = {one["path"] for one in own if one["time"] >= max(began, now - INTERVAL_S) and not is_asked}
+        due = [one for one in volumes if path_of(one) not in copied or one["name"] in self.problems]
+        self.save_volumes(repository, cluster_id, due, is_asked, copied)
+        if not is_asked and self.prune_at <= now:
+            repository.remove_old(cluster_id)
+            log("Removed old snapshots")
+            self.prune_at = (now if cluster_failure else began) + INTERVAL_S
+        self.due_at = min(began + INTERVAL_S, self.prune_at)
         if cluster_failure is None:
             self.clear("")
 
@@ -114,17 +125,20 @@ class Rounds:
                 if name is None:
                     self.save_all(repository, cluster_id, is_asked)
                 elif volumes := [one for one in cluster.list_volumes() if one["name"] == name]:
-                    self.save_volumes(repository, cluster_id, volumes)
+                    self.save_volumes(repository, cluster_id, volumes, is_asked, set())
                 else:
                     return {"error": f"There is no named volume '{name}'", "notFound": True}
                 saved = [one for one in repository.list_snapshots() if one["time"] >= started] if is_asked else []
             keys = list(self.problems) if name is None else [name]
-        except Failure as failure:
-            self.note(failure)
+        except Interrupted:
+            return {}
+        except Exception as error:
+            self.note(describe(error))
             keys = [""]
         if self.problems:
             retry_at = time.time() + RETRY_S
-            self.due_at = min(self.due_at, retry_at) if self.due_at > started else retry_at
+            is_pending = self.due_at > started or name is not None  # a request for one volume does not replace a due round
+            self.due_at = min(self.due_at, retry_at) if is_pending else retry_at
         texts = [f"{key or 'The backup'}: {self.problems[key]['text']}" for key in keys if key in self.problems]
         if not texts:
             return {"snapshots": saved}

@@ -602,7 +602,7 @@
       "mesos app logs {0}")                                                                        \
     K(REMOTE_BACKUP_OVERDUE, "remote_backup_overdue", WARNING, "backup",                           \
       "{0} has completed no backup for over two of its intervals, or does not report.",            \
-      "Its task needs a master that takes work, and a repository that answers.",                   \
+      "It needs a master that takes work, a repository that answers, and no failing volume.",      \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
       "{0} is down and starts no instance, since the account that made it may not any more.",      \

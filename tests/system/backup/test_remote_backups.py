@@ -4,8 +4,10 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -72,10 +74,20 @@ class World:
         listed = json.loads(self.secure.run(who, "mesos", "status", "-o", "json").stdout)["troubles"]
         return {(one["kind"], one["subject"]): one["text"] for one in listed if "backup" in one["kind"]}
 
-    def deploy(self, who, name, command):
+    def deploy(self, who, name, command, **more):
         app = {"id": name, "cmd": "exec sleep 9999", "cpus": 0.1, "mem": 32, "labels": {"BACKUP_COMMAND": command},
-               "container": {"type": "MESOS", "volumes": [{"volume": name, "containerPath": "data"}]}}
+               "container": {"type": "MESOS", "volumes": [{"volume": name, "containerPath": "data", "size": 20}]}, **more}
         self.do(who, "app deploy - --wait", stdin=json.dumps(app))
+
+    def app(self, path=APP):
+        return self.secure.request("admin", "GET", "/v2/apps" + path, to=self.secure.service).json()["app"]
+
+    def series(self):
+        """For each volume's name, whether each of its snapshots is unprepared."""
+        found = {}
+        for one in self.list("admin"):
+            found.setdefault(one.get("volume"), []).append(one.get("unprepared"))
+        return found
 
 
 def test_bad_input_fails_the_installation_and_is_reported_later(secure):
@@ -99,7 +111,7 @@ def test_bad_input_fails_the_installation_and_is_reported_later(secure):
     assert PASSWORD not in w.do("admin", "app info -o json " + APP)
     for who in "ann", "ada", "agent":
         assert secure.request(who, "GET", "/meseta/secrets/value?owner=root&name=backup_password").status == 403
-    task, = secure.request("admin", "GET", "/v2/apps" + APP, to=secure.service).json()["app"]["tasks"]
+    task, = w.app()["tasks"]
     assert task["slaveId"] == secure.wait_registered(secure["m1"].agent)["id"]
     assert "one package backup" in w.refusal("admin", "package install backup", *w.options(id="/second"))
     w.do("admin", "package uninstall /second --yes")
@@ -214,10 +226,19 @@ def test_commands_failures_and_retention(secure):
     assert subprocess.run(["pgrep", "-xf", "sleep 7777"], capture_output=True, check=False).returncode == 1
     wait_for(lambda: len(w.problems()) == 3, 30, w.problems)
     assert set(w.problems("bob")) == {("volume_backup_failed", "far")}
+    unprepared = [one["id"] for one in w.list("ann", "db") if one["unprepared"]]
+    assert len(unprepared) == 2  # a backup that somebody waits for removes nothing
+
+    # A new task keeps the problems. It removes old snapshots, and makes no further copy after the failed commands.
+    w.do("admin", f"app restart {APP}")
+    wait_for(lambda: len(w.problems()) != 3 or not w.app()["deployments"], 60, "the new task")
+    wait_for(lambda: len(w.problems()) != 3 or "Removed old snapshots" in w.do("admin", "app logs " + APP), 90, "its round")
+    assert len(w.problems()) == 3
     listed = w.list("admin")
     assert sorted((one["volume"], one["unprepared"]) for one in listed if "volume" in one) == [
         ("copy", False), ("db", False), ("db", True), ("far", False), ("slow", False), ("slow", True)]
     assert set(good.values()) < {one["id"] for one in listed} and sum("volume" not in one for one in listed) == 3 + 1
+    assert unprepared[-1] in {one["id"] for one in listed}
     assert good["db"] in w.do("ann", "volume restore db --as=copy --yes")
 
     # The node will not return.
@@ -234,6 +255,94 @@ def test_commands_failures_and_retention(secure):
         holder.kill()
     w.do("admin", "volume backup copy")
     assert not list((w.place / "locks").iterdir())
+
+
+def test_a_command_that_cannot_run_fails_only_its_volume(secure):
+    w = World(secure)
+    w.install()
+    w.deploy("ann", "huge", "true " + "x" * 140000)
+    w.deploy("ann", "stopped", "false")
+    w.deploy("ann", "looping", "true", cmd="until test -e data/crash; do sleep 0.2; done; exit 1", backoffSeconds=300)
+    w.deploy("bob", "sound", "true")
+    w.do("ann", "app stop stopped --wait")
+    w.run("ann", "app exec looping touch data/crash")
+    wait_for(lambda: not w.app("/looping")["tasks"], 30, "the crash")
+    said = w.refusal("admin", "volume backup")
+    assert "of /huge cannot be started" in said and "/looping has no running task" in said, said
+    assert {name: kinds[-1] for name, kinds in w.series().items() if name} == {
+        "huge": True, "looping": True, "stopped": False, "sound": False}
+    assert "lastTaskFailure" not in w.app()
+
+    # The cluster's own snapshots go on, but these volumes get no good one.
+    w.do("admin", "package update backup", *w.options(hours=0.005))
+    wait_for(lambda: ("remote_backup_overdue", APP) in w.problems(), 90, w.problems)
+    for name in "huge", "looping":
+        w.do("ann", f"app stop {name} --wait")
+    wait_for(lambda: not w.problems(), 90, w.problems)
+
+
+def test_an_owners_commands_share_a_time_limit(secure):
+    w = World(secure)
+    w.install(command_minutes=0.05, owner_minutes=0.01)
+    w.do("admin", "volume backup")
+    for name in "one", "two":
+        w.deploy("ann", name, "sleep 7778")
+    w.deploy("bob", "sound", "true")
+    killed = []
+    for _ in range(2):
+        said = w.refusal("admin", "volume backup")
+        assert said.count("was killed") == said.count("owner_minutes") == 1 and "sound" not in said, said
+        killed += re.findall(r"of (\S+) was killed", said)
+    assert sorted(killed) == ["/one", "/two"]  # the one that has failed comes last
+    assert w.series()["one"] == w.series()["two"] == [True, True]
+
+
+def test_a_request_interrupts_a_scheduled_round(secure):
+    w = World(secure)
+    names = ["one", "two", "three"]
+    for name in names:
+        w.deploy("ann", name, "touch data/began; until test -e data/go; do sleep 0.2; done")
+    w.fill("bob", "notes", "x")
+    w.install()
+    first = wait_for(lambda: next((name for name in names if w.run("ann", f"app exec {name} test -e data/began")[0] == 0), None), 60,
+                     "a command")
+    path = "/v2/backups/" + secure.request("admin", "POST", "/v2/backups", {"action": "save", "volume": "notes"},
+                                           to=secure.service).json()["id"]
+    w.list("bob")  # the task has now seen both requests
+    w.do("ann", f"app exec {first} touch data/go")
+    assert wait_for(lambda: secure.request("admin", "GET", path, to=secure.service).json().get("result"), 60, "the result")["snapshots"]
+    for name in names:
+        w.do("ann", f"app exec {name} touch data/go")
+    wait_for(lambda: all(w.series().get(name) == [False] for name in names), 60, w.series)
+
+
+def test_an_earlier_volume_of_the_name_is_told_apart(secure):
+    w = World(secure)
+    w.install()
+    w.fill("ann", "notes", "precious")
+    w.do("admin", "volume backup notes")
+    assert "Warning" not in w.run("ann", "volume restore notes --yes")[1]
+    last = w.list("ann")[-1]["id"]
+    w.do("ann", "volume remove notes --yes")
+    w.do("ann", "volume create notes --size=20 --node=a1")
+    w.do("admin", "volume backup notes")
+    rows = w.do("ann", "volume backups").splitlines()
+    assert last in rows[-2] and "earlier volume" in rows[-2] and "earlier volume" not in rows[-1], rows
+    assert "--snapshot=" + last in w.refusal("ann", "volume restore notes")  # before the question
+    assert "Warning" not in w.run("ann", "volume restore notes --yes --snapshot=" + last)[1]
+    assert w.read("ann", "notes") == "precious"
+
+
+def test_no_text_has_the_password_of_an_address(secure):
+    w = World(secure)
+    w.do("admin", "secret set backup_password", stdin=PASSWORD)
+    with socket.create_server(("127.0.0.1", find_port())) as silent:
+        for line, password, words in (("install backup", "hunter2", "has not answered"),
+                                      ("update backup --force", "hunter2/%", "percent-encoded")):
+            place = f"rest:http://ann:{password}@127.0.0.1:{silent.getsockname()[1]}/"
+            w.refusal("admin", "package " + line, *w.options(repository=place))
+            wait_for(lambda words=words: words in str(w.problems()), 60, w.problems)
+            assert "hunter2" not in str(w.problems()) + w.do("admin", "app logs --failed " + APP)
 
 
 @pytest.mark.parametrize("end", ["exit 1", "kill -9 $PPID"])

@@ -232,7 +232,7 @@ export default {
   remote_backup_failed: ['O último backup feito por {0} falhou: {1}',
     'Corrija isso. O backup é tentado de novo em até 15 minutos, ou por `mesos volume backup`.'],
   remote_backup_overdue: ['{0} não conclui nenhum backup há mais de dois intervalos, ou não dá notícias.',
-    'A sua tarefa precisa de um master que aceite trabalho, e de um repositório que responda.'],
+    'Precisa de um master que aceite trabalho, de um repositório que responda, e de que nenhum volume falhe.'],
   node_access: ['{0} ({1}) usa {2}, o que nenhum administrador permitiu a {3}. Continua em execução, mas o dono não pode alterá-lo sem abrir mão disso.',
     'Implante-o sem isso, ou exclua-o. Se você confia no dono como em um usuário com ssh, passe o nome dele a `mesos project allow`.'],
   app_down_barred: ['{0} está fora do ar e não inicia nenhuma instância, porque a conta que o criou perdeu a permissão.',

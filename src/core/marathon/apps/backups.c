@@ -30,13 +30,13 @@ struct backup_request {
 };
 
 struct backups {
-    char *app;                        // the package's app; NULL: none is known
-    int64_t heard_at;                 // monotonic: the last report, or when the app was found
-    int64_t overdue_at;               // monotonic
-    struct arena *arena;              // of `problems`
-    const struct json_tree *problems; // of the last report; may be NULL
-    struct map requests;              // by id
-    uint64_t request_count;           // ever made
+    char *app;                      // the package's app; NULL: none is known
+    int64_t heard_at;               // monotonic: the last report, or when the app was found
+    int64_t overdue_at;             // monotonic
+    struct arena *arena;            // of `report`
+    const struct json_tree *report; // the task's last; may be NULL
+    struct map requests;            // by id
+    uint64_t request_count;         // ever made
 };
 
 void backups_begin(struct marathon *m)
@@ -59,7 +59,7 @@ static void forget_app(struct backups *all)
 {
     mem_free(TAKE_PTR(all->app));
     arena_free(TAKE_PTR(all->arena));
-    all->problems = NULL;
+    all->report = NULL;
 }
 
 void backups_free(struct marathon *m)
@@ -105,9 +105,9 @@ bool backups_find_troubles(struct findings *f)
     if (all->app != NULL && m->now.mono > all->overdue_at)
         findings_raise(
             f, &(struct trouble){.kind = TROUBLE_REMOTE_BACKUP_OVERDUE, .subject = all->app});
-    if (all->problems == NULL)
+    if (all->report == NULL)
         return true;
-    JSON_TREE_FOREACH (all->problems, one) {
+    JSON_TREE_FOREACH (json_tree_get(all->report, "problems"), one) {
         const char *volume = doc_filled(json_tree_text(one, "volume"));
         findings_raise(f, &(struct trouble){.kind = volume != NULL ? TROUBLE_VOLUME_BACKUP_FAILED
                                                                    : TROUBLE_REMOTE_BACKUP_FAILED,
@@ -229,7 +229,7 @@ static void take_report(struct rest_call *c)
             (due_s > 0 ? (int64_t)(due_s < DUE_S_MAX ? due_s : DUE_S_MAX) : 0) * NS_PER_S;
     arena_free(all->arena);
     all->arena = arena_new(0, 0);
-    all->problems = json_tree_copy(all->arena, json_tree_get(report, "problems"));
+    all->report = json_tree_copy(all->arena, report);
     JSON_TREE_FOREACH (json_tree_get(report, "results"), one) {
         struct backup_request *request =
             one->key != NULL ? map_get(&all->requests, one->key) : NULL;
@@ -243,6 +243,8 @@ static void list_open_requests(struct rest_call *c)
 {
     struct json_writer w;
     rest_open_object(c, &w);
+    if (rest_is_set(c, "report", false) && c->marathon->backups->report != NULL) // for a new task
+        DOC_KEY_TREE(&w, "report", c->marathon->backups->report);
     MAP_FOREACH (&c->marathon->backups->requests, entry) {
         const struct backup_request *request = entry->value;
         if (request->answer != NULL)

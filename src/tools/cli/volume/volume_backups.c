@@ -101,6 +101,8 @@ static int ask_and_print(struct cli *cli, const struct order *order, const char 
                                                 {"USER", CLI_COLUMN_TEXT},
                                                 {"TAKEN", CLI_COLUMN_TEXT},
                                                 {"NOTE", CLI_COLUMN_TEXT}};
+    static const char *const notes[2][2] = {
+        {"-", "its command failed"}, {"earlier volume", "earlier volume; its command failed"}};
     const struct json_tree *snapshots;
     int r = ask(cli, order, progress, &snapshots, err);
     if (r != 0)
@@ -116,7 +118,8 @@ static int ask_and_print(struct cli *cli, const struct order *order, const char 
         cli_table_add(table, is_volume ? json_tree_text(one, "volume") : "(cluster)");
         cli_table_add(table, is_volume ? json_tree_text(one, "user") : "-");
         cli_table_add(table, cli_text_time(cli->arena, json_tree_number(one, "time")));
-        cli_table_add(table, json_tree_is_true(one, "unprepared") ? "its command failed" : "-");
+        cli_table_add(
+            table, notes[json_tree_is_true(one, "earlier")][json_tree_is_true(one, "unprepared")]);
     }
     cli_table_print_or(table, "There are no backups");
     return 0;

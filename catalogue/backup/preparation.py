@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the apps' commands of one round, each at most once and within its owner's time."""
+
+from __future__ import annotations
+
+import collections
+import os
+import subprocess
+import time
+
+import cluster
+from process import Failure, Json, TimeIsUp, start, wait
+
+COMMAND_S = float(os.environ["COMMAND_MINUTES"]) * 60
+OWNER_S = float(os.environ["OWNER_MINUTES"]) * 60
+LABEL = "BACKUP_COMMAND"
+
+
+class Postponed(Failure):
+    """The command has not had its turn."""
+
+
+def is_stopped(app: Json) -> bool:
+    """Whether it has no task, and has neither crashed nor is about to start."""
+    exits = app.get("exitState", {})
+    has_exited = exits.get("exited", 0) - exits.get("failed", 0) >= app["instances"]
+    has_succeeded = app.get("runOnceState", {}).get("state") == "succeeded"
+    return not app["tasksRunning"] and (not app["instances"] or has_exited or has_succeeded)
+
+
+def run_command(app: Json) -> str | None:
+    """Returns how it has failed. Its output is the owner's, so it goes into no log."""
+    if app["tasksRunning"] == 0:
+        return f"{app['id']} has no running task for its {LABEL}"
+    program = cluster.mesos("app", "exec", app["id"], "sh", "-c", app["labels"][LABEL])
+    try:
+        with start(program, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            try:
+                status = wait(process, COMMAND_S)
+            except TimeIsUp:
+                process.child.kill()  # the agent ends the command with its connection
+                return f"The {LABEL} of {app['id']} was killed after {COMMAND_S:.0f} seconds"
+    except Failure as failure:
+        return f"The {LABEL} of {app['id']} cannot be started ({failure})"
+    return f"The {LABEL} of {app['id']} has ended with status {status}" if status != 0 else None
+
+
+class Commands:
+    def __init__(self) -> None:
+        self.apps: dict[str, list[Json]] = collections.defaultdict(list)  # by the name of a volume in their definitions
+        self.outcomes: dict[str, str | None] = {}  # by the app's id
+        self.spent: dict[str, float] = collections.defaultdict(float)  # seconds, by the owner
+        for app in cluster.ask_service("/v2/apps?embed=apps.counts&label=" + LABEL)["apps"]:
+            if app["labels"].get(LABEL) and not is_stopped(app):
+                for mount in (app.get("container") or {}).get("volumes", []):
+                    self.apps[mount.get("volume")].append(app)
+
+    def find(self, volume: Json) -> list[Json]:
+        """An app may still name a volume whose name has passed to another owner. Only an admin's app is without a user."""
+        return [app for app in self.apps[volume["name"]] if app.get("user") in (None, "", volume["user"])]
+
+    def prepare(self, volume: Json) -> Failure | None:
+        """Runs the commands of the volume's apps, and returns the first failure."""
+        owner = volume["user"]
+        for app in self.find(volume):
+            if app["id"] not in self.outcomes:
+                if self.spent[owner] >= OWNER_S:
+                    return Postponed(f"The {LABEL} of {app['id']} was not run, since those of {owner} have taken "
+                                     f"{OWNER_S:.0f} seconds in this round (option owner_minutes)")
+                began = time.monotonic()
+                self.outcomes[app["id"]] = run_command(app)
+                self.spent[owner] += time.monotonic() - began
+        return next((Failure(text) for app in self.find(volume) if (text := self.outcomes[app["id"]])), None)
