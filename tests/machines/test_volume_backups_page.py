@@ -53,6 +53,7 @@ def test_all_machines_are_lost(lab, tmp_path):
     m1.check("mesos app deploy compose.yaml --wait", "ann")
     ask(m1, "create table rows as select n as id, md5(random()::text) as word from generate_series(1, 100000) n")
     reader.follow("Back up now, list and restore")
+    m1.check("mesos volume remove earlier --yes", "ann")  # it may be on the master that is lost next
 
     # The master that makes the backups is lost first, and another one goes on.
     first = next(machine for machine in masters if find_task(m1) in (machine.name, machine.address))
