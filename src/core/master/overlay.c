@@ -320,8 +320,8 @@ static bool is_genuine(const struct agent *a, const Meseta__Overlay__Endpoint *e
 static uint32_t address_of(const struct agent *a)
 {
     const char *at = strchr(a->pid, '@');
-    uint32_t address, port;
-    return at != NULL && overlay_parse_endpoint(at + 1, &address, &port) ? address : 0;
+    struct sockaddr_in own;
+    return at != NULL && overlay_parse_endpoint(at + 1, &own) ? be32toh(own.sin_addr.s_addr) : 0;
 }
 
 // Returns the node's next record, and puts the verdict on each address into `reply`.

@@ -219,13 +219,13 @@ static void withhold(struct probed *p)
 
 void master_probes_take(struct agent *a, const Meseta__Overlay__Probe *probe)
 {
-    uint32_t address, port;
+    struct sockaddr_in own;
     const char *at = strchr(a->pid, '@');
-    if (!a->has_bridge || at == NULL || !overlay_parse_endpoint(at + 1, &address, &port))
+    if (!a->has_bridge || at == NULL || !overlay_parse_endpoint(at + 1, &own))
         return;
     if (a->probed == NULL) {
         a->probed = mem_alloc(sizeof(*a->probed));
-        *a->probed = (struct probed){.agent = a, .address = address, .port = port};
+        *a->probed = (struct probed){.agent = a, .address = be32toh(own.sin_addr.s_addr), .port = be16toh(own.sin_port)};
     }
     struct probed *p = a->probed;
     p->bridge = probe->bridge;

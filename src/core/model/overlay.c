@@ -160,7 +160,7 @@ char *overlay_address_text(struct arena *arena, uint32_t address)
                         address >> 8 & 255, address & 255);
 }
 
-bool overlay_parse_endpoint(const char *text, uint32_t *ret_address, uint32_t *ret_port)
+bool overlay_parse_endpoint(const char *text, struct sockaddr_in *ret_endpoint)
 {
     AUTO_FREE char *ip = mem_strndup(text, strcspn(text, ":"));
     const char *colon = strchr(text, ':');
@@ -169,7 +169,6 @@ bool overlay_parse_endpoint(const char *text, uint32_t *ret_address, uint32_t *r
     if (colon == NULL || inet_pton(AF_INET, ip, &address) != 1 ||
         text_parse_u64(colon + 1, &port, NULL) < 0 || port > UINT16_MAX)
         return false;
-    *ret_address = be32toh(address.s_addr);
-    *ret_port = (uint32_t)port;
+    *ret_endpoint = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htobe16((uint16_t)port), .sin_addr = address};
     return true;
 }

@@ -11,6 +11,8 @@
 
 #pragma once
 
+#include <netinet/in.h>
+
 #include "base/arena.h"
 #include "base/map.h"
 #include "proto/mesos.pb-c.h"
@@ -56,5 +58,4 @@ Meseta__Overlay__Node *overlay_select_peers(struct arena *arena, const Meseta__O
 Meseta__Overlay__Endpoint *overlay_find_endpoint(const Meseta__Overlay__Node *node,
                                                  uint32_t address);
 char *overlay_address_text(struct arena *arena, uint32_t address);
-// Reads "10.0.0.7:5051". The address is in the machine's byte order.
-bool overlay_parse_endpoint(const char *text, uint32_t *ret_address, uint32_t *ret_port);
+bool overlay_parse_endpoint(const char *text, struct sockaddr_in *ret_endpoint); // "10.0.0.7:5051"

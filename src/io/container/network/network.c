@@ -5,7 +5,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -320,22 +319,6 @@ static void add_overlay_address(const Meseta__Overlay__View *view,
 // network_attach calls this first, in case an earlier container with the same id left something.
 static int leave_all(const Meseta__NetworkOrder *order, struct error *err);
 
-// Takes the probe out of mesos-bridge, since it may hold the last free address. Returns false if it
-// was not there.
-static bool evict_probe(const Meseta__NetworkOrder *order, struct arena *arena)
-{
-    if (order->probe_id == NULL)
-        return false;
-    Meseta__NetworkOrder probe = *order;
-    probe.container_id = order->probe_id;
-    probe.folder =
-        arena_printf(arena, "%s/%s", dirname(arena_strdup(arena, order->folder)), order->probe_id);
-    if (order->lasting_folder != NULL)
-        probe.lasting_folder = arena_printf(
-            arena, "%s/%s", dirname(arena_strdup(arena, order->lasting_folder)), order->probe_id);
-    return access(probe.folder, F_OK) == 0 && network_detach(&probe, NULL) == 0;
-}
-
 int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
                    Mesos__V1__ContainerStatus **ret_status, struct error *err)
 {
@@ -361,10 +344,6 @@ int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
         r = join_all(order, status, &names, arena, err);
     else if (r == 0 && order->overlay != NULL) // see overlay_is_ingress
         r = network_make_namespace(arena_printf(arena, "%s/ns", order->folder), err);
-    bool has_plugin_failed = r == -EIO && status->n_network_infos == 0 && order->n_networks > 0;
-    if (has_plugin_failed && bridge_is_named(order->networks[0]) && evict_probe(order, arena) &&
-        leave_all(order, NULL) == 0)
-        r = join_all(order, status, &names, arena, err);
     if (order->overlay != NULL && order->n_networks > 0)
         add_overlay_address(order->overlay, status, &names, arena);
     if (r == 0)

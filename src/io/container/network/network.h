@@ -58,7 +58,6 @@ void network_add_dns(Meseta__CniDns *all, const Meseta__CniDns *told, const char
 // Checks that "ip:port" is reachable from the namespace. Retries for some seconds, because a new
 // network may need a moment.
 int network_reach(const char *ns, const char *address, struct error *err);
-bool network_parse_address(const char *text, struct sockaddr_in *ret_address); // "ip:port", IPv4
 // Tries one TCP connection, for a second at most. Returns 0 or a negative errno.
 int network_connect(const struct sockaddr_in *address);
 // Makes a namespace with a loopback device, and mounts it at `file`.

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/network/network.h"
+#include "model/overlay.h"
 
 enum { PATIENCE_MS = 10000, TRY_MS = 1000, PAUSE_MS = 200 };
 
@@ -90,22 +91,10 @@ int network_connect(const struct sockaddr_in *address)
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size) < 0 ? -errno : -code;
 }
 
-bool network_parse_address(const char *text, struct sockaddr_in *ret_address)
-{
-    struct sockaddr_in to = {.sin_family = AF_INET};
-    const char *colon = strrchr(text, ':');
-    AUTO_FREE char *ip = colon != NULL ? mem_strndup(text, (size_t)(colon - text)) : NULL;
-    if (ip == NULL || inet_pton(AF_INET, ip, &to.sin_addr) != 1)
-        return false;
-    to.sin_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
-    *ret_address = to;
-    return true;
-}
-
 int network_reach(const char *ns, const char *address, struct error *err)
 {
     struct sockaddr_in to;
-    if (!network_parse_address(address, &to))
+    if (!overlay_parse_endpoint(address, &to))
         return 0; // not IPv4: skip the check
     if (text_starts_with(address, "127."))
         return error_set(err, -EHOSTUNREACH, "that address is the machine's own alone");

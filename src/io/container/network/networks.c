@@ -318,7 +318,6 @@ static void put_order(const struct container_network *network, struct buf *out)
     order.hostname = arena_strdup(arena, network->hostname);
     order.dns = (Meseta__ContainerDns *)(uintptr_t)networks->dns;
     order.has_is_closed = order.is_closed = container->is_oci;
-    order.probe_id = arena_strdup(arena, networks->probe_id);
     order.overlay = overlay_begin_attach(container, arena);
     order.networks =
         arena_calloc(arena, info != NULL ? info->n_network_infos + 1 : 1, sizeof(*order.networks));

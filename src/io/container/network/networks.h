@@ -27,7 +27,6 @@ struct networks {
     size_t joining, leaving;
     struct list waiting;     // container_network.link; waiting to join
     struct overlay *overlay; // ../overlay/members.h
-    const char *probe_id;    // of ../probe/prober.h, while that runs; or NULL
 };
 // -EINVAL: the flags are invalid.
 int networks_new(const struct containerizer_options *options, struct networks **ret_networks,

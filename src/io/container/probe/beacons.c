@@ -9,8 +9,7 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netpacket/packet.h>
-#include <poll.h>
-#include <time.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -149,13 +148,6 @@ static void receive_beacon(struct exchange *x)
     }
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static void exchange_for_a_second(struct exchange *x)
 {
     for (size_t i = 0; i < x->found->n_peers; i++) {
@@ -163,9 +155,12 @@ static void exchange_for_a_second(struct exchange *x)
         send_beacon(x, i, find_full_size(x, i));
         send_beacon(x, i, PROBE_SMALL_SIZE);
     }
-    for (int64_t end = now_ms() + 1000, left = 1000; left > 0; left = end - now_ms())
-        if (poll(&(struct pollfd){.fd = x->fd, .events = POLLIN}, 1, (int)left) > 0)
-            receive_beacon(x);
+    struct timeval left = {.tv_sec = 1}; // Linux's select subtracts the time that it has waited
+    fd_set readable;
+    FD_ZERO(&readable);
+    FD_SET(x->fd, &readable);
+    while (timerisset(&left) && select(x->fd + 1, &readable, NULL, NULL, &left) > 0)
+        receive_beacon(x);
 }
 
 int probe_exchange_beacons(const Meseta__NetworkOrder *order, struct arena *arena,

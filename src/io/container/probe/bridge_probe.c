@@ -16,6 +16,7 @@
 #include "container/probe/probe.h"
 #include "env/program.h"
 #include "model/bridge.h"
+#include "model/overlay.h"
 #include "model/probe.h"
 #include "wire/shape.h"
 
@@ -79,7 +80,7 @@ static Meseta__Overlay__Probe__Bridge try_way_out(const Meseta__NetworkOrder *or
     size_t failures = 0;
     for (size_t i = 0; i < order->n_targets && failures < TARGETS_MAX; i++) {
         struct sockaddr_in target;
-        if (!network_parse_address(order->targets[i], &target) || is_own(target) ||
+        if (!overlay_parse_endpoint(order->targets[i], &target) || is_own(target) ||
             network_connect(&target) < 0)
             continue;
         if (reaches(ns, network_connect, &target))
@@ -94,10 +95,10 @@ static Meseta__Overlay__Probe__Bridge try_all(const Meseta__NetworkOrder *order,
 {
     const char *ns = arena_printf(arena, "%s/ns", order->folder);
     struct sockaddr_in to;
-    if (network_parse_address(order->agent, &to) && !reaches(ns, network_connect, &to))
+    if (overlay_parse_endpoint(order->agent, &to) && !reaches(ns, network_connect, &to))
         return PROBE_BRIDGE(NO_AGENT);
     if (order->name_server != NULL &&
-        network_parse_address(arena_printf(arena, "%s:53", order->name_server), &to) &&
+        overlay_parse_endpoint(arena_printf(arena, "%s:53", order->name_server), &to) &&
         !reaches(ns, ask_dns, &to))
         return is_served(&to, arena) ? PROBE_BRIDGE(NO_DNS) : PROBE_BRIDGE(DNS_DOWN);
     return try_way_out(order, ns);
@@ -145,11 +146,8 @@ int probe_bridge(const Meseta__NetworkOrder *order, struct arena *arena,
     found->firewall = name_firewall(order, arena);
     network_restore_forwarding();
     if (renew_rules(order, arena)) {
-        Meseta__Overlay__Probe__Bridge result = try_all(order, arena);
-        if (access(order->folder, F_OK) < 0)
-            return 0; // a container has taken its address
-        WIRE_SET(found, bridge, result);
-        if (!probe_has_failed(result))
+        WIRE_SET(found, bridge, try_all(order, arena));
+        if (!probe_has_failed(found->bridge))
             return 0;
     }
     int r = path_make_directories(order->folder, 0700, err);

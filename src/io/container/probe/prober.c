@@ -2,7 +2,7 @@
 
 #include "container/probe/prober.h"
 
-#include <stdlib.h>
+#include <arpa/inet.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -22,7 +22,7 @@
 #define TIMEOUT_NS (120 * NS_PER_S)
 #define LEAVE_NS (10 * NS_PER_S)
 
-enum { ROUNDS_TO_FAIL = 2, RESERVED_ADDRESSES = 3, ENDPOINT_SIZE = 64 };
+enum { ROUNDS_TO_FAIL = 2, ENDPOINT_SIZE = 64 };
 
 // One of the two probes.
 struct round {
@@ -209,14 +209,6 @@ static void on_round_end(void *ctx, struct program_result *result)
                                                                             (const void *)found);
 }
 
-static bool is_bridge_full(const struct containerizer *c)
-{
-    size_t used = RESERVED_ADDRESSES;
-    MAP_FOREACH (&c->containers, entry)
-        used += ((const struct container *)entry->value)->network != NULL;
-    return used >> (32 - strtoul(strchr(c->options.bridge_subnet, '/') + 1, NULL, 10)) > 0;
-}
-
 // Starts the round's program, or with `leaves` removes its namespace and waits for that.
 static int run(struct round *round, bool leaves)
 {
@@ -270,14 +262,14 @@ static void round_free(struct round *round)
 struct prober *prober_new(struct containerizer *c, const char *agent, bool needs_port,
                           prober_send_fn *send, void *ctx)
 {
-    uint32_t address, port;
+    struct sockaddr_in own;
     if (!containerizer_has_bridge(c) || text_starts_with(agent, "127.") ||
-        !overlay_parse_endpoint(agent, &address, &port))
+        !overlay_parse_endpoint(agent, &own))
         return NULL;
     AUTO_FREE char *path = mem_printf("%s/" PROBE_FILE, c->options.runtime_dir);
     struct prober *p = mem_alloc(sizeof(*p));
     *p = (struct prober){.owner = c,
-                         .address = address,
+                         .address = ntohl(own.sin_addr.s_addr),
                          .needs_port = needs_port,
                          .send = send,
                          .ctx = ctx,
@@ -285,7 +277,6 @@ struct prober *prober_new(struct containerizer *c, const char *agent, bool needs
     text_format(p->agent, sizeof(p->agent), "%s", agent);
     round_init(&p->bridge, p, "probe");
     round_init(&p->beacons, p, "beacons");
-    c->networks->probe_id = p->bridge.id;
     (void)file_write(path, "", 0, NULL);
     env_timer_set(c->env, &p->bridge.timer, 0);
     if (containerizer_has_overlay(c))
@@ -299,7 +290,6 @@ void prober_free(struct prober *p)
         return;
     AUTO_FREE char *path = mem_printf("%s/" PROBE_FILE, p->owner->options.runtime_dir);
     (void)unlink(path);
-    p->owner->networks->probe_id = NULL;
     round_free(&p->beacons);
     round_free(&p->bridge);
     arena_free(p->arena);
