@@ -204,7 +204,7 @@ static void withhold(struct probed *p)
     struct master *m = a->master;
     unsigned parts = a->broken_parts & ~(unsigned)AGENT_PARTS_PROBED;
     if (probe_has_failed(p->bridge) && (p->stops_launches || m->proven_bridges > 0))
-        parts |= AGENT_PART_BRIDGE_TRAFFIC;
+        parts |= p->stops_launches ? AGENT_PART_BRIDGE_LAUNCH : AGENT_PART_BRIDGE_TRAFFIC;
     if (m->proven_overlays > 0 && find_fault(p) != NO_FAULT)
         parts |= AGENT_PART_OVERLAY_TRAFFIC;
     if (parts == a->broken_parts)
@@ -225,7 +225,8 @@ void master_probes_take(struct agent *a, const Meseta__Overlay__Probe *probe)
         return;
     if (a->probed == NULL) {
         a->probed = mem_alloc(sizeof(*a->probed));
-        *a->probed = (struct probed){.agent = a, .address = be32toh(own.sin_addr.s_addr), .port = be16toh(own.sin_port)};
+        *a->probed = (struct probed){
+            .agent = a, .address = be32toh(own.sin_addr.s_addr), .port = be16toh(own.sin_port)};
     }
     struct probed *p = a->probed;
     p->bridge = probe->bridge;
@@ -278,9 +279,9 @@ void master_probes_judge(const struct agent *a)
         raise_trouble(
             a, (struct trouble){TROUBLE_BRIDGE_BLOCKED,
                                 .values = {p->firewall, number, probe_name_unreached(p->bridge)}});
-    } else if (probe_has_failed(p->bridge)) {
-        raise_trouble(a, (struct trouble){TROUBLE_BRIDGE_FAILS, .values = {p->failure}});
     }
+    if (p->failure[0] != '\0')
+        raise_trouble(a, (struct trouble){TROUBLE_BRIDGE_FAILS, .values = {p->failure}});
     uint32_t size = find_fault(p);
     if (size == 0) {
         raise_trouble(a, (struct trouble){TROUBLE_PRIVATE_PORT_CLOSED, .values = {p->firewall}});

@@ -11,8 +11,8 @@
 
 // By the bits of enum agent_part. Isolators and plugins have the names of container/parts.h.
 static const char *const names[] = {
-    "gpu/nvidia",      BROKEN_VOLUMES, "network/cni",           "docker/volume",
-    "secret_resolver", "images",       [13] = "bridge_traffic", "private_traffic"};
+    "gpu/nvidia", BROKEN_VOLUMES,          "network/cni",     "docker/volume", "secret_resolver",
+    "images",     [13] = "bridge_traffic", "private_traffic", "bridge_launch"};
 
 // Whether `text` has the item `prefix` + `name`, between two of the `separators`.
 static bool has_item(const char *text, const char *separators, const char *prefix, const char *name)

@@ -32,7 +32,9 @@ enum agent_part {
     // The master adds these to the attribute, by the agents' probes (master/probes.h).
     AGENT_PART_BRIDGE_TRAFFIC = 1 << 13,
     AGENT_PART_OVERLAY_TRAFFIC = 1 << 14,
-    AGENT_PARTS_PROBED = AGENT_PART_BRIDGE_TRAFFIC | AGENT_PART_OVERLAY_TRAFFIC,
+    AGENT_PART_BRIDGE_LAUNCH = 1 << 15, // no container can start on the bridge
+    AGENT_PARTS_TRAFFIC = AGENT_PART_BRIDGE_TRAFFIC | AGENT_PART_OVERLAY_TRAFFIC,
+    AGENT_PARTS_PROBED = AGENT_PARTS_TRAFFIC | AGENT_PART_BRIDGE_LAUNCH,
 };
 
 // Returns the set of the parts in a list, or in an attribute's text. It skips unknown names, and

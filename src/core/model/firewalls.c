@@ -5,8 +5,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-// A reload of firewalld would drop other programs' rules, so the command sets both configurations.
-#define FIREWALLD(change) "sudo firewall-cmd " change " && sudo firewall-cmd --permanent " change
+#define FIREWALLD "sudo firewall-cmd --permanent "
 #define NFT "sudo nft insert rule inet filter "
 
 // {2} is the agent's port. No command saves iptables' rules, since those of containers are among
@@ -27,8 +26,14 @@ static const struct firewall {
      "sudo ufw prepend allow in on mesos-bridge to any port 53 proto udp && "
      "sudo ufw route prepend allow in on mesos-bridge",
      "sudo ufw allow 789/udp && sudo ufw allow out 789/udp"},
-    {"firewalld", FIREWALLD("--zone=trusted --change-interface=mesos-bridge"),
-     FIREWALLD("--add-port=789/udp")},
+    {"firewalld", // a new zone needs a reload; it and its policy may exist already
+     FIREWALLD
+     "--new-zone=mesos; " FIREWALLD "--new-policy=mesos-out; " FIREWALLD
+     "--zone=mesos --change-interface=mesos-bridge --add-service=dns --add-port={2}/tcp "
+     "&& " FIREWALLD
+     "--policy=mesos-out --add-ingress-zone=mesos --add-egress-zone=ANY --set-target=ACCEPT && "
+     "sudo firewall-cmd --reload",
+     "sudo firewall-cmd --add-port=789/udp && " FIREWALLD "--add-port=789/udp"},
     {"nftables", // with the table and the chains of Debian's /etc/nftables.conf
      NFT "input iifname mesos-bridge th dport 53 accept && " NFT
          "input iifname mesos-bridge tcp dport {2} accept && " NFT

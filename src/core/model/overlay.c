@@ -169,6 +169,7 @@ bool overlay_parse_endpoint(const char *text, struct sockaddr_in *ret_endpoint)
     if (colon == NULL || inet_pton(AF_INET, ip, &address) != 1 ||
         text_parse_u64(colon + 1, &port, NULL) < 0 || port > UINT16_MAX)
         return false;
-    *ret_endpoint = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htobe16((uint16_t)port), .sin_addr = address};
+    *ret_endpoint = (struct sockaddr_in){
+        .sin_family = AF_INET, .sin_port = htobe16((uint16_t)port), .sin_addr = address};
     return true;
 }

@@ -51,7 +51,7 @@ struct agent_daemon {
     struct agent_link *link;
     struct name_servers *name_servers;
     struct overlay *overlay; // the containerizer's; NULL until the recovery is done
-    struct prober *prober;   // NULL: the node has no bridge, or the agent has not registered yet
+    struct prober *prober;   // NULL: the node has no probes, or the agent has not registered yet
     struct published_ports *published_ports;
     struct door_feed *door_feed;
     struct own_login *login; // --credential

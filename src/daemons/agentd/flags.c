@@ -76,6 +76,9 @@ static const struct flag rows[] = {
               "Not in Mesos. What to switch on if this node can: images,gpus,bridge,dns or some of "
               "them. The agent adds the isolators. It says what the node lacks for a feature, and "
               "starts without that feature. `mesos cluster init` sets all four."),
+    CONTAINER(probe_network, FLAG_BOOL, "false", FLAG_CLUSTER,
+              "Not in Mesos. With the feature 'bridge', the agent keeps trying the network of "
+              "containers. The status names a failure, and apps that can run elsewhere do so."),
     CONTAINER(bridge_subnet, FLAG_TEXT, "10.213.0.0/22", FLAG_CLUSTER | FLAG_NOT_EMPTY,
               "Not in Mesos. With the feature 'bridge': the addresses of the network mesos-bridge. "
               "All nodes may have the same."),

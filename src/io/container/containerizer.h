@@ -34,6 +34,7 @@ struct containerizer_options {
     uint64_t cgroups_pids_max;    // by cgroups/pids; 0: none
     bool systemd_enable_support;  // scope.h
     const char *node_features;    // features/features.h; or NULL
+    bool probe_network;           // probe/prober.h
     const char *bridge_subnet;    // of the feature 'bridge'
     const char *private_subnet;   // likewise, for the overlay
     const char *dns_domain;       // of the feature 'dns'

@@ -158,7 +158,7 @@ static unsigned find_parts(const Marathon__App *app, const struct spec *spec)
     if (spec->mode != NETWORK_HOST)
         parts |= AGENT_PART_CNI;
     if (spec->mode == NETWORK_BRIDGE)
-        parts |= AGENT_PART_BRIDGE_TRAFFIC;
+        parts |= AGENT_PART_BRIDGE_TRAFFIC | AGENT_PART_BRIDGE_LAUNCH;
     if (WIRE_GET(app->container, docker) != NULL)
         parts |= AGENT_PART_IMAGES;
     if (runtime_is_oci(app->container))

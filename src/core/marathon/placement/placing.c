@@ -338,7 +338,8 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         struct spec lack;
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
-        if (count == 0 || (o->node->broken_parts & spec->parts) != 0)
+        if (count == 0 ||
+            (o->node->broken_parts & spec->parts & ~(unsigned)AGENT_PARTS_TRAFFIC) != 0)
             continue;
         if (!take_published_ports(p, o, kept, count)) {
             i->reservation->lacks_room = true;
@@ -431,7 +432,7 @@ static void note_reasons(struct placing *p, bool waits_for_home)
             why = WHY_RESERVATION; // its volumes are not ready
         if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
             why = WHY_CONSTRAINT; // the instances wait for other agents
-        unsigned lacking = o->node->broken_parts & p->version->spec.parts;
+        unsigned lacking = node_find_lacks(p->marathon, o->node, &p->version->spec);
         app->lacks_part |= (lacking & ~(unsigned)AGENT_PARTS_PROBED) != 0;
         if ((lacking & AGENT_PARTS_PROBED) != 0) {
             struct node fixed = *o->node;

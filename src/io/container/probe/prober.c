@@ -70,10 +70,9 @@ static char *summarize(const struct prober *p)
             "failed Containers cannot reach %s. `mesos status` has the command for %s",
             probe_name_unreached(bridge->bridge),
             bridge->firewall != NULL ? bridge->firewall : "the firewall");
-    if (bridge->failure != NULL)
-        return mem_printf("failed %s", bridge->failure);
+    if (bridge->failure != NULL || beacons->failure != NULL)
+        return mem_printf("failed %s", (bridge->failure != NULL ? bridge : beacons)->failure);
     bool awaits_peers = p->is_wanted && containerizer_has_overlay(p->owner) &&
-                        p->beacons.failures < ROUNDS_TO_FAIL &&
                         (p->peers == NULL || p->peers->n_peers != beacons->n_peers);
     if (bridge->bridge == PROBE_BRIDGE(UNTRIED) || awaits_peers)
         return NULL;
@@ -107,7 +106,8 @@ static void report(struct prober *p, bool lists_peers)
     WIRE_SET(&all, stops_launches,
              all.bridge == PROBE_BRIDGE(NO_JOIN) ||
                  (all.bridge == PROBE_BRIDGE(NO_AGENT) && p->needs_port));
-    all.failure = p->bridge.found->failure;
+    if (p->bridge.found->failure != NULL)
+        all.failure = p->bridge.found->failure;
     all.firewall = p->bridge.found->firewall;
     note_summary(p);
     if (!lists_peers)
@@ -166,7 +166,6 @@ static bool keep_result(struct round *round, const Meseta__Overlay__Probe *found
 static void end_bridge_round(struct prober *p, const Meseta__Overlay__Probe *found)
 {
     struct round *round = &p->bridge;
-    round->failures = found == NULL || probe_has_failed(found->bridge) ? round->failures + 1 : 0;
     bool is_doubtful = round->failures > 0 && round->failures < ROUNDS_TO_FAIL;
     env_timer_set(p->owner->env, &round->timer, is_doubtful ? RETRY_NS : INTERVAL_NS);
     if (is_doubtful && found != NULL) // a fault of the beacons may need the name meanwhile
@@ -179,7 +178,6 @@ static void end_bridge_round(struct prober *p, const Meseta__Overlay__Probe *fou
 static void end_beacon_round(struct prober *p, const Meseta__Overlay__Probe *found)
 {
     struct round *round = &p->beacons;
-    round->failures = found == NULL ? round->failures + 1 : 0;
     bool is_news = keep_result(round, found) || p->has_new_peers;
     p->has_new_peers = false;
     int64_t pause_ns = round->failures == 1 ? RETRY_NS : INTERVAL_NS;
@@ -191,26 +189,36 @@ static void end_beacon_round(struct prober *p, const Meseta__Overlay__Probe *fou
         report(p, true);
 }
 
+// `found` is NULL if the probe could not run, and `err` then says why.
+static void end_round(struct round *round, const Meseta__Overlay__Probe *found,
+                      const struct error *err)
+{
+    AUTO_FREE char *text = mem_printf("The probe cannot run: %s", err->text);
+    Meseta__Overlay__Probe failed = MESETA__OVERLAY__PROBE__INIT;
+    failed.failure = text;
+    round->failures = found == NULL || probe_has_failed(found->bridge) ? round->failures + 1 : 0;
+    if (found == NULL && round->failures >= ROUNDS_TO_FAIL)
+        found = &failed;
+    (round == &round->prober->bridge ? end_bridge_round : end_beacon_round)(round->prober, found);
+}
+
 static void on_round_end(void *ctx, struct program_result *result)
 {
     struct round *round = ctx;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct error err = {.text = "mesos-network has ended"};
+    struct error err = {.text = "mesos-network has crashed or timed out"};
     ProtobufCMessage *found = NULL;
     round->program = NULL;
-    if (round->failures < ROUNDS_TO_FAIL) // a lasting fault would fill the log
-        networks_take_lines(result->errors, &err);
+    if (result->end != PROGRAM_SUCCEEDED || round->failures < ROUNDS_TO_FAIL)
+        networks_take_lines(result->errors, &err); // a lasting fault would fill the log
     if (result->end == PROGRAM_SUCCEEDED)
         (void)wire_json_decode(&meseta__overlay__probe__descriptor, arena, result->output,
                                result->output_size, &found, &err);
-    if (found == NULL && round->failures == ROUNDS_TO_FAIL - 1)
-        log_warning("Failed to probe this node's network: %s", err.text);
-    (round == &round->prober->bridge ? end_bridge_round : end_beacon_round)(round->prober,
-                                                                            (const void *)found);
+    end_round(round, (const void *)found, &err);
 }
 
 // Starts the round's program, or with `leaves` removes its namespace and waits for that.
-static int run(struct round *round, bool leaves)
+static int run(struct round *round, bool leaves, struct error *err)
 {
     const struct containerizer *c = round->prober->owner;
     AUTO_FREE char *file = mem_printf("%s/mesos-network", c->options.launcher_dir);
@@ -222,19 +230,17 @@ static int run(struct round *round, bool leaves)
         .input = input.data,
         .input_size = input.size,
         .timeout_ns = leaves ? LEAVE_NS : TIMEOUT_NS};
-    return leaves ? program_run(&order, &result, NULL)
-                  : program_start(c->env, &order, on_round_end, round, &round->program, NULL);
+    return leaves ? program_run(&order, &result, err)
+                  : program_start(c->env, &order, on_round_end, round, &round->program, err);
 }
 
 static void on_round_due(struct timer *timer, struct instant now)
 {
     struct round *round = CONTAINER_OF(timer, struct round, timer);
-    struct prober *p = round->prober;
+    struct error err;
     (void)now;
-    if (round == &p->bridge && is_bridge_full(p->owner))
-        end_bridge_round(p, &(Meseta__Overlay__Probe)MESETA__OVERLAY__PROBE__INIT);
-    else if (run(round, false) < 0)
-        env_timer_set(p->owner->env, timer, INTERVAL_NS);
+    if (run(round, false, &err) < 0)
+        end_round(round, NULL, &err);
 }
 
 // ---- life cycle ----
@@ -254,7 +260,7 @@ static void round_free(struct round *round)
 {
     env_timer_cancel(round->prober->owner->env, &round->timer);
     program_cancel(round->program);
-    (void)run(round, true); // or else the next agent finds an orphan
+    (void)run(round, true, NULL); // or else the next agent finds an orphan
     arena_free(round->arena);
     mem_free(round->id);
 }
@@ -263,8 +269,8 @@ struct prober *prober_new(struct containerizer *c, const char *agent, bool needs
                           prober_send_fn *send, void *ctx)
 {
     struct sockaddr_in own;
-    if (!containerizer_has_bridge(c) || text_starts_with(agent, "127.") ||
-        !overlay_parse_endpoint(agent, &own))
+    if (!c->options.probe_network || !containerizer_has_bridge(c) ||
+        text_starts_with(agent, "127.") || !overlay_parse_endpoint(agent, &own))
         return NULL;
     AUTO_FREE char *path = mem_printf("%s/" PROBE_FILE, c->options.runtime_dir);
     struct prober *p = mem_alloc(sizeof(*p));

@@ -18,7 +18,7 @@ struct prober;
 typedef void prober_send_fn(void *ctx, Meseta__Overlay__Probe *probe);
 
 // `agent` is its "ip:port". With `needs_port`, no executor starts unless it reaches that port.
-// Returns NULL if the node has no bridge, or if no container could reach that address.
+// Returns NULL without --probe_network or the bridge, or if no container could reach that address.
 struct prober *prober_new(struct containerizer *c, const char *agent, bool needs_port,
                           prober_send_fn *send, void *ctx);
 void prober_free(struct prober *p); // It blocks until the namespaces are gone.

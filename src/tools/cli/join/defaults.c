@@ -23,6 +23,10 @@ const struct cluster_default cluster_defaults[] = {
          "network mesos-bridge, and resolves the cluster's names for new tasks. Open UDP port 789 "
          "between the nodes, for private networks. Admins' tasks "
          "may mount host paths. On a GPU node, a new job that asks for no GPU sees none."},
+    {"agent", "probe_network", "true",
+     .effect =
+         "Nodes with the bridge switch IP forwarding on, and keep trying it and UDP port 789. "
+         "A blocked path is a problem in `mesos status`, and apps avoid its node."},
     {"agent", "reconfiguration_policy", "any",
      .effect =
          "An agent restarts with its tasks after its resources have changed, as by new GPUs."},
