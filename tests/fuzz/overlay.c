@@ -2,13 +2,28 @@
 //
 // The groups by which tasks join private networks. Each line is the group of one endpoint. The
 // first valid endpoint is the container's own, and the later endpoints are offered as its peers.
+// Each line is also read as "ip:port".
+
+#include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "container/overlay/plan.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_address(const char *text, struct arena *arena)
+{
+    struct sockaddr_in found;
+    if (!overlay_parse_endpoint(text, &found))
+        return;
+    const char *ip =
+        arena_printf(arena, "%s:", overlay_address_text(arena, ntohl(found.sin_addr.s_addr)));
+    CHECK(text_starts_with(text, ip) &&
+          strtoull(text + strlen(ip), NULL, 10) == ntohs(found.sin_port));
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -20,6 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     WIRE_RESERVE(arena, node, endpoints, size + 1);
     node->address = 1;
     for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        check_address(line, arena);
         Meseta__Overlay__Endpoint *one =
             WIRE_NEW(arena, Meseta__Overlay__Endpoint, meseta__overlay__endpoint);
         one->owner = arena_strdup(arena, "ann");

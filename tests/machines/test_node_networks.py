@@ -31,6 +31,23 @@ def fix(machines, *expected):
     return " ".join(problem["command"] for problem in problems)
 
 
+def check_firewalld_zone(master, node):
+    """Containers reach each other and mapped ports, but not the node's other ports."""
+    app = {"id": "web", "cmd": "exec python3 -m http.server 80", "user": "root", "cpus": 0.1, "mem": 64,
+           "constraints": [["hostname", "IS", "n4"]], "networks": [{"mode": "container/bridge"}]}
+    apps = [{**app, "id": f"web{port}", "container": {"type": "MESOS", "portMappings": [{"containerPort": 80, "hostPort": port}]}}
+            for port in (31080, 31081)]
+    master.check(f"echo '{json.dumps(apps)}' | mesos app deploy --wait -")
+    master.wait("curl -sf n4:31080 && curl -sf n4:31081")
+    node.check("""ip=$(ip -4 -br address show eth0 | grep -o '10[0-9.]*' | head -1)
+        inside() { pid=$1; shift; nsenter -n -t "$pid" "$@"; }
+        set -- $(pgrep -f '^python3 -m http.server')
+        other=$(inside $2 ip -4 -br address show eth0 | grep -o '10[0-9.]*' | head -1)
+        for target in $ip:31080 $ip:31081 $other:80; do inside $1 curl -sf -m 20 $target; done
+        if inside $1 bash -c "</dev/tcp/$ip/22"; then exit 1; fi""")
+    master.check("mesos app delete --yes web31080 web31081")
+
+
 def test_broken_networks_are_named_and_fixed(lab):
     machines = {name: lab.boot(name) for name in ("m1", "m2", "m3", "n4")}
     m1, m2, m3, n4 = machines.values()
@@ -48,7 +65,8 @@ def test_broken_networks_are_named_and_fixed(lab):
     token = re.search(r"meseta\d+-\S+", m1.check("mesos cluster token agent"))[0]
     assert "probe   failed   Containers cannot reach the node's DNS" in n4.check("mesos cluster join " + token)
     assert "firewall-cmd" in fix(machines, "bridge_blocked n4", "private_port_closed n4")
-    n4.check("firewall-cmd --reload; firewall-cmd --query-port=789/udp; firewall-cmd --zone=trusted --query-interface=mesos-bridge")
+    n4.check("firewall-cmd --reload; firewall-cmd --query-port=789/udp")
+    check_firewalld_zone(m1, n4)
 
     # Oracle Cloud's final rules on one node, ufw on another, and forwarding switched off on a third
     m2.check("""iptables -A INPUT -i lo -j ACCEPT; iptables -A INPUT -i eth0 -j ACCEPT

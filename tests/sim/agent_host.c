@@ -9,10 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "model/probe.h"
 #include "net/link.h"
 #include "sim/ledger.h"
 #include "sim/other_cluster.h"
+#include "wire/shape.h"
 
+#define FIRST_ADDRESS 0x0a000101U // 10.0.1.1, of the first agent
 #define LINK_RETRY_MIN_NS (50 * NS_PER_MS)
 #define LINK_RETRY_MAX_NS NS_PER_S
 #define LINK_SILENCE_NS (60 * NS_PER_S)
@@ -76,6 +79,8 @@ static void step(struct timer *timer, struct instant now)
 
 // ---- the link ----
 
+static void send_to_master(void *ctx, const Meseta__Link__ToMaster *message);
+
 static void retry_later(struct agent_host *a)
 {
     if (a->core == NULL || a->is_ending)
@@ -96,6 +101,53 @@ static void on_link_opened(void *ctx)
     a->retry_ns = LINK_RETRY_MIN_NS;
     agent_link_opened(a->core, agent_host_now(a));
     agent_host_touch(a);
+}
+
+static bool has_probes(const struct sim *sim)
+{
+    return sim->seed % 32 == 7 || sim->seed % 32 == 21;
+}
+
+// Reports random results of the network's probes, also about nodes that are no peers.
+static void report_probe(struct agent_host *a)
+{
+    static const uint32_t sizes[] = {0, PROBE_SMALL_SIZE, 1400, 1500, UINT32_MAX};
+    struct sim *sim = a->sim;
+    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
+    Meseta__Overlay__Probe *probe =
+        WIRE_NEW(sim->scratch, Meseta__Overlay__Probe, meseta__overlay__probe);
+    message.type = MESETA__LINK__TO_MASTER__TYPE__PROBE;
+    message.probe = probe;
+    WIRE_SET(probe, bridge,
+             (Meseta__Overlay__Probe__Bridge)draw(sim, PROBE_BRIDGE(NO_WAY_OUT) + 1));
+    WIRE_SET(probe, stops_launches, chance(sim, 0.2));
+    WIRE_SET(probe, mtu, sizes[draw(sim, ARRAY_COUNT(sizes))]);
+    if (chance(sim, 0.2))
+        probe->failure = probe->device = probe->firewall = draw_text(sim, "ufw");
+    WIRE_RESERVE(sim->scratch, probe, peers, sim->config.agent_count);
+    for (size_t i = 0; i < sim->config.agent_count; i++) {
+        WIRE_PUSH(probe, peers,
+                  WIRE_NEW(sim->scratch, Meseta__Overlay__Peer, meseta__overlay__peer));
+        probe->peers[i]->address = FIRST_ADDRESS + (uint32_t)i;
+        WIRE_SET(probe->peers[i], received,
+                 sizes[(a->index + i + chance(sim, 0.1)) % ARRAY_COUNT(sizes)]);
+        WIRE_SET(probe->peers[i], is_full, probe->peers[i]->received >= 1500);
+    }
+    send_to_master(a, &message);
+}
+
+// A record that has stayed in the master's line, or is in it twice, would break these rules.
+static void check_peers(struct agent_host *a, const Meseta__Overlay__Peers *list)
+{
+    REQUIRE(a->sim, list->n_peers <= PROBE_PEERS_MAX, "agent %s has %zu peers", a->id,
+            list->n_peers);
+    for (size_t i = 0; i < list->n_peers; i++) {
+        const Meseta__Overlay__Peer *peer = list->peers[i];
+        size_t index = peer->address - FIRST_ADDRESS;
+        REQUIRE(a->sim, index < a->sim->config.agent_count && index != a->index && peer->mtu > 0,
+                "agent %s has the peer %zu, with the MTU %u", a->id, index, peer->mtu);
+        mark(a->sim, MARK_PROBE_PEER_NAMED);
+    }
 }
 
 static void link_frame(void *ctx, const void *data, size_t size)
@@ -119,7 +171,12 @@ static void link_frame(void *ctx, const void *data, size_t size)
     if (to_agent->shutdown_framework != NULL)
         ledger_framework_shut_down(sim->ledger, to_agent->shutdown_framework->framework_id->value,
                                    a->id);
-    agent_receive(a->core, to_agent, agent_host_now(a));
+    if (to_agent->probe_peers != NULL)
+        check_peers(a, to_agent->probe_peers);
+    else
+        agent_receive(a->core, to_agent, agent_host_now(a));
+    if (has_probes(sim) && to_agent->probe_peers == NULL && chance(sim, 0.5))
+        report_probe(a);
     if (sim->config.is_large)
         agent_host_look(a);
     else if (to_agent->run_task != NULL || to_agent->run_task_group != NULL ||
@@ -442,6 +499,8 @@ static void start(struct timer *timer, struct instant now)
         .executor_reregistration_timeout_ns = 2 * NS_PER_S,
         .info = &info,
         .ip = ip,
+        .has_bridge = has_probes(sim),
+        .has_overlay = has_probes(sim),
         .seed = prng_u64(&sim->prng),
         .boot_id = boot_id,
         .acls = sim->config.acls == ACLS_AT_AGENTS ? sim->acls : NULL,

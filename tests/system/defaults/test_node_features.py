@@ -175,11 +175,7 @@ def test_the_bridge_works_where_the_policy_drops(hub, cluster):
     for rule in ("-P FORWARD DROP", "-P INPUT DROP", "-A INPUT -i lo -j ACCEPT", f"-A INPUT -s {outside} -j ACCEPT",
                  "-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT", "-A FORWARD -p tcp --dport 82 -j REJECT"):
         iptables(*rule.split())
-
-    def list_rules():
-        return [rule for rule in iptables("-S").splitlines() if "mesos-probe-" not in rule]
-
-    before = list_rules()
+    before = iptables("-S")
     master = cluster.start_master(ip=outside)
     cluster.start_agent(master, prefix=node.prefix, ip=node.ip, node_features="bridge")
     scheduler = cluster.scheduler(master)
@@ -200,6 +196,6 @@ def test_the_bridge_works_where_the_policy_drops(hub, cluster):
     subprocess.run(["ip", "route", "add", address, "via", node.ip], check=True)
     assert not connects(address, 81) and not connects(node.ip, 31082)
 
-    iptables("-D", *next(rule for rule in list_rules() if f"-s {address}/32" in rule).split()[1:])  # one of the task's rules
+    iptables("-D", "FORWARD", "2")  # one of the task's rules
     scheduler.kill(task["task_id"]["value"])
-    wait_for(lambda: list_rules() == before, 20, "the former rules")
+    wait_for(lambda: iptables("-S") == before, 20, "the former rules")

@@ -55,14 +55,14 @@ def fetch(client, address, port, timeout):
 
 
 class Site:
-    def __init__(self, cluster, network):
+    def __init__(self, cluster, network, **flags):
         self.cluster, self.network = cluster, network
         self.machines = [network.add(), network.add()]
         images, ip = save_images(cluster.path("images"), plain={}), netns.SUBNET + "1"
         self.master = cluster.start_master(ip=ip, hostname=ip, registry="replicated_log")
         self.service = Marathon(cluster, self.master, default_runtime="oci", min_ready_time="0secs").start()
         self.agents = [start_agent(cluster, self.master, images, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}",
-                                   node_features="bridge", docker_store_dir=cluster.path(f"store-{number}"))
+                                   node_features="bridge", docker_store_dir=cluster.path(f"store-{number}"), **flags)
                        for number, machine in enumerate(self.machines)]
 
     def socket(self, directory, kind=socket.SOCK_STREAM):

@@ -10,9 +10,10 @@ import pytest
 
 import netns
 from cli import Cli
-from harness import make_task, wait_for
+from harness import BIN, make_task, wait_for
 from lib.node_faults import wait_problem
 from lib.private_networks import NEEDS, Site, fetch, is_possible
+from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not is_possible(), reason=NEEDS)
 
@@ -55,7 +56,8 @@ def list_withheld(master):
 def start_nodes(hub, cluster, count, **flags):
     master = cluster.start_master(ip=OUTSIDE, agent_ping_timeout="2secs", max_agent_ping_timeouts=200)
     machines = [hub.add() for _ in range(count)]
-    agents = [cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}", node_features="bridge", **flags)
+    agents = [cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}", node_features="bridge",
+                                  probe_network=True, **flags)
               for number, machine in enumerate(machines)]
     passed = "probe passed containers reach their agent, other machines" + (", private networks\n" if count > 1 else "\n")
     wait_for(lambda: all(read_result(agent) == passed for agent in agents), 60, lambda: str([read_result(one) for one in agents]))
@@ -107,7 +109,7 @@ def test_a_dead_peer_is_no_fault(hub, cluster):
 
 
 def test_work_avoids_a_fault_unless_all_nodes_have_it(hub, cluster):
-    site = Site(cluster, hub)
+    site = Site(cluster, hub, probe_network=True)
     for machine in site.machines:
         shell(machine, CLOSE)
     # A rule at the end of the chain stops new containers only.
@@ -132,13 +134,77 @@ def test_work_avoids_a_fault_unless_all_nodes_have_it(hub, cluster):
         wait_for(lambda: fetch(socket.socket(), site.machines[0].ip, 31080, 1) == db.id, 90, "the mapped port")
 
 
-def test_containers_get_all_addresses(hub, cluster):
-    master, _, [agent] = start_nodes(hub, cluster, 1, bridge_subnet="10.212.7.0/28", resources="cpus:20;mem:2000")
+def test_bound_instances_start_in_spite_of_a_blocked_way_out(hub, cluster):
+    master, machines, _ = start_nodes(hub, cluster, 2, resources="cpus:2;mem:1024;disk:1024")
+    service = Marathon(cluster, master, mesos_role="services", min_ready_time="0secs").start()
+    cli = Cli(cluster, master)
+    wait_for(lambda: cli.run("volume create data --size=8 --node=n1").returncode == 0, 30, "the volume")
+
+    def deploy(name, volumes=(), **fields):
+        app = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "networks": [{"mode": "container/bridge"}], "taskKillGracePeriodSeconds": 0,
+               "container": {"type": "MESOS", "volumes": volumes}, **fields}
+        assert service.ask("PUT", "/v2/apps/" + name, app).status in (200, 201)
+
+    def wait_hosts(name, count):
+        def find():
+            tasks = [task for task in service.tasks(name) if task["state"] == "TASK_RUNNING" and task["id"] not in former]
+            return len(tasks) == count and tasks
+        return sorted(task["host"] for task in wait_for(find, 30, "the instances of " + name))
+
+    former = set()
+    deploy("own", [{"containerPath": "data", "mode": "RW", "persistent": {"size": 8}}], instances=2, constraints=[["hostname", "UNIQUE"]])
+    wait_hosts("own", 2)
+    former = {task["id"] for task in service.tasks("own")}
+    shell(machines[1], "iptables -I FORWARD -j REJECT")
+    [problem] = wait_faults(master, "bridge_blocked n1")
+    assert list_withheld(master) == {"n1": "bridge_traffic"} and "probe_network=false --node=n1" in problem["remedy"]
+
+    service.ask("DELETE", "/v2/apps/own/tasks")
+    deploy("named", [{"volume": "data", "containerPath": "data"}])
+    deploy("pinned", constraints=[["hostname", "IS", "n1"]])
+    deploy("like", constraints=[["hostname", "LIKE", "n1"]])
+    deploy("free", instances=4, constraints=[["hostname", "LIKE", "n0|n1"]])
+    expected = {"own": ["n0", "n1"], "named": ["n1"], "pinned": ["n1"], "like": ["n1"], "free": ["n0"] * 4}
+    assert {name: wait_hosts(name, len(hosts)) for name, hosts in expected.items()} == expected
+
+
+def test_without_the_setting_nothing_is_probed(hub, cluster):
+    master, machine = cluster.start_master(ip=OUTSIDE), hub.add()
+    shell(machine, "sysctl -w net.ipv4.ip_forward=0")
+    agent = cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, node_features="bridge", bridge_subnet="10.212.7.0/28",
+                                resources="cpus:20;mem:2000")
     scheduler = cluster.scheduler(master)
+    task = make_task("exec sleep 1000")
+    scheduler.launch(scheduler.take_offer(), [task])
+    scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING", 60)
+    assert not pathlib.Path(agent.flags["runtime_dir"], "probe").exists()
+    assert shell(machine, "sysctl -n net.ipv4.ip_forward") == "0\n"
+
+    # Containers get all addresses of the bridge.
     tasks = [make_task("exec sleep 1000", container={"type": "MESOS", "network_infos": [{"name": "mesos-bridge"}]}) for _ in range(13)]
     scheduler.launch(scheduler.take_offer(), tasks)
     for task in tasks:
         scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING", 60)
+
+
+@pytest.mark.parametrize("verb", ["probe", "beacons"])
+def test_a_probe_that_cannot_run_is_a_problem(hub, cluster, verb):
+    programs = pathlib.Path(cluster.path("helpers"))
+    programs.mkdir()
+    for one in pathlib.Path(BIN).iterdir():
+        if one.name != "mesos-network":
+            (programs / one.name).symlink_to(one)
+    fault, wrapper = programs / "fault", programs / "mesos-network"
+    wrapper.write_text(f'''#!/bin/sh
+        if [ "$1" = {verb} ] && [ -e {fault} ]; then echo "ENo space left on device" >&2; exit 1; fi
+        exec {BIN}/mesos-network "$@"''')
+    wrapper.chmod(0o755)
+    master, _, [agent] = start_nodes(hub, cluster, 1, launcher_dir=str(programs))
+    fault.touch()
+    [problem] = wait_faults(master, "bridge_fails n0")
+    assert "The probe cannot run: No space left on device" in problem["text"] and list_withheld(master) == {}
+    assert read_result(agent).startswith("probe failed The probe cannot run")
+    fault.unlink()
     wait_faults(master)
 
 
