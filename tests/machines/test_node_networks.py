@@ -38,14 +38,14 @@ def check_firewalld_zone(master, node):
     apps = [{**app, "id": f"web{port}", "container": {"type": "MESOS", "portMappings": [{"containerPort": 80, "hostPort": port}]}}
             for port in (31080, 31081)]
     master.check(f"echo '{json.dumps(apps)}' | mesos app deploy --wait -")
-    master.wait("curl -sf n4:31080 && curl -sf n4:31081")
-    node.check("""ip=$(ip -4 -br address show eth0 | grep -o '10[0-9.]*' | head -1)
+    master.wait(f"curl -sf {node.ip}:31080 && curl -sf {node.ip}:31081")
+    node.check(f"ip={node.ip}" + """
         inside() { pid=$1; shift; nsenter -n -t "$pid" "$@"; }
         set -- $(pgrep -f '^python3 -m http.server')
-        other=$(inside $2 ip -4 -br address show eth0 | grep -o '10[0-9.]*' | head -1)
+        other=$(inside $2 ip -4 -br address show eth0 | grep -o '10[.][0-9.]*')
         for target in $ip:31080 $ip:31081 $other:80; do inside $1 curl -sf -m 20 $target; done
         if inside $1 bash -c "</dev/tcp/$ip/22"; then exit 1; fi""")
-    master.check("mesos app delete --yes web31080 web31081")
+    master.check("mesos app delete --yes --wait web31080; mesos app delete --yes --wait web31081")
 
 
 def test_broken_networks_are_named_and_fixed(lab):
@@ -91,3 +91,10 @@ def test_broken_networks_are_named_and_fixed(lab):
     m2.check("ip link show mesos-bridge")
     for machine in machines.values():
         machine.wait("grep 'passed.*DNS, other machines, private networks' /var/run/mesos/probe")
+
+    # A deliberate block
+    n4.check("iptables -I FORWARD -j REJECT")
+    [problem] = wait_faults(m1, "bridge_blocked n4")
+    m1.check(re.search("`(.*)`", problem["remedy"])[1])
+    n4.wait("test ! -e /var/run/mesos/probe")
+    wait_faults(m1)

@@ -26,13 +26,13 @@ static const struct firewall {
      "sudo ufw prepend allow in on mesos-bridge to any port 53 proto udp && "
      "sudo ufw route prepend allow in on mesos-bridge",
      "sudo ufw allow 789/udp && sudo ufw allow out 789/udp"},
-    {"firewalld", // a new zone needs a reload; it and its policy may exist already
-     FIREWALLD
-     "--new-zone=mesos; " FIREWALLD "--new-policy=mesos-out; " FIREWALLD
-     "--zone=mesos --change-interface=mesos-bridge --add-service=dns --add-port={2}/tcp "
-     "&& " FIREWALLD
-     "--policy=mesos-out --add-ingress-zone=mesos --add-egress-zone=ANY --set-target=ACCEPT && "
-     "sudo firewall-cmd --reload",
+    {"firewalld", // the zone and its policy may exist already
+     FIREWALLD "--new-zone=mesos; " FIREWALLD "--new-policy=mesos-out; " FIREWALLD
+               "--zone=mesos --change-interface=mesos-bridge && " FIREWALLD
+               "--zone=mesos --add-port=53/udp --add-port=53/tcp --add-port={2}/tcp && " FIREWALLD
+               "--policy=mesos-out --add-ingress-zone=mesos && " FIREWALLD
+               "--policy=mesos-out --add-egress-zone=ANY && " FIREWALLD
+               "--policy=mesos-out --set-target=ACCEPT && sudo firewall-cmd --reload",
      "sudo firewall-cmd --add-port=789/udp && " FIREWALLD "--add-port=789/udp"},
     {"nftables", // with the table and the chains of Debian's /etc/nftables.conf
      NFT "input iifname mesos-bridge th dport 53 accept && " NFT
