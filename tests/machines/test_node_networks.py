@@ -38,8 +38,8 @@ def check_firewalld_zone(master, node):
     apps = [{**app, "id": f"web{port}", "container": {"type": "MESOS", "portMappings": [{"containerPort": 80, "hostPort": port}]}}
             for port in (31080, 31081)]
     master.check(f"echo '{json.dumps(apps)}' | mesos app deploy --wait -")
-    master.wait(f"curl -sf {node.ip}:31080 && curl -sf {node.ip}:31081")
-    node.check(f"ip={node.ip}" + """
+    master.wait(f"curl -sf {node.address}:31080 && curl -sf {node.address}:31081")
+    node.check(f"ip={node.address}" + """
         inside() { pid=$1; shift; nsenter -n -t "$pid" "$@"; }
         set -- $(pgrep -f '^python3 -m http.server')
         other=$(inside $2 ip -4 -br address show eth0 | grep -o '10[.][0-9.]*')

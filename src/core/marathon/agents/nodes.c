@@ -10,7 +10,6 @@
 #include "marathon/agents/partitions.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
-#include "marathon/volumes/volume.h"
 #include "model/broken_parts.h"
 #include "model/resources.h"
 
@@ -234,30 +233,11 @@ static bool allows_region(const struct marathon *m, const struct spec *spec, con
            names_domain(spec);
 }
 
-// Whether an instance has no choice of node. A pattern without these characters is one name.
-static bool is_bound(const struct marathon *m, const struct spec *spec)
-{
-    for (size_t i = 0; i < spec->constraint_count; i++) {
-        const struct constraint *c = &spec->constraints[i];
-        if (constraint_names_node(c) ||
-            (c->op == CONSTRAINT_LIKE && strcmp(c->field, "@hostname") == 0 &&
-             strpbrk(c->value, "|*+?[") == NULL))
-            return true;
-    }
-    return spec->is_daemon || !volumes_allow_agent(m, spec, "");
-}
-
-unsigned node_find_lacks(const struct marathon *m, const struct node *node, const struct spec *spec)
-{
-    unsigned lacking = node->broken_parts & spec->parts, traffic = lacking & AGENT_PARTS_TRAFFIC;
-    return traffic != 0 && is_bound(m, spec) ? lacking & ~traffic : lacking;
-}
-
 const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec)
 {
     unsigned lacking = spec->parts; // on all nodes
     MAP_FOREACH (nodes_all(m), entry)
-        lacking &= node_find_lacks(m, entry->value, spec);
+        lacking &= ((const struct node *)entry->value)->broken_parts;
     if ((lacking & AGENT_PART_OCI) != 0)
         return "no agent has the runtime oci, which needs root, images, user namespaces and "
                "this release on agents and masters";
@@ -279,7 +259,8 @@ const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spe
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
                 struct tally *tallies)
 {
-    if (node_find_lacks(m, node, spec) != 0 || !allows_region(m, spec, node->region))
+    if ((node->broken_parts & spec->parts & ~(unsigned)AGENT_PARTS_TRAFFIC) != 0 ||
+        !allows_region(m, spec, node->region))
         return false;
     if (partitions_matter(m, spec)) {
         const struct partition_node facts = partition_node_of(node);

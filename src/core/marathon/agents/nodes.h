@@ -80,12 +80,8 @@ struct node_search nodes_search(const struct marathon *m, const char *word);
 // it fits no other node as well.
 bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
                      const struct node *node, size_t instances);
-// Returns the broken parts that keep the spec's instances off the node. Blocked traffic does not
-// count if a named volume or a constraint binds them to one node, or for a daemon.
-unsigned node_find_lacks(const struct marathon *m, const struct node *node,
-                         const struct spec *spec);
 // Returns whether the node's parts, region and partitions, and the spec's constraints, allow an
-// instance there. `tallies` count the others for each constraint, and may be NULL.
+// instance there. It ignores blocked traffic. `tallies` count the others, and may be NULL.
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
                 struct tally *tallies);
 // Why no node suits the spec.

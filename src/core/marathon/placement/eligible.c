@@ -8,6 +8,7 @@
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/volumes/volume.h"
+#include "model/broken_parts.h"
 
 struct applicant applicant_of(const struct app *app)
 {
@@ -17,13 +18,26 @@ struct applicant applicant_of(const struct app *app)
                               .is_job = app->owner->is_planned};
 }
 
+bool node_is_avoided(const struct marathon *m, const struct node *node, const struct spec *spec)
+{
+    if ((node->broken_parts & spec->parts & AGENT_PARTS_TRAFFIC) == 0)
+        return false;
+    for (size_t i = 0; i < spec->constraint_count; i++) {
+        const struct constraint *c = &spec->constraints[i];
+        bool is_literal = c->op == CONSTRAINT_LIKE && strpbrk(c->value, "|*+?[") == NULL;
+        if (constraint_names_node(c) || (is_literal && strcmp(c->field, "@hostname") == 0))
+            return false;
+    }
+    return !spec->is_daemon && volumes_allow_agent(m, spec, ""); // "" stands for any other agent
+}
+
 enum why node_eligible(const struct applicant *a, const struct node *node)
 {
     const struct marathon *m = a->marathon;
     const struct spec *spec = a->spec;
     if (!a->is_job && node_is_only_for_runs(m, node))
         return WHY_SCARCE;
-    if (!node_suits(m, node, spec, a->tallies))
+    if (!node_suits(m, node, spec, a->tallies) || node_is_avoided(m, node, spec))
         return WHY_CONSTRAINT;
     if (!volumes_allow_agent(m, spec, node->id))
         return WHY_RESERVATION;

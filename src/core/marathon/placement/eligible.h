@@ -24,3 +24,6 @@ struct applicant applicant_of(const struct app *app); // its current version, wi
 enum why node_eligible(const struct applicant *a, const struct node *node);
 // Returns whether the master can offer the node now.
 bool node_takes_tasks(const struct marathon *m, const struct node *node);
+// Whether blocked traffic keeps the spec's instances off the node. It does not for a daemon, or if
+// a named volume or a constraint binds them to one node.
+bool node_is_avoided(const struct marathon *m, const struct node *node, const struct spec *spec);

@@ -432,9 +432,10 @@ static void note_reasons(struct placing *p, bool waits_for_home)
             why = WHY_RESERVATION; // its volumes are not ready
         if (why == WHY_NOT && app->current.spec.sticky_ns > 0)
             why = WHY_CONSTRAINT; // the instances wait for other agents
-        unsigned lacking = node_find_lacks(p->marathon, o->node, &p->version->spec);
+        unsigned lacking = o->node->broken_parts & p->version->spec.parts;
         app->lacks_part |= (lacking & ~(unsigned)AGENT_PARTS_PROBED) != 0;
-        if ((lacking & AGENT_PARTS_PROBED) != 0) {
+        if ((lacking & AGENT_PART_BRIDGE_LAUNCH) != 0 ||
+            (!waits_for_home && node_is_avoided(p->marathon, o->node, &p->version->spec))) {
             struct node fixed = *o->node;
             fixed.broken_parts &= ~(unsigned)AGENT_PARTS_PROBED;
             app->lacks_traffic |= node_suits(p->marathon, &fixed, &p->version->spec, NULL);

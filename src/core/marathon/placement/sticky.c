@@ -10,6 +10,7 @@
 #include "marathon/agents/presence.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/queue.h"
+#include "marathon/placement/eligible.h"
 #include "marathon/placement/quarantine_place.h"
 
 // ---- the end of a task ----
@@ -101,7 +102,7 @@ static const char *find_obstacle(const struct instance *i)
     const struct node *node = nodes_are_current(m) ? nodes_find(m, agent_id) : NULL;
     if (node == NULL)
         return NULL;
-    if (!node_suits(m, node, spec, NULL))
+    if (!node_suits(m, node, spec, NULL) || node_is_avoided(m, node, spec))
         return "that one does not meet its constraints";
     if (!amounts_are_zero(amounts_rest(amounts_of_spec(spec), node_most(node, spec->role))))
         return "that one is too small";

@@ -54,7 +54,8 @@ static bool claim(struct round *r, struct run *run)
         struct spot *spot = map_get(&offered, entry->key);
         enum why why = spot != NULL && r->pass == NULL ? placing_look(&p, spot->offer) : WHY_NOT;
         if (spot != NULL && r->pass != NULL &&
-            !node_suits(r->marathon, spot->site->node, &app->current.spec, NULL))
+            (!node_suits(r->marathon, spot->site->node, &app->current.spec, NULL) ||
+             node_is_avoided(r->marathon, spot->site->node, &app->current.spec)))
             continue; // such a round has no real offers
         if (why != WHY_NOT && why != WHY_CPUS && why != WHY_MEMORY && why != WHY_GPUS)
             continue;
