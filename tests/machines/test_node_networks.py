@@ -95,6 +95,6 @@ def test_broken_networks_are_named_and_fixed(lab):
     # A deliberate block
     n4.check("iptables -I FORWARD -j REJECT")
     [problem] = wait_faults(m1, "bridge_blocked n4")
-    m1.check(re.search("`(.*)`", problem["remedy"])[1])
+    m1.check(re.search("`(.*)`", problem["remedy"])[1].replace("NODE", "n4"))
     n4.wait("test ! -e /var/run/mesos/probe")
     wait_faults(m1)

@@ -272,7 +272,7 @@
       "Containers on node {0} cannot reach {3}. Its firewall ({1}) is the likely cause.",          \
       "On that node, allow traffic from mesos-bridge to ports 53 and {2}, and to other machines. " \
       "With iptables or nftables, also add the rules to those that it loads at boot. If the "      \
-      "block is deliberate, run `mesos cluster set probe_network=false --node={0}`.",              \
+      "block is deliberate, run `mesos cluster set probe_network=false --node=NODE`.",             \
       "")                                                                                          \
     K(BRIDGE_FAILS, "bridge_fails", WARNING, "agent",                                              \
       "Containers on node {0} may have no network. It says: \"{1}\"",                              \
@@ -283,7 +283,7 @@
       "closed in its firewall ({1}), or in its provider's.",                                       \
       "Open that port. The command admits any source, though only the nodes need it. With "        \
       "iptables or nftables, also add the rules to those that the node loads at boot. If the "     \
-      "block is deliberate, run `mesos cluster set probe_network=false --node={0}`.",              \
+      "block is deliberate, run `mesos cluster set probe_network=false --node=NODE`.",             \
       "")                                                                                          \
     K(MTU_TOO_LARGE, "mtu_too_large", WARNING, "agent",                                            \
       "Packets of more than {1} bytes are lost between node {0} and other nodes, so large "        \

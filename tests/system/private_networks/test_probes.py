@@ -157,7 +157,7 @@ def test_bound_instances_start_in_spite_of_a_blocked_way_out(hub, cluster):
     former = {task["id"] for task in service.tasks("own")}
     shell(machines[1], "iptables -I FORWARD -j REJECT")
     [problem] = wait_faults(master, "bridge_blocked n1")
-    assert list_withheld(master) == {"n1": "bridge_traffic"} and "probe_network=false --node=n1" in problem["remedy"]
+    assert list_withheld(master) == {"n1": "bridge_traffic"} and "probe_network=false" in problem["remedy"]
 
     service.ask("DELETE", "/v2/apps/own/tasks")
     deploy("named", [{"volume": "data", "containerPath": "data"}])
