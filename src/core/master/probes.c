@@ -204,7 +204,7 @@ static void withhold(struct probed *p)
     struct master *m = a->master;
     unsigned parts = a->broken_parts & ~(unsigned)AGENT_PARTS_PROBED;
     if (probe_has_failed(p->bridge) && (p->stops_launches || m->proven_bridges > 0))
-        parts |= AGENT_PART_BRIDGE_TRAFFIC;
+        parts |= p->stops_launches ? AGENT_PART_BRIDGE_LAUNCH : AGENT_PART_BRIDGE_TRAFFIC;
     if (m->proven_overlays > 0 && find_fault(p) != NO_FAULT)
         parts |= AGENT_PART_OVERLAY_TRAFFIC;
     if (parts == a->broken_parts)
@@ -219,13 +219,14 @@ static void withhold(struct probed *p)
 
 void master_probes_take(struct agent *a, const Meseta__Overlay__Probe *probe)
 {
-    uint32_t address, port;
+    struct sockaddr_in own;
     const char *at = strchr(a->pid, '@');
-    if (!a->has_bridge || at == NULL || !overlay_parse_endpoint(at + 1, &address, &port))
+    if (!a->has_bridge || at == NULL || !overlay_parse_endpoint(at + 1, &own))
         return;
     if (a->probed == NULL) {
         a->probed = mem_alloc(sizeof(*a->probed));
-        *a->probed = (struct probed){.agent = a, .address = address, .port = port};
+        *a->probed = (struct probed){
+            .agent = a, .address = be32toh(own.sin_addr.s_addr), .port = be16toh(own.sin_port)};
     }
     struct probed *p = a->probed;
     p->bridge = probe->bridge;
@@ -278,9 +279,9 @@ void master_probes_judge(const struct agent *a)
         raise_trouble(
             a, (struct trouble){TROUBLE_BRIDGE_BLOCKED,
                                 .values = {p->firewall, number, probe_name_unreached(p->bridge)}});
-    } else if (probe_has_failed(p->bridge)) {
-        raise_trouble(a, (struct trouble){TROUBLE_BRIDGE_FAILS, .values = {p->failure}});
     }
+    if (p->failure[0] != '\0')
+        raise_trouble(a, (struct trouble){TROUBLE_BRIDGE_FAILS, .values = {p->failure}});
     uint32_t size = find_fault(p);
     if (size == 0) {
         raise_trouble(a, (struct trouble){TROUBLE_PRIVATE_PORT_CLOSED, .values = {p->firewall}});

@@ -259,7 +259,8 @@ const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spe
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
                 struct tally *tallies)
 {
-    if ((node->broken_parts & spec->parts) != 0 || !allows_region(m, spec, node->region))
+    if ((node->broken_parts & spec->parts & ~(unsigned)AGENT_PARTS_TRAFFIC) != 0 ||
+        !allows_region(m, spec, node->region))
         return false;
     if (partitions_matter(m, spec)) {
         const struct partition_node facts = partition_node_of(node);

@@ -81,7 +81,7 @@ struct node_search nodes_search(const struct marathon *m, const char *word);
 bool node_is_allowed(const struct marathon *m, const struct constraint *c, struct tally *tally,
                      const struct node *node, size_t instances);
 // Returns whether the node's parts, region and partitions, and the spec's constraints, allow an
-// instance there. `tallies` count the others for each constraint, and may be NULL.
+// instance there. It ignores blocked traffic. `tallies` count the others, and may be NULL.
 bool node_suits(const struct marathon *m, const struct node *node, const struct spec *spec,
                 struct tally *tallies);
 // Why no node suits the spec.
