@@ -8,7 +8,7 @@ import subprocess
 from lab import wait_for
 
 PACKAGES = ["containernetworking-plugins", "iptables", "nftables", "conntrack", "dnsmasq-base"]
-KINDS = {"bridge_blocked", "bridge_fails", "private_port_closed", "mtu_too_large", "private_path_broken"}
+KINDS = {"agent_port_closed", "bridge_blocked", "bridge_fails", "private_port_closed", "mtu_too_large", "private_path_broken"}
 TCP_PORTS = [22, 5050, 5051, 8053, 8080]
 
 

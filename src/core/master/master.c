@@ -201,6 +201,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     list_init(&m->clearing);
     m->clearing_turn.run = master_clearing_turn;
     list_init(&m->sending);
+    list_init(&m->probed_ports);
     list_init(&m->unavailable);
     m->maintenance = m->maintenance_wanted = master_maintenance_new();
     m->inverse_round.run = master_inverse_turn;

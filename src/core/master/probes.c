@@ -12,6 +12,7 @@
 
 #define LATE_NS (2 * NS_PER_S)       // a ping that is open for longer casts doubt on the peer
 #define PATH_WAIT_NS (20 * NS_PER_S) // by then a node's other paths have failed too, if they will
+#define PORT_PAUSE_NS (5 * NS_PER_S)
 
 enum { REPORTS_TO_FAIL = 2, DEVICE_SIZE = 16 };
 #define NO_FAULT UINT32_MAX
@@ -32,6 +33,9 @@ struct probed {
     uint32_t mtu; // 0: it is not in the line
     struct path paths[PROBE_PEERS_MAX];
     size_t path_count;
+    struct path own_port; // the master's connections to the agent count like beacons from it
+    struct list in_ports;
+    int64_t port_tried_at; // monotonic
     Meseta__Overlay__Probe__Bridge bridge;
     bool stops_launches;
     bool proves_bridge, proves_overlay; // as the master's counts have it
@@ -227,6 +231,8 @@ void master_probes_take(struct agent *a, const Meseta__Overlay__Probe *probe)
         a->probed = mem_alloc(sizeof(*a->probed));
         *a->probed = (struct probed){
             .agent = a, .address = be32toh(own.sin_addr.s_addr), .port = be16toh(own.sin_port)};
+        a->probed->own_port.sender = a->probed;
+        list_prepend(&a->master->probed_ports, &a->probed->in_ports);
     }
     struct probed *p = a->probed;
     p->bridge = probe->bridge;
@@ -252,11 +258,39 @@ void master_probes_forget(struct agent *a)
     AUTO_FREE struct probed *p = TAKE_PTR(a->probed);
     if (p == NULL)
         return;
+    list_remove(&p->in_ports);
     set_mtu(p, 0);
     p->bridge = PROBE_BRIDGE(UNTRIED);
     count_proofs(p);
     master_before_agent(a);
     a->broken_parts &= (uint16_t)~AGENT_PARTS_PROBED;
+}
+
+// ---- the agent's port ----
+
+const char *master_probes_next_port(struct master *m, struct sockaddr_in *ret_address)
+{
+    if (list_is_empty(&m->probed_ports))
+        return NULL;
+    struct probed *p = LIST_ENTRY(m->probed_ports.next, struct probed, in_ports);
+    if (m->now.mono - p->port_tried_at < PORT_PAUSE_NS)
+        return NULL;
+    p->port_tried_at = m->now.mono;
+    list_remove(&p->in_ports);
+    list_append(&m->probed_ports, &p->in_ports);
+    *ret_address = (struct sockaddr_in){.sin_family = AF_INET,
+                                        .sin_port = htobe16((uint16_t)p->port),
+                                        .sin_addr.s_addr = htobe32(p->address)};
+    return p->agent->id;
+}
+
+void master_probes_take_port(struct master *m, const char *agent_id, bool is_open)
+{
+    const struct agent *a = map_get(&m->agents, agent_id);
+    if (a == NULL || a->probed == NULL)
+        return;
+    const Meseta__Overlay__Peer report = {.is_full = is_open};
+    note_beacons(&a->probed->own_port, &report, time_listened(m->now));
 }
 
 // ---- troubles ----
@@ -274,8 +308,11 @@ void master_probes_judge(const struct agent *a)
     char number[16];
     if (p == NULL)
         return;
+    text_format(number, sizeof(number), "%u", p->port);
+    if (has_failed(&p->own_port))
+        raise_trouble(a,
+                      (struct trouble){TROUBLE_AGENT_PORT_CLOSED, .values = {p->firewall, number}});
     if (probe_name_unreached(p->bridge) != NULL) {
-        text_format(number, sizeof(number), "%u", p->port);
         raise_trouble(
             a, (struct trouble){TROUBLE_BRIDGE_BLOCKED,
                                 .values = {p->firewall, number, probe_name_unreached(p->bridge)}});

@@ -518,6 +518,7 @@ struct master {
     struct map principals;                  // name -> struct principal
     struct id_ranges *ids;                  // see id_ranges.h
     struct probed *last_probed;             // the end of the line of probes.h; or NULL
+    struct list probed_ports;               // struct probed, the longest untried first
     size_t proven_bridges, proven_overlays; // how many agents' probes have passed
     struct master_overlay *overlay;         // see overlay.h; NULL: no agent has announced
     struct member_limits *member_limits;    // see member_limits.h; NULL: none

@@ -268,6 +268,12 @@
       "Fix that on the node, and restart the agent. Or take the feature out of that node's "       \
       "`node_features`.",                                                                          \
       "")                                                                                          \
+    K(AGENT_PORT_CLOSED, "agent_port_closed", WARNING, "agent", \
+      "The leading master cannot connect to port {2} of node {0}, so logs, shells and backups " \
+      "fail there. Its firewall ({1}), or its provider's, is the likely cause.", \
+      "Open that port. The command also opens the default ports of tasks and of MPI, to any " \
+      "source. With iptables or nftables, also add the rule to those that the node loads at boot.", \
+      "") \
     K(BRIDGE_BLOCKED, "bridge_blocked", WARNING, "agent",                                          \
       "Containers on node {0} cannot reach {3}. Its firewall ({1}) is the likely cause.",          \
       "On that node, allow traffic from mesos-bridge to ports 53 and {2}, and to other machines. " \

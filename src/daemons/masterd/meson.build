@@ -7,7 +7,7 @@ masterd_sources = files(
   'access/groups.c', 'access/logins.c', 'access/permits.c',
   'access/secret_routes.c', 'access/settings.c', 'access/settings_change.c', 'access/settings_service.c', 'access/site.c',
   'move/import.c', 'move/move.c', 'move/old_agents.c', 'move/recall.c', 'move/standby.c',
-  'troubles/alerts.c', 'troubles/cluster.c', 'troubles/masters.c', 'troubles/peers.c', 'troubles/survey.c',
+  'troubles/agent_ports.c', 'troubles/alerts.c', 'troubles/cluster.c', 'troubles/masters.c', 'troubles/peers.c', 'troubles/survey.c',
   'usage/backup.c', 'usage/ended.c', 'usage/journal.c', 'usage/usage.c',
   'views/allocator.c', 'views/answers.c', 'views/metrics.c', 'views/page.c', 'views/role_tree.c', 'views/roles.c',
   'views/sight.c', 'views/scheduled_nodes.c', 'views/state.c', 'views/summary.c', 'views/targets.c', 'views/tasks.c', 'views/v0.c', 'views/v1_events.c', 'views/v1_state.c',

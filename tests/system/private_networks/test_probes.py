@@ -18,7 +18,7 @@ from marathon_service import Marathon
 pytestmark = pytest.mark.skipif(not is_possible(), reason=NEEDS)
 
 OUTSIDE = netns.SUBNET + "1"
-KINDS = {"bridge_blocked", "bridge_fails", "private_port_closed", "mtu_too_large", "private_path_broken"}
+KINDS = {"agent_port_closed", "bridge_blocked", "bridge_fails", "private_port_closed", "mtu_too_large", "private_path_broken"}
 CLOSE = "iptables -I INPUT -p udp --dport 789 -j DROP"
 
 
@@ -92,6 +92,22 @@ def test_the_node_with_the_fault_is_named(hub, cluster):
     assert [link["ifname"] for link in json.loads(shell(machines[2], "ip -json link"))] == ["lo", "eth0"]
     assert "10.213." not in shell(machines[2], "iptables-save")
     wait_for(lambda: ":789 " not in shell(machines[2], "ss -uan"), 20, "the end of the probe's socket")
+
+
+def test_a_closed_agent_port_and_a_lost_way_out_are_named(hub, cluster):
+    master, machines, agents = start_nodes(hub, cluster, 2)
+    shell(machines[1], "iptables -I INPUT -i eth0 -p tcp --syn -j DROP")
+    [problem] = wait_faults(master, "agent_port_closed n1")
+    assert str(agents[1].port) in problem["text"] and list_withheld(master) == {}
+    shell(machines[1], problem["command"])
+    wait_faults(master)
+
+    route = shell(machines[0], "ip route show default").strip()
+    shell(machines[0], "ip route delete default")
+    [problem] = wait_faults(master, "bridge_fails n0")
+    assert "default route is gone" in problem["text"] and list_withheld(master) == {}
+    shell(machines[0], "ip route add " + route)
+    wait_faults(master)
 
 
 def test_a_dead_peer_is_no_fault(hub, cluster):

@@ -7,6 +7,11 @@
 #include "master/troubles.h"
 #include "masterd/troubles/troubles.h"
 
+struct port_try {
+    char *agent_id; // NULL: unused
+    int fd;
+};
+
 struct master_troubles {
     struct master_server *server;
     const struct master_flags *backup_flags; // NULL: backups are off, or are expected already
@@ -23,6 +28,10 @@ struct master_troubles {
 
     struct master_alerts *alerts; // alerts.c; NULL: none are sent
 
+    // agent_ports.c
+    struct port_try port_tries[32];
+    int64_t ports_tried_at; // monotonic
+
     // cluster.c
     struct map foreign_agents; // name -> struct foreign_agent
 
@@ -32,6 +41,10 @@ struct master_troubles {
     // peers.c
     struct standbys peers;
 };
+
+// ---- agent_ports.c ----
+void troubles_agent_ports_try(struct master_troubles *t, struct instant now); // only on the leader
+void troubles_agent_ports_free(struct master_troubles *t);
 
 // ---- alerts.c ----
 void troubles_alerts_new(struct master_troubles *t, const struct master_flags *flags); // or NULL

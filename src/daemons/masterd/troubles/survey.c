@@ -43,6 +43,7 @@ static void judge_leader(struct master_troubles *t, struct instant now)
     troubles_cluster_judge(t, now);
     troubles_peers_judge(t, now);
     troubles_alerts_judge(t, now);
+    troubles_agent_ports_try(t, now);
 }
 
 // Names the node of a master or service: by the roster, or else by the agent at that address.
@@ -278,6 +279,7 @@ void master_troubles_free(struct master_server *server)
     env_timer_cancel(server->env, &t->timer);
     env_hook_cancel(&t->step);
     troubles_alerts_free(t);
+    troubles_agent_ports_free(t);
     troubles_masters_close(t);
     troubles_cluster_free(t);
     standbys_free(&t->peers);

@@ -26,8 +26,9 @@ bool mtu_lower(int fd, const char *device, int mtu)
     return mtu_of_device(fd, device) <= mtu || ioctl(fd, SIOCSIFMTU, &request) == 0;
 }
 
-static int find_narrowest(int fd)
+static int find_narrowest(void)
 {
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct ifaddrs *all;
     int least = MTU_ETHERNET;
     if (getifaddrs(&all) < 0)
@@ -44,16 +45,20 @@ static int find_narrowest(int fd)
 }
 
 // A connected socket also knows a VPN's routing rules, and an MTU that only the route has.
-int mtu_of_uplink(void)
+int mtu_of_default_route(void)
 {
     const struct sockaddr_in far = {.sin_family = AF_INET,
                                     .sin_addr.s_addr = inet_addr(FAR_ADDRESS)};
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     int mtu;
-    if (fd < 0)
-        return MTU_ETHERNET;
     if (connect(fd, (const struct sockaddr *)&far, sizeof(far)) < 0 ||
         getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &(socklen_t){sizeof(mtu)}) < 0)
-        return find_narrowest(fd);
-    return mtu < MTU_ETHERNET ? mtu : MTU_ETHERNET;
+        return 0;
+    return mtu;
+}
+
+int mtu_of_uplink(void)
+{
+    int mtu = mtu_of_default_route();
+    return mtu == 0 ? find_narrowest() : mtu < MTU_ETHERNET ? mtu : MTU_ETHERNET;
 }

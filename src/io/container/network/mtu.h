@@ -14,6 +14,8 @@ enum { MTU_ETHERNET = 1500, MTU_VXLAN_OVERHEAD = 50 };
 // device with an IPv4 address counts, since the agent has one of these addresses. It sends no
 // packet.
 int mtu_of_uplink(void);
+// Returns the MTU of the default route; 0: there is no such route.
+int mtu_of_default_route(void);
 // Returns the MTU of a device in the network namespace of the socket `fd`; 0: there is no such
 // device.
 int mtu_of_device(int fd, const char *device);

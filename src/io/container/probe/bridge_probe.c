@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/network/firewall.h"
+#include "container/network/mtu.h"
 #include "container/network/repair.h"
 #include "container/overlay/tunnel.h"
 #include "container/probe/probe.h"
@@ -26,17 +27,30 @@ enum { TRIES = 3, TRY_MS = 1000, PAUSE_MS = 200, TARGETS_MAX = 2, TEXT_SIZE_MAX 
 
 typedef int attempt_fn(const struct sockaddr_in *address);
 
+// Any answer counts, even an error.
+static int ask(const struct sockaddr_in *address, const char *query, size_t size)
+{
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    char answer;
+    if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ||
+        send(fd, query, size, 0) < 0)
+        return -errno;
+    (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TRY_MS);
+    return recv(fd, &answer, 1, MSG_DONTWAIT) < 0 ? -errno : 0;
+}
+
 // Asks for version.bind, which dnsmasq answers without any other name server.
 static int ask_dns(const struct sockaddr_in *address)
 {
     static const char query[] = "id\0\0\0\1\0\0\0\0\0\0\7version\4bind\0\0\20\0\3";
-    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    char answer;
-    if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ||
-        send(fd, query, sizeof(query) - 1, 0) < 0)
-        return -errno;
-    (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TRY_MS);
-    return recv(fd, &answer, 1, MSG_DONTWAIT) < 0 ? -errno : 0;
+    return ask(address, query, sizeof(query) - 1);
+}
+
+// Asks for the root's name servers, which dnsmasq does not cache.
+static int ask_name_servers(const struct sockaddr_in *address)
+{
+    static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\0\0\2\0\1";
+    return ask(address, query, sizeof(query) - 1);
 }
 
 static bool reaches(const char *ns, attempt_fn *attempt, const struct sockaddr_in *address)
@@ -91,16 +105,18 @@ static Meseta__Overlay__Probe__Bridge try_way_out(const Meseta__NetworkOrder *or
 }
 
 static Meseta__Overlay__Probe__Bridge try_all(const Meseta__NetworkOrder *order,
-                                              struct arena *arena)
+                                              struct arena *arena, Meseta__Overlay__Probe *found)
 {
     const char *ns = arena_printf(arena, "%s/ns", order->folder);
     struct sockaddr_in to;
     if (overlay_parse_endpoint(order->agent, &to) && !reaches(ns, network_connect, &to))
         return PROBE_BRIDGE(NO_AGENT);
     if (order->name_server != NULL &&
-        overlay_parse_endpoint(arena_printf(arena, "%s:53", order->name_server), &to) &&
-        !reaches(ns, ask_dns, &to))
-        return is_served(&to, arena) ? PROBE_BRIDGE(NO_DNS) : PROBE_BRIDGE(DNS_DOWN);
+        overlay_parse_endpoint(arena_printf(arena, "%s:53", order->name_server), &to)) {
+        if (!reaches(ns, ask_dns, &to))
+            return is_served(&to, arena) ? PROBE_BRIDGE(NO_DNS) : PROBE_BRIDGE(DNS_DOWN);
+        WIRE_SET(found, resolves_names, reaches(ns, ask_name_servers, &to));
+    }
     return try_way_out(order, ns);
 }
 
@@ -144,9 +160,10 @@ int probe_bridge(const Meseta__NetworkOrder *order, struct arena *arena,
     Mesos__V1__ContainerStatus *status;
     struct error why;
     found->firewall = name_firewall(order, arena);
+    WIRE_SET(found, routes_out, mtu_of_default_route() > 0);
     network_restore_forwarding();
     if (renew_rules(order, arena)) {
-        WIRE_SET(found, bridge, try_all(order, arena));
+        WIRE_SET(found, bridge, try_all(order, arena, found));
         if (!probe_has_failed(found->bridge))
             return 0;
     }
@@ -159,7 +176,7 @@ int probe_bridge(const Meseta__NetworkOrder *order, struct arena *arena,
         found->failure = arena_strdup(arena, why.text);
         return 0;
     }
-    WIRE_SET(found, bridge, try_all(order, arena));
+    WIRE_SET(found, bridge, try_all(order, arena, found));
     if (found->bridge == PROBE_BRIDGE(DNS_DOWN))
         found->failure = arena_printf(arena,
                                       "dnsmasq hangs, or does not listen at %s. If it hangs, kill "

@@ -45,10 +45,11 @@ struct prober {
     void *ctx;
     bool is_wanted; // the master takes reports
     struct round bridge, beacons;
-    struct arena *arena;           // owns `peers`
-    Meseta__Overlay__Peers *peers; // NULL: this master has named none yet
-    bool has_new_peers;            // the master knows nothing of their beacons yet
-    char *summary;                 // the content of PROBE_FILE
+    struct arena *arena;                      // owns `peers`
+    Meseta__Overlay__Peers *peers;            // NULL: this master has named none yet
+    bool has_new_peers;                       // the master knows nothing of their beacons yet
+    bool had_default_route, had_name_servers; // in any round since the agent's start
+    char *summary;                            // the content of PROBE_FILE
 };
 
 // ---- reports ----
@@ -189,6 +190,18 @@ static void end_beacon_round(struct prober *p, const Meseta__Overlay__Probe *fou
         report(p, true);
 }
 
+// Returns what the node had and has lost, or NULL. A node may well never have a way to the outside.
+static const char *name_loss(struct prober *p, const Meseta__Overlay__Probe *found)
+{
+    p->had_default_route |= found->routes_out;
+    p->had_name_servers |= found->resolves_names;
+    if (p->had_default_route && !found->routes_out)
+        return "Its default route is gone. Restore it, or restart the agent if that is deliberate";
+    if (p->had_name_servers && !found->resolves_names)
+        return "The name servers in its /etc/resolv.conf no longer answer";
+    return NULL;
+}
+
 // `found` is NULL if the probe could not run, and `err` then says why.
 static void end_round(struct round *round, const Meseta__Overlay__Probe *found,
                       const struct error *err)
@@ -196,7 +209,8 @@ static void end_round(struct round *round, const Meseta__Overlay__Probe *found,
     AUTO_FREE char *text = mem_printf("The probe cannot run: %s", err->text);
     Meseta__Overlay__Probe failed = MESETA__OVERLAY__PROBE__INIT;
     failed.failure = text;
-    round->failures = found == NULL || probe_has_failed(found->bridge) ? round->failures + 1 : 0;
+    bool has_failed = found == NULL || probe_has_failed(found->bridge) || found->failure != NULL;
+    round->failures = has_failed ? round->failures + 1 : 0;
     if (found == NULL && round->failures >= ROUNDS_TO_FAIL)
         found = &failed;
     (round == &round->prober->bridge ? end_bridge_round : end_beacon_round)(round->prober, found);
@@ -214,7 +228,10 @@ static void on_round_end(void *ctx, struct program_result *result)
     if (result->end == PROGRAM_SUCCEEDED)
         (void)wire_json_decode(&meseta__overlay__probe__descriptor, arena, result->output,
                                result->output_size, &found, &err);
-    end_round(round, (const void *)found, &err);
+    Meseta__Overlay__Probe *probe = (void *)found;
+    if (probe != NULL && round == &round->prober->bridge && !probe_has_failed(probe->bridge))
+        probe->failure = arena_strdup(arena, name_loss(round->prober, probe));
+    end_round(round, probe, &err);
 }
 
 // Starts the round's program, or with `leaves` removes its namespace and waits for that.
