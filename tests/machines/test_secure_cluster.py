@@ -287,3 +287,14 @@ def test_a_refused_clone_leaves_without_removing_its_original(lab):
     assert "remove" not in m2.check("mesos cluster leave --yes; test ! -e /var/lib/mesos-member").lower()
     roster = json.loads(m1.check("cat /var/lib/mesos-member/roster.json"))
     assert sorted(one["name"] for one in roster["masters"]) == ["m1", "m2"]
+
+
+def test_join_names_all_that_a_new_master_has_otherwise(lab):
+    m1, m2 = lab.boot("m1"), lab.boot("m2")
+    for machine in m1, m2:
+        machine.install()
+        machine.write("/etc/mesos/logins", "web %s\n" % machine.name)
+        machine.check("chmod 644 /etc/mesos/logins; echo /etc/mesos/logins >/etc/mesos-master/credentials")
+    m2.check("echo 7 >/etc/mesos-marathon/dns_ttl; echo 7mins >/etc/mesos-master/offer_timeout")
+    said = m2.check("mesos cluster join " + re.search(r"meseta1-\S+", m1.check("mesos cluster init")).group())
+    assert re.findall(r"differs from its leader in (.*?)\. Copy", said) == ["--offer_timeout, --credentials", "--dns_ttl"], said

@@ -89,6 +89,10 @@
       "The daemon's log names the key and its lines. Merge the values or delete one, and restart " \
       "the daemon.",                                                                               \
       "")                                                                                          \
+    K(PASSWORD_HASHES_DIFFER, "password_hashes_differ", NOTE, "machine",                           \
+      "The password file of {0} has other hashes than the leader's, so a password may differ.",    \
+      "Copy the right file to all masters, and reload the daemons.",                               \
+      "")                                                                                          \
     K(ZOOKEEPER_AWAY, "zookeeper_away", CRITICAL, "machine",                                       \
       "{1} on {0} cannot use ZooKeeper: {2}.",                                                     \
       "Start a quorum of ZooKeeper's servers, or fix the network or the flag --zk.",               \
@@ -157,7 +161,7 @@
     K(MASTER_SETTINGS_DIFFER, "master_settings_differ", WARNING, "master",                         \
       "Master {0} has other settings than the leader, so an election would change them: {1}.",     \
       "Store the right values with `mesos cluster set`, and remove the local flags. Without a "    \
-      "secure cluster, give all masters the same flags, and restart them.",                        \
+      "secure cluster, give all masters the same flags, and restart them. Copy a password file.",  \
       "mesos flags")                                                                               \
     K(MASTER_UNREPORTED, "master_unreported", UNKNOWN, "master",                                   \
       "Master {0} does not tell the leader of its disk, certificate and settings: {1}.",           \
@@ -428,7 +432,7 @@
       "mesos-marathon {0} has other settings than the leader, so an election would change them: "  \
       "{1}.",                                                                                      \
       "Store the right values with `mesos cluster set`, and remove the local flags. Without a "    \
-      "secure cluster, give all replicas the same flags, and restart them.",                       \
+      "secure cluster, give all replicas the same flags, and restart them. Copy a password file.", \
       "")                                                                                          \
     K(SERVICE_STANDBY_UNREPORTED, "service_standby_unreported", UNKNOWN, "service",                \
       "mesos-marathon {0} does not tell the leader of its disk and certificate: {1}.",             \
@@ -603,6 +607,13 @@
     K(REMOTE_BACKUP_OVERDUE, "remote_backup_overdue", WARNING, "backup",                           \
       "{0} has completed no backup for over two of its intervals, or does not report.",            \
       "Its task needs a master that takes work, and a repository that answers.",                   \
+      "mesos app info {0}")                                                                        \
+    K(PACKAGE_BACKUP_MISSED, "package_backup_missed", WARNING, "backup",                           \
+      "{0} on {1} has missed a regular backup.", "Its stderr says why. It keeps trying.",          \
+      "mesos app info {0}")                                                                        \
+    K(PACKAGE_RESTORE_ABANDONED, "package_restore_abandoned", WARNING, "backup",                   \
+      "{0} on {1} could not begin a restore in time, and keeps its former data.",                  \
+      "Clear the package's option `restore`. To try again, append #2 to its value.",               \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
       "{0} is down and starts no instance, since the account that made it may not any more.",      \

@@ -11,6 +11,7 @@
 
 #include <crypt.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -28,6 +29,7 @@
 #include "env/repeated_keys.h"
 #include "membership/membership.h"
 #include "net/http_origin.h"
+#include "net/pki.h"
 
 #define FAILURE_NS NS_PER_S
 
@@ -465,6 +467,27 @@ void login_walk(const struct login *login, void (*visit)(void *ctx, const char *
         if (!user->is_hashed || !credential_is_disabled(user->secret))
             visit(ctx, user->name);
     }
+}
+
+static unsigned long long digest_login(const char *name, const char *secret)
+{
+    AUTO_FREE char *text = mem_printf("%s\n%s", name, secret);
+    char digest[PKI_FINGERPRINT_SIZE];
+    pki_hash_secret(text, digest);
+    return strtoull(strchr(digest, '\0') - LOGIN_DIGEST_SIZE, NULL, 16);
+}
+
+char *login_digests(const struct login *login, struct arena *arena)
+{
+    unsigned long long names = 0, hashes = 0, plain = 0;
+    MAP_FOREACH (&login->by_name, entry) {
+        const struct user *user = entry->value;
+        if (user->is_hashed && credential_is_disabled(user->secret))
+            continue;
+        names ^= digest_login(user->name, "");
+        *(user->is_hashed ? &hashes : &plain) ^= digest_login(user->name, user->secret);
+    }
+    return arena_printf(arena, "%016llx%016llx%016llx", names, hashes, plain);
 }
 
 // Accepts a client that logged in earlier by other means, such as CRAM-MD5.

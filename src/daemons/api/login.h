@@ -28,6 +28,10 @@ bool login_is_closed(const struct login *login, enum api_realm realm);
 const char *login_secret(const struct login *login, const char *principal, bool *ret_is_hashed);
 // Visits the names of the file, except for disabled ones.
 void login_walk(const struct login *login, void (*visit)(void *ctx, const char *name), void *ctx);
+enum { LOGIN_DIGEST_SIZE = 16 }; // digits
+// Joins three digests: of the enabled logins' names, hashed secrets and plain secrets. No client
+// may get them, since they allow guessing.
+char *login_digests(const struct login *login, struct arena *arena);
 // A parsed file of credentials; any thread may read one. A zeroed struct is an empty file.
 struct login_file {
     struct arena *arena;

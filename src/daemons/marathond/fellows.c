@@ -34,11 +34,12 @@ static void raise_trouble(const struct fellows *f, struct trouble trouble)
 // ---- the standbys' machines ----
 
 // Services in ZooKeeper share no password, so they can trust each other only without logins.
-static bool needs_login(const struct marathon_server *server)
+static bool hides_report(const struct marathon_server *server)
 {
     const struct marathon_flags *flags = server->flags;
-    return flags->http_credentials != NULL || flags->http_users != NULL ||
-           flags->daemon.membership != NULL;
+    return replica_member(server->replica) == NULL &&
+           (flags->http_credentials != NULL || flags->http_users != NULL ||
+            flags->daemon.membership != NULL);
 }
 
 static bool is_of_machine(void *ctx, const struct trouble *trouble)
@@ -56,8 +57,13 @@ static struct json_tree *describe_settings(const struct fellows *f, struct arena
 
 void fellows_answer(struct fellows *f, struct http_request *r)
 {
+    if (standbys_tell_differing(&f->standbys, r))
+        return;
     struct member *member = replica_member(f->server->replica);
-    const char *lack = needs_login(f->server) ? "this service is in no group" : NULL;
+    bool hides = hides_report(f->server); // all but the result for its logins
+    const char *lack = hides && http_get_header(r, STANDBY_LOGINS_HEADER) == NULL
+                           ? "this service is in no group"
+                           : NULL;
     AUTO_BUF struct buf report = BUF_INIT;
     if (member != NULL)
         lack = member_links_find_lack(member_links_of(member), r);
@@ -73,8 +79,12 @@ void fellows_answer(struct fellows *f, struct http_request *r)
     struct json_tree *json;
     struct json_writer w;
     AUTO_BUF struct buf out = BUF_INIT;
-    CHECK(json_tree_read(http_arena(r), report.data, report.size, &json, NULL) == 0);
-    json_tree_set(json, "settings", describe_settings(f, http_arena(r)));
+    const char *text = hides ? "{\"troubles\":[]}" : report.data;
+    CHECK(json_tree_read(http_arena(r), text, strlen(text), &json, NULL) == 0);
+    if (!hides)
+        json_tree_set(json, "settings", describe_settings(f, http_arena(r)));
+    const char *logins = standbys_compare_logins(&f->standbys, r);
+    json_tree_set(json, "logins", json_tree_new(http_arena(r), JSON_TREE_TEXT, logins));
     json_begin(&w, &out);
     json_tree_put(&w, json);
     api_respond_json(r, &out);
@@ -103,28 +113,21 @@ static int read_answer(void *ctx, struct standby *s, struct error *err)
         return error_set(err, -EIO, "its answer cannot be read");
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *json;
-    if (json_tree_read(arena, body->data, body->size, &json, NULL) == 0)
-        settings_put_differences(describe_settings(f, arena), json_tree_get(json, "settings"),
-                                 &s->differing);
+    if (json_tree_read(arena, body->data, body->size, &json, NULL) < 0)
+        return error_set(err, -EIO, "its answer cannot be read");
+    settings_put_differences(describe_settings(f, arena), json_tree_get(json, "settings"),
+                             &s->differing);
+    standby_take_logins(s, json_tree_text(json, "logins"),
+                        f->server->flags->http_credentials != NULL ? "--http_credentials"
+                                                                   : "--http_users");
     return troubles_take_report(f->set, &source, body->data, body->size, env_now(f->server->env),
                                 err);
 }
 
 static void follow_standby(struct fellows *f, const char *name)
 {
-    const struct standby *s = f->server->leads ? standbys_poll(&f->standbys, name, 0) : NULL;
-    if (s == NULL)
-        return;
-    if (s->differing.size > 0) // by a second answer, since settings change one service at a time
-        raise_trouble(f, (struct trouble){.kind = TROUBLE_SERVICE_SETTINGS_DIFFER,
-                                          .subject = name,
-                                          .values = {s->differing.data},
-                                          .wait_ns = 2 * STANDBY_ASK_NS});
-    if (s->silence.code != 0)
-        raise_trouble(f, (struct trouble){.kind = TROUBLE_SERVICE_STANDBY_UNREPORTED,
-                                          .subject = name,
-                                          .values = {s->silence.text},
-                                          .wait_ns = STANDBY_SILENCE_NS});
+    if (f->server->leads)
+        standbys_poll(&f->standbys, name, 0);
 }
 
 // ---- a group ----
@@ -189,30 +192,14 @@ static void note_candidate(void *ctx, const char *address, bool is_mesos)
         map_put(present, address, present);
 }
 
-// Remembers a service, since ZooKeeper has no list of those that should exist. A service at a new
-// address replaces a service that has left.
-static void remember(struct fellows *f, const struct map *present, const char *address)
-{
-    if (map_has(&f->candidates, address))
-        return;
-    MAP_FOREACH (&f->candidates, entry) {
-        if (!map_has(present, entry->key)) {
-            map_remove(&f->candidates, entry->key);
-            break;
-        }
-    }
-    map_put(&f->candidates, address, f);
-}
-
 static void examine_election(struct fellows *f, const struct election *election)
 {
     struct map present = MAP_INIT;
     election_walk_candidates(election, note_candidate, &present);
-    MAP_FOREACH (&present, entry) {
-        remember(f, &present, entry->key);
-        if (strcmp(entry->key, f->name) != 0 && !needs_login(f->server))
+    standbys_remember(&f->candidates, &present);
+    MAP_FOREACH (&present, entry)
+        if (strcmp(entry->key, f->name) != 0)
             follow_standby(f, entry->key);
-    }
     MAP_FOREACH (&f->candidates, entry)
         if (!map_has(&present, entry->key))
             raise_trouble(f, (struct trouble){.kind = TROUBLE_SERVICE_LEFT_ELECTION,
@@ -228,6 +215,7 @@ void fellows_examine(struct fellows *f)
     struct replica *replica = f->server->replica;
     AUTO_BUF struct buf lack = BUF_INIT;
     f->standbys.replica = replica;
+    f->standbys.allows_silence = hides_report(f->server); // an earlier release refuses to respond
     f->standbys.speaks_plainly = strcmp(server_scheme(f->server), "http") == 0; // like our port
     if (replica_member(replica) != NULL)
         examine_group(f, replica_member(replica));
@@ -247,6 +235,9 @@ struct fellows *fellows_new(struct marathon_server *server, struct troubles *set
     *f = (struct fellows){.server = server, .set = set, .name = name};
     f->standbys = (struct standbys){
         .env = server->env, .set = set, .timeout_ns = ANSWER_NS, .read = read_answer, .ctx = f};
+    f->standbys.router = server->router;
+    f->standbys.differing_kind = TROUBLE_SERVICE_SETTINGS_DIFFER;
+    f->standbys.silent_kind = TROUBLE_SERVICE_STANDBY_UNREPORTED;
     return f;
 }
 

@@ -11,8 +11,6 @@
 #define RESTART_NS (5 * NS_PER_S) // an election or a restart is over by then
 #define CATCH_UP_NS (30 * NS_PER_S)
 
-enum { CANDIDATES_MAX = 32 };
-
 static void raise_for_self(struct master_troubles *t, enum trouble_kind kind, const char *value,
                            int64_t wait_ns, struct instant now)
 {
@@ -94,20 +92,6 @@ static void note_candidate(void *ctx, const char *address, bool is_mesos)
         map_put(ctx, address, ctx);
 }
 
-// Remembers a master. A master at a new address replaces a master that has left.
-static void remember(struct master_troubles *t, const struct map *present, const char *address)
-{
-    if (map_has(&t->candidates, address) || t->candidates.count >= CANDIDATES_MAX)
-        return;
-    MAP_FOREACH (&t->candidates, entry) {
-        if (!map_has(present, entry->key)) {
-            map_remove(&t->candidates, entry->key);
-            break;
-        }
-    }
-    map_put(&t->candidates, address, t);
-}
-
 // ZooKeeper has no list of the masters that there should be. So each master remembers those that it
 // has seen, until it ends. SIGHUP must not forget them, since the rotation of logs sends it.
 static void judge_election(struct master_troubles *t, const struct election *election,
@@ -115,8 +99,7 @@ static void judge_election(struct master_troubles *t, const struct election *ele
 {
     struct map present = MAP_INIT;
     election_walk_candidates(election, note_candidate, &present);
-    MAP_FOREACH (&present, entry)
-        remember(t, &present, entry->key);
+    standbys_remember(&t->candidates, &present);
     char count[16];
     text_format(count, sizeof(count), "%zu", present.count);
     MAP_FOREACH (&t->candidates, entry) {

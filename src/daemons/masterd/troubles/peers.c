@@ -75,6 +75,8 @@ bool troubles_peers_must_hide(const struct master_troubles *t)
 void troubles_peers_answer(void *ctx, struct http_request *r)
 {
     struct master_troubles *t = ctx;
+    if (standbys_tell_differing(&t->peers, r))
+        return;
     const char *refusal = find_refusal(t, r);
     if (refusal != NULL) {
         http_respond_text(r, 403, "Only a leader asks this of a standby, and %s", refusal);
@@ -93,6 +95,7 @@ void troubles_peers_answer(void *ctx, struct http_request *r)
     json_key_string(&w, "version", MESETA_VERSION);
     json_key_i64(&w, "now_ms", env_now(t->server->env).wall / NS_PER_MS);
     json_key_string(&w, "report", report.data);
+    json_key_string(&w, "logins", standbys_compare_logins(&t->peers, r));
     if (master_identity_noted(t->server)[0] != '\0')
         json_key_string(&w, "cluster", master_identity_noted(t->server));
     if (!must_hide) {
@@ -139,6 +142,7 @@ static int read_answer(void *ctx, struct standby *peer, struct error *err)
     text_format(peer->version, sizeof(peer->version), "%s", json_tree_text(json, "version"));
     settings_put_differences(make_settings(t, arena), json_tree_get(json, "settings"),
                              &peer->differing);
+    standby_take_logins(peer, json_tree_text(json, "logins"), "--credentials");
     master_identity_hear_master(t->server, json_tree_text(json, "cluster"));
     int64_t took = now.mono - peer->asked_at;
     int64_t theirs = time_from_ns(json_tree_number(json, "now_ms") * (double)NS_PER_MS);
@@ -183,45 +187,32 @@ static void list_peers(struct master_troubles *t)
         election_walk_candidates(election, list_candidate, &(struct candidates){.troubles = t});
 }
 
-static void judge_peer(struct troubles *set, const struct standby *peer, struct instant now)
+void troubles_peers_begin(struct master_troubles *t)
 {
-    struct trouble trouble = {.subject = peer->address, .wait_ns = CONFIRMED_NS};
-    if (peer->version[0] != '\0' && strcmp(peer->version, MESETA_VERSION) != 0) {
-        trouble.kind = TROUBLE_MASTER_VERSION_DIFFERS;
-        trouble.values[0] = peer->version;
-        trouble.values[1] = MESETA_VERSION;
-        troubles_raise(set, &trouble, now);
-        trouble.values[1] = NULL;
-    }
-    if (peer->differing.size > 0) {
-        trouble.kind = TROUBLE_MASTER_SETTINGS_DIFFER;
-        trouble.values[0] = peer->differing.data;
-        troubles_raise(set, &trouble, now);
-    }
-    if (peer->silence.code != 0) {
-        trouble.kind = TROUBLE_MASTER_UNREPORTED;
-        trouble.values[0] = peer->silence.text;
-        trouble.wait_ns = STANDBY_SILENCE_NS;
-        troubles_raise(set, &trouble, now);
-    }
+    t->peers = (struct standbys){.env = t->server->env,
+                                 .replica = t->server->replica,
+                                 .router = t->server->router,
+                                 .set = t->set,
+                                 .timeout_ns = TIMEOUT_NS,
+                                 .differing_kind = TROUBLE_MASTER_SETTINGS_DIFFER,
+                                 .silent_kind = TROUBLE_MASTER_UNREPORTED,
+                                 .read = read_answer,
+                                 .ctx = t};
 }
 
 void troubles_peers_judge(struct master_troubles *t, struct instant now)
 {
     struct master_clock clocks[PEERS_MAX];
     size_t clock_count = 0;
-    if (t->peers.env == NULL)
-        t->peers = (struct standbys){.env = t->server->env,
-                                     .replica = t->server->replica,
-                                     .set = t->set,
-                                     .timeout_ns = TIMEOUT_NS,
-                                     .read = read_answer,
-                                     .ctx = t};
     list_peers(t);
     standbys_end_round(&t->peers);
     MAP_FOREACH (&t->peers.by_address, entry) {
         const struct standby *peer = entry->value;
-        judge_peer(t->set, peer, now);
+        const struct trouble other = {TROUBLE_MASTER_VERSION_DIFFERS, peer->address,
+                                      .values = {peer->version, MESETA_VERSION},
+                                      .wait_ns = CONFIRMED_NS};
+        if (peer->version[0] != '\0' && strcmp(peer->version, MESETA_VERSION) != 0)
+            troubles_raise(t->set, &other, now);
         if (peer->has_clock)
             clocks[clock_count++] = (struct master_clock){peer->address, peer->apart_ns};
     }

@@ -49,6 +49,7 @@ void troubles_masters_close(struct master_troubles *t);
 void troubles_masters_judge(struct master_troubles *t, struct instant now);
 
 // ---- peers.c ----
+void troubles_peers_begin(struct master_troubles *t);
 void troubles_peers_judge(struct master_troubles *t, struct instant now); // only on the leader
 // Whether /troubles/own answers those who may not read /flags. It then tells no paths and settings.
 bool troubles_peers_must_hide(const struct master_troubles *t);

@@ -261,6 +261,7 @@ void master_troubles_new(struct master_server *server, const struct master_serve
     if (flags != NULL && flags->backup_dir != NULL && flags->backup_dir[0] != '\0')
         t->backup_flags = flags;
     troubles_alerts_new(t, flags);
+    troubles_peers_begin(t);
     t->timer.run = on_survey_due;
     t->step.run = go_on;
     list_init(&t->step.link);

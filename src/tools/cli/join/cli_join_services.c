@@ -26,7 +26,7 @@
 
 #define SCRIPT "cluster-services"
 
-enum { VOTE_S = 90, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
+enum { VOTE_S = 90, COMPARE_S = 15, ANSWER_MS = 5000, PAUSE_US = 200 * 1000 };
 
 // ---- the script ----
 
@@ -145,8 +145,36 @@ int join_act_as_machine(struct cli *cli, const char *folder, struct error *err)
     return cli_master_list(cli, &masters, err);
 }
 
+// Names the flags and password files in which a standby differs from its leader. `view` is the
+// standby's /members. A leader of an earlier release does not tell them.
+static void warn_of_differences(struct cli *cli, const struct json_tree *view)
+{
+    const char *own = json_tree_text(view, "name");
+    struct address leader;
+    const struct cli_request request = {
+        .method = "GET",
+        .address = &leader,
+        .target = arena_printf(cli->arena, "/troubles/own?standby=%s", own),
+        .timeout_ms = ANSWER_MS};
+    struct cli_answer answer = {.status = 503};
+    struct error why;
+    if (text_is_equal(json_tree_text(view, "leader"), own) ||
+        address_parse(json_tree_text(view, "leader"), 0, &leader, &why) < 0)
+        return;
+    for (double began = cli_now(); answer.status == 503 && cli_now() - began < COMPARE_S;
+         usleep(PAUSE_US))
+        if (cli_http_ask(cli, &request, &answer, &why) != 0)
+            return;
+    if (answer.status == 200 && text_starts_with(answer.body, "--"))
+        fprintf(stderr,
+                "mesos: %s differs from its leader in %s. Copy those flags, and their files, from "
+                "a present master\n",
+                own, cli_clean(cli->arena, text_trim(arena_strdup(cli->arena, answer.body))));
+}
+
 // Returns the number of the group's voters, or 0 with the reason if this member is none yet.
-static size_t count_voters(struct cli *cli, const struct address *member, struct error *why)
+static size_t count_voters(struct cli *cli, const struct address *member,
+                           struct json_tree **ret_view, struct error *why)
 {
     const struct cli_request request = {
         .method = "GET", .address = member, .target = "/members", .timeout_ms = ANSWER_MS};
@@ -156,6 +184,7 @@ static size_t count_voters(struct cli *cli, const struct address *member, struct
         cli_http_check(&answer, "It", CLI_MASTER_LOGIN, why) != 0 ||
         json_tree_read(cli->arena, answer.body, answer.size, &view, why) != 0)
         return 0;
+    *ret_view = view;
     size_t count = 0;
     bool votes = false;
     JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
@@ -181,10 +210,11 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
                     size_t *ret_voters, struct error *err)
 {
     struct address member;
+    struct json_tree *view = NULL;
     struct error why;
     if (address_parse(arena_printf(cli->arena, "%s:%u", host, port), port, &member, err) < 0)
         return CLI_ERROR_USAGE;
-    for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &why)) == 0;) {
+    for (double began = cli_now(); (*ret_voters = count_voters(cli, &member, &view, &why)) == 0;) {
         if (membership_has_removal(MEMBERSHIP_OF_PACKAGE))
             return error_set(err, CLI_ERROR_FAILED, MEMBERSHIP_REMOVED_TEXT);
         if (cli_now() - began > VOTE_S && must_be_added(program, &why))
@@ -204,6 +234,7 @@ int join_await_vote(struct cli *cli, const char *program, const char *host, uint
         usleep(PAUSE_US);
     }
     cli_progress_end();
+    warn_of_differences(cli, view);
     return 0;
 }
 
