@@ -64,6 +64,7 @@ keep_backups() {
 
 tend_alone() {
     if [ "$stage" = wanted ]; then
+        has_data || is_restore_new || refuse_repetition
         prepare_restore
         [ "$stage" = offered ] || refuse_restore "The agent $HOST has no file ${RESTORE%%#*}"
         set_aside
@@ -73,6 +74,7 @@ tend_alone() {
 }
 
 tend() {
+    expire_restore
     if [ "$SERVERS" -eq 1 ]; then tend_alone; else tend_member; fi
     [ $((round % 10)) -ne 0 ] || keep_backups
 }

@@ -124,9 +124,14 @@ follow_restore() {
     if [ "$(count "$wish done data")" -gt 0 ]; then
         ! has_data || note_restored
     elif [ "$stage" = wanted ] && { has_data || [ "$(count '.*')" -eq 3 ]; }; then # else a silent member may know that it is done
-        prepare_restore
-        publish
-        read_states
+        if has_data || is_restore_new; then
+            prepare_restore
+            expire_restore # a download may take long
+            publish
+            read_states
+        elif [ "$(count '.* data')" -eq 0 ]; then
+            refuse_repetition
+        fi
     fi
 }
 
@@ -135,7 +140,7 @@ tend_member() {
     publish
     case $stage in none | done) [ -z "$server" ] || return 0 ;; esac
     read_states
-    case $stage in wanted | offered | lacking) follow_restore ;; esac
+    case $stage in wanted | offered | lacking | abandoned) follow_restore ;; esac
     if [ "$(count "$wish (offered|lacking) .*")" -eq 3 ]; then
         restore_together
     elif [ -z "$server" ]; then

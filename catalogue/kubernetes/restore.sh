@@ -1,6 +1,7 @@
 # shellcheck shell=sh disable=SC2154,SC2034 # it shares variables with the other scripts of etcd
 # The option `restore`. Each of its values is restored once: data/restores lists those that were. Nothing here removes data.
-# `stage` is none, wanted, offered (data/restored has the backup's data), lacking (this agent has no such file), or done.
+# `stage` is none, wanted, offered (data/restored has the backup's data), lacking (this agent has no such file), done,
+# or abandoned (it has not begun in time; data/restores-abandoned lists those).
 wish=$(printf %s "$RESTORE" | openssl dgst -sha256 -r | cut -c -16)
 stage=wanted
 [ -n "$RESTORE" ] || stage=none
@@ -8,6 +9,32 @@ stage=wanted
 
 has_data() {
     [ -d data/etcd/member/wal ]
+}
+
+# Whether a member without data may start from the backup: only in the update that has set the option. Later it may have lost the
+# record of that restore. A single member without a volume restores at each start. An earlier service does not set the variable.
+is_restore_new() {
+    [ "${MARATHON_PACKAGE_ONCE:-new}" = new ] || [ "$SERVERS $DISK" = "1 0" ]
+}
+
+refuse_repetition() {
+    fail "etcd on $HOST has no data, and the option restore is from an earlier update. To restore that backup again, append #2 to its value. To start empty, clear it. Use: mesos package update ${MARATHON_APP_ID%/*} --force --set restore=..."
+}
+
+# Gives the restore up once its time is over, since the present data may have changed much by then. A member that has put its data
+# aside goes on.
+deadline=$(($(date -d "$MARATHON_APP_VERSION" +%s) + RESTORE_SECONDS))
+expire_restore() {
+    case $stage in none | done | abandoned) return 0 ;; esac
+    if ! grep -qsx "$wish" data/restores-abandoned; then
+        has_data && [ "$(date +%s)" -ge "$deadline" ] || return 0
+        echo "$wish" >>data/restores-abandoned
+        sync data data/restores-abandoned
+    fi
+    rm -rf data/restored
+    : >restore-abandoned # for etcd-check.sh
+    stage=abandoned
+    echo "The restore has not begun within restore_seconds, and is abandoned. etcd keeps its data" >&2
 }
 
 # The backups go along, so that later ones do not push them out.
@@ -70,7 +97,7 @@ prepare_restore() {
 }
 
 note_restored() {
-    rm -rf data/restored
+    rm -rf data/restored restore-abandoned
     echo "$wish" >>data/restores
     sync data data/restores
     stage='done'

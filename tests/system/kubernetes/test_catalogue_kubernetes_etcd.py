@@ -14,6 +14,7 @@ import re
 import select
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import threading
@@ -99,6 +100,13 @@ class World(kubernetes_world.World):
     def refuses(self, value, words, option="restore"):
         self.package("update", "--force", "--no-wait", f"--set={option}={value}")
         self.await_failure("etcd", words)
+
+    def await_problems(self, *kinds):
+        """Those of the part `backup`, which reach the alert."""
+        def find():
+            return sorted({one["kind"] for one in self.master.get("/troubles").json()["troubles"] if one["part"] == "backup"})
+
+        wait_slowly(lambda: find() == list(kinds), 90, "the problems %s" % list(kinds))
 
     def await_version(self, version):
         """Of the cluster. It follows that of the programs by some seconds."""
@@ -188,14 +196,69 @@ def backups_rotate(world):
     return names[-1]
 
 
-def a_full_etcd_says_why_it_writes_no_backup(world):
+def test_a_skipped_backup_is_a_problem_until_the_next_is_written(world):
+    world.install()
     alarm = {"memberID": world.call(world.a, "cluster/member/list")["header"]["member_id"], "alarm": "NOSPACE"}
     assert world.call(world.a, "maintenance/alarm", action="ACTIVATE", **alarm)
     last = world.volume(world.a) / "backups/.last"
+    wait_slowly(last.exists, 30, "the schedule")
     os.utime(last, (time.time() - 7 * 3600,) * 2)
     world.await_words(world.a, "No backup is written: etcd has no quorum, or an alarm")
-    last.touch()
+    world.await_problems("package_backup_missed")
     assert world.call(world.a, "maintenance/alarm", action="DEACTIVATE", **alarm)
+    world.await_problems()
+    assert len(list(last.parent.glob("regular-*.db"))) == 1
+    world.kubernetes.uninstall()
+
+
+def test_a_member_that_loses_its_data_is_not_restored_twice(world):
+    world.install()
+    world.put("first")
+    backup = world.back_up()
+    world.put("second")
+    world.package("update", "--set=restore=" + backup)
+    world.await_value("first", 1)
+    world.lose_data(world.a)
+    wait_slowly(lambda: world.failure("etcd") or world.healthy(), 60, "the new task's result")
+    assert "is from an earlier update" in world.failure("etcd")
+    world.package("update", "--force", "--no-wait", "--set=backup_hours=2")  # nor does another update repeat it
+    time.sleep(10)
+    assert not world.healthy() and not (world.volume(world.a) / "etcd").exists()
+    world.package("update", "--force", f"--set=restore={backup}#2")
+    world.await_value("first", 1)
+
+    world.put("third")
+    os.rename(backup, backup + ".away")
+    world.refuses(backup + "#3", "has no file")
+    os.rename(backup + ".away", backup)
+    world.package("update", "--force", "--set=backup_hours=3")  # it goes on with the update that has failed
+    world.await_value("first", 1)
+    world.kubernetes.uninstall()
+
+
+def test_a_restore_that_cannot_begin_in_time_is_abandoned(world):
+    """An agent hangs, so the update reaches its member only much later. The other two serve meanwhile."""
+    for _ in range(2):
+        world.add_machine()
+    world.install("--set=servers=3")
+    world.put("first")
+    backup = world.back_up()
+    world.put("second")
+    world.agents[world.a].send_signal(signal.SIGSTOP)
+    try:
+        world.package("update", "--no-wait", "--set=restore=" + backup, "--set=restore_seconds=20")
+        time.sleep(25)
+    finally:
+        world.agents[world.a].send_signal(signal.SIGCONT)
+    wait_slowly(lambda: not world.marathon.get("/v2/deployments"), 180, "the update's end")
+    world.await_problems("package_restore_abandoned")
+    world.await_value("second")
+    world.package("update", "--set=restore_seconds=1800")  # another update does not revive it
+    world.await_value("second")
+    world.package("update", f"--set=restore={backup}#2")
+    world.await_value("first")
+    world.await_problems()
+    world.kubernetes.uninstall()
 
 
 def test_one_member_is_restored_once(world):
@@ -205,7 +268,6 @@ def test_one_member_is_restored_once(world):
     backup = world.back_up()
     world.put("second")
     regular = backups_rotate(world)
-    a_full_etcd_says_why_it_writes_no_backup(world)
     world.put("third, with clusterVersion3.1.0")
 
     pathlib.Path(backup + ".short").write_bytes(pathlib.Path(backup).read_bytes()[:-4096])

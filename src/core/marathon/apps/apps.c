@@ -55,6 +55,7 @@ const struct owner apps_owner = {
     .settle = settle,
     .place = deployed_place,
     .free = free_deployed,
+    .set_variables = deployed_set_variables,
     .complete_task = deployed_complete_task,
     .take_state = deployed_take_state,
     .note_digest = deployed_note_digest,

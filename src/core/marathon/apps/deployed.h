@@ -91,6 +91,7 @@ char *app_store_whole(const struct app *app); // the same, with its former defin
 
 // ---- deployed_tasks.c: members of apps_owner ----
 size_t deployed_place(struct app *app, size_t *room);
+void deployed_set_variables(const struct instance *i, struct variables *v);
 void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task,
                             struct arena *arena);
 void deployed_take_state(struct instance *i);

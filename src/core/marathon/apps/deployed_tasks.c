@@ -79,6 +79,23 @@ size_t deployed_place(struct app *app, size_t *room)
     return looks;
 }
 
+// Tells a package's task whether the deployment under way has changed the label MESOS_PACKAGE_ONCE.
+void deployed_set_variables(const struct instance *i, struct variables *v)
+{
+    const Marathon__App *now = i->app->current.definition;
+    const char *value = definition_find_text(now->labels, now->n_labels, "MESOS_PACKAGE_ONCE");
+    if (value == NULL)
+        return;
+    const struct changed_app *change = deployed(i->app)->change;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *was = app_parse(change != NULL ? change->before : NULL, arena);
+    bool is_new =
+        change != NULL && !change->deployment->is_restore && !change->deployment->is_return &&
+        (was == NULL || !text_is_equal(value, definition_find_text(was->labels, was->n_labels,
+                                                                   "MESOS_PACKAGE_ONCE")));
+    variables_set(v, "MARATHON_PACKAGE_ONCE", is_new ? "new" : "old");
+}
+
 void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task,
                             struct arena *arena)
 {

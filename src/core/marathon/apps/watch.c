@@ -641,6 +641,24 @@ static void examine_places(struct findings *f)
     findings_raise(f, &trouble);
 }
 
+// Raises what the `check` of a package's app finds (catalogue/README.md).
+static void examine_backup_checks(struct findings *f, const struct app *app)
+{
+    const Marathon__App *d = app->current.definition;
+    if (app->is_removed || d->check == NULL ||
+        definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE_CHECKS_BACKUPS") == NULL)
+        return;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        bool is_missed = text_is_equal(i->check_result, "{\"command\":{\"exitCode\":10}}");
+        if (is_missed || text_is_equal(i->check_result, "{\"command\":{\"exitCode\":11}}"))
+            findings_raise(
+                f, &(struct trouble){is_missed ? TROUBLE_PACKAGE_BACKUP_MISSED
+                                               : TROUBLE_PACKAGE_RESTORE_ABANDONED,
+                                     app->id, i->id, .user = findings_user(f, app_user(app)),
+                                     .values = {instance_node_name(i)}, .wait_ns = PATIENCE_NS});
+    }
+}
+
 bool apps_find_troubles(struct findings *f)
 {
     while (f->looks > 0) {
@@ -654,6 +672,7 @@ bool apps_find_troubles(struct findings *f)
         if (owner_is_project(app_user(app)) && !app->is_removed)
             member_report_node_access(f, "app", app->id, app_user(app),
                                       member_find_node_access(app->current.definition));
+        examine_backup_checks(f, app);
         if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;
         else
