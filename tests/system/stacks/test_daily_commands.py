@@ -221,8 +221,7 @@ def test_logs_say_that_older_instances_are_left_out(lab):
 
     definition = {"id": "/ann/loop", "cmd": "echo once", "cpus": 0.1, "instances": 4, "backoffSeconds": 0}
     lab.mesos("ann", "app", "deploy", "-", stdin=json.dumps(definition))
-    first = harness.wait_for(read_ended, 60, "an end")[-1]["taskId"]
-    harness.wait_for(lambda: first not in str(read_ended()), 200, "a full list")
+    harness.wait_for(lambda: "followsGap" in str(read_ended()), 200, "a full list")
     app(lab, "stop", "/ann/loop", "--wait")
     done = lab.run("ann", "mesos", "app", "logs", "--since=1h", "/ann/loop")
     assert (done.returncode, "are left out" in done.stderr, done.stdout.count("| once") > 30) == (0, True, True), done.stderr

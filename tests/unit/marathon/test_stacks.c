@@ -297,6 +297,28 @@ static void test_a_failed_successor_ends_no_old_instance(void **state)
     world_close(w);
 }
 
+static void test_a_crash_loop_leaves_the_ended_tasks_of_earlier_versions(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    deploy_web(w, "'cmd':'1'," SERVICE);
+    world_pass(w, 10);
+    AUTO_FREE char *first = mem_strdup(world_task(w, "/s/web", 0)->id);
+    deploy_web(w, "'cmd':'2','backoffSeconds':0," SERVICE);
+    world_pass(w, 10);
+    for (int i = 0; i < 60; i++)
+        end_task(w, "/s/web", TASK(FAILED));
+    expect_answer(w, "GET", "/v2/apps/s/web?embed=app.endedTasks", "", 200, first);
+    const struct json_tree *ended = json_tree_get(json_tree_get(w->json, "app"), "endedTasks");
+    size_t gaps = 0;
+    JSON_TREE_FOREACH (ended, one)
+        gaps += json_tree_is_true(one, "followsGap");
+    assert_int_equal(ended->count, 40);
+    assert_int_equal(gaps, 1);
+    assert_true(text_ends_with(json_tree_text(ended->first, "taskId"), ".60"));
+    world_close(w);
+}
+
 static void change_often(struct world *w, const char *path, const char *field)
 {
     for (int i = 0; i < 55; i++) {
@@ -356,6 +378,7 @@ int main(void)
         cmocka_unit_test(test_a_waiting_update_names_its_own_gpus),
         cmocka_unit_test(test_the_first_deploy_after_an_upgrade_restarts_nothing),
         cmocka_unit_test(test_only_an_exit_is_final_and_a_rollback_undoes_it),
+        cmocka_unit_test(test_a_crash_loop_leaves_the_ended_tasks_of_earlier_versions),
         cmocka_unit_test(test_a_failed_successor_ends_no_old_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -191,7 +191,8 @@ static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *
 // Remembers where the task's output is.
 static void note_ended(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    const struct task_failure end = describe_end(i, status);
+    struct task_failure end = describe_end(i, status);
+    end.is_repeat = i->incarnation > 1 && !i->is_stopping;
     if (i->task_count == 0 && i->started_at != 0 && !i->app->is_removed)
         app_note_ended(i->app, &end);
 }

@@ -161,6 +161,7 @@ struct task_failure {
     const char *node_name; // NULL: the same as `host`
     int64_t version;
     bool never_started; // its agent could not start it, so it has no output
+    bool is_repeat;     // its instance had started again, and nobody has stopped it
 };
 void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`
 void app_note_ended(struct app *app, const struct task_failure *end);       // `endedTasks`

@@ -5,10 +5,14 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
 enum { EARLIER_COUNT_MAX = 9, ENDED_COUNT_MAX = 40, LIST_SIZE_MAX = 16 * 1024 };
+
+#define REPEAT_START "{\"isRepeat\":true"
+#define GAP_END ",\"followsGap\":true}\n"
 
 // Puts the object first, and drops the oldest ones that do not fit.
 static void push(char **list, const char *object, int count_max)
@@ -30,12 +34,34 @@ static void push(char **list, const char *object, int count_max)
     *list = buf_take(&text);
 }
 
+// Drops the oldest repeat if the list lacks room for `size` more bytes, and repeats are more than
+// half of it. So a crash loop leaves the tasks of earlier versions. Returns whether it has.
+static bool drop_repeat(char **list, size_t size)
+{
+    const char *oldest = NULL;
+    int count = 0, repeats = 0;
+    for (const char *at = *list, *end; (end = strchr(at, '\n')) != NULL; at = end + 1, count++) {
+        if (at > *list + 1 && text_starts_with(at + 1, REPEAT_START)) {
+            oldest = at;
+            repeats++;
+        }
+    }
+    if (2 * repeats <= count || (count < ENDED_COUNT_MAX && strlen(*list) + size <= LIST_SIZE_MAX))
+        return false;
+    AUTO_FREE char *newer = mem_strndup(*list, (size_t)(oldest - *list)), *former = *list;
+    size_t kept = strlen(newer) - strlen(text_ends_with(newer, GAP_END) ? GAP_END : "}\n");
+    *list = mem_printf("%.*s" GAP_END "%s", (int)kept, newer, strchr(oldest, '\n') + 1);
+    return true;
+}
+
 // With `has_earlier` in the last entry of a list, a reader knows that older entries were dropped.
 static char *print_end(const struct app *app, const struct task_failure *end, bool has_earlier)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
+    if (end->is_repeat)
+        JSON_KEY_BOOL(&w, "isRepeat", true);
     JSON_KEY_STRING(&w, "appId", app->id);
     JSON_KEY_STRING(&w, "host", end->host);
     if (end->node_name != NULL && strcmp(end->node_name, end->host) != 0)
@@ -68,6 +94,8 @@ void app_note_failure(struct app *app, const struct task_failure *failure)
 void app_note_ended(struct app *app, const struct task_failure *end)
 {
     AUTO_FREE char *object = print_end(app, end, app->ended_tasks != NULL);
+    while (app->ended_tasks != NULL && drop_repeat(&app->ended_tasks, strlen(object)))
+        continue;
     push(&app->ended_tasks, object, ENDED_COUNT_MAX);
     marathon_keep(app->marathon, &stored_ended_tasks, app->id);
 }

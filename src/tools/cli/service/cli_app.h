@@ -98,7 +98,7 @@ struct app_task {
     const struct json_tree *ports;         // on its host; NULL in a pod
     bool is_of_stopped;                    // it has ended, and its app has 0 instances
     bool never_started;                    // of a failure
-    bool hides_earlier;                    // the service has forgotten those that ended before it
+    bool hides_earlier;                    // the service has forgotten some that ended before it
 };
 
 struct app_view {

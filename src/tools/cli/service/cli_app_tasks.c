@@ -166,7 +166,8 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     JSON_TREE_FOREACH (ended, one) {
         struct app_task task = read_app_task(arena, app, one, "taskId");
         task.is_of_stopped = view->instances == 0 && !json_tree_has(app, "runOnceState");
-        task.hides_earlier = one->next == NULL && json_tree_is_true(one, "hasEarlier");
+        task.hides_earlier =
+            json_tree_is_true(one, one->next == NULL ? "hasEarlier" : "followsGap");
         view->ended[view->ended_count++] = task;
     }
 }
