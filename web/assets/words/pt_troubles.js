@@ -193,6 +193,8 @@ export default {
     'Quando o trabalho nessa máquina terminar, passe o nome dela a `mesos node resume`. Ela volta então a aceitar todo tipo de trabalho.'],
   app_short_agent_closed: ['{0} tem só {1} de {2} instâncias prontas, porque um volume do app está em {3} ({4}), que está drenado ou desativado.',
     'Quando o trabalho nessa máquina terminar, passe o nome dela a `mesos node resume`. Ela volta então a aceitar todo tipo de trabalho.'],
+  app_volume_away: ['{0} está fora do ar, porque o volume {1} está em {2}, que não está conectado.',
+    'Inicie esse nó, ou o agente dele. Só se ele estiver perdido, pare os apps com esse volume, destrua o volume com `mesos volume remove` e restaure uma exportação com `mesos volume import`.'],
   app_volume_gone: ['Uma instância de {0} não inicia, porque o volume {1} está em um nó que falta no cluster restaurado, como um antigo master.',
     'Salve os dados do disco desse nó, ou procure uma exportação. Depois passe o id do volume a `mesos volume remove`. A instância inicia com um volume novo e vazio. Escale o app para 0 e preencha esse volume com `mesos volume import --replace`.'],
   app_down_not_ready: ['{0} está fora do ar, sem nenhuma instância pronta (0 de {2}), porque elas demoram a ficar prontas.',

@@ -415,7 +415,14 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     warn_of_leaving(c, app);
     warn_of_absent_volumes(c, app);
     const char *obstacle = volumes_find_obstacle(c->marathon, &app->current, c->arena);
-    if (obstacle != NULL && app->scheduled_count > 0)
+    const char *node, *away = volumes_find_away(c->marathon, &app->current, &node);
+    if (away != NULL && app->instance_count > 0)
+        rest_warn_of(c, CODE_VOLUME_AWAY,
+                     "%s: its volume '%s' is on %s, which is not connected. Start that node. If it "
+                     "is lost, stop the apps that mount it, with --wait, run `mesos volume "
+                     "remove %s`, and restore an export with `mesos volume import`",
+                     app->id, away, node, away);
+    else if (obstacle != NULL && app->scheduled_count > 0)
         rest_warn(c, "%s: no task starts, since %s", app->id, obstacle);
     if (app_tell_limit(app) != NULL)
         rest_warn(c, "%s: %s. Scale it down, or end other work", app->id, app_tell_limit(app));

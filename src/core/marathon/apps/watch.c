@@ -487,6 +487,9 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
                                                            : TROUBLE_APP_DOWN_AGENT_CLOSED,
                                    .values = {ready, wanted, closed->name, closed->id}};
+    const char *node, *away = volumes_find_away(app->marathon, &app->current, &node);
+    if (away != NULL && look->ready == 0)
+        trouble = (struct trouble){TROUBLE_APP_VOLUME_AWAY, .values = {away, node}};
     raise_about(f, app, trouble, waited_ns);
 }
 

@@ -57,6 +57,9 @@ double volumes_lacking_disk(const struct marathon *m, const struct spec *spec); 
 // exist yet is no reason, unless its owner's limit forbids it.
 const char *volumes_find_obstacle(const struct marathon *m, const struct version *version,
                                   struct arena *arena);
+// Returns a volume of the version whose node is not connected, and that node's name; or NULL.
+const char *volumes_find_away(const struct marathon *m, const struct version *version,
+                              const char **ret_node);
 bool volumes_hinder(const struct marathon *m, const struct version *version); // there is a reason
 // Whether that reason lasts until a person acts, or a move ends.
 bool volumes_hinder_for_long(const struct marathon *m, const struct version *version);

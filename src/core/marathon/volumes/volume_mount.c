@@ -240,6 +240,21 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
                         volumes_tell_limit(m, owner_of(m, version), arena));
 }
 
+const char *volumes_find_away(const struct marathon *m, const struct version *version,
+                              const char **ret_node)
+{
+    for (size_t at = 0; at < version->spec.mount_count; at++) {
+        const struct volume *v = find(m, version->spec.mounts[at].name);
+        if (v == NULL || v->is_undecided || v->target != NULL || v->current->is_missing ||
+            !volume_allows_user(m, v, definition_user(version->definition)) ||
+            copy_is_reachable(m, v->current))
+            continue;
+        *ret_node = v->current->node;
+        return v->name;
+    }
+    return NULL;
+}
+
 bool volumes_hinder(const struct marathon *m, const struct version *version)
 {
     if (version->spec.mount_count == 0)
