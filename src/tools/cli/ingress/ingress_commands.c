@@ -117,17 +117,18 @@ static int renew(struct cli *cli, struct error *err)
     return 0;
 }
 
-static bool was_dashboard(struct cli *cli, const char *name)
+// Returns NULL if the name has no owner, or has another state than `state`, which may be NULL.
+static const char *find_owner(struct cli *cli, const char *name, const char *state)
 {
     const struct json_tree *hosts = NULL;
     struct error ignored;
     if (read_hosts(cli, &hosts, &ignored) != 0)
-        return false;
+        return NULL;
     JSON_TREE_FOREACH (hosts, host)
-        if (text_is_equal_nocase(json_tree_text(host, "host"), name))
-            return strcmp(json_tree_text(host, "owner"), DASHBOARD_OWNER) == 0 &&
-                   strcmp(json_tree_text(host, "state"), "unused") == 0;
-    return false;
+        if (text_is_equal_nocase(json_tree_text(host, "host"), name) &&
+            (state == NULL || strcmp(json_tree_text(host, "state"), state) == 0))
+            return text_of(cli, host, "owner");
+    return NULL;
 }
 
 // Browsers will send their cookies to the name's next owner, so those sessions end first.
@@ -146,11 +147,30 @@ static int free_name(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0];
     int r = cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, ""), NULL, NULL, err);
-    if (r != 0 && cli->status == 409 && was_dashboard(cli, name))
+    if (r != 0 && cli->status == 409 &&
+        text_is_equal(find_owner(cli, name, "unused"), DASHBOARD_OWNER))
         r = free_dashboard_name(cli, name, err);
     if (r == 0)
         cli_done(cli, "host", name, "free", "The host name %s is free", name);
     return r;
+}
+
+// A stack's volumes have its owner in their names, so the new owner's copy of it starts empty.
+static void warn_of_volumes(struct cli *cli, const char *former)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    struct json_tree *json;
+    struct error ignored; // the name is given already
+    if (cli_app_ask(cli, "GET", "/v2/volumes", NULL, &json, &ignored) != 0)
+        return;
+    JSON_TREE_FOREACH (json_tree_get(json, "volumes"), one)
+        if (strcmp(json_tree_text(one, "user"), former) == 0 && !json_tree_has(one, "copyOf"))
+            buf_printf(&names, " %s", text_of(cli, one, "name"));
+    if (names.size > 0)
+        fprintf(stderr,
+                "Warning: No data moves with the name, and a new stack starts with empty volumes. "
+                "To copy one, use `mesos volume export` and `import`. %s keeps:%s\n",
+                former, names.data);
 }
 
 static int give_name(struct cli *cli, struct error *err)
@@ -162,10 +182,14 @@ static int give_name(struct cli *cli, struct error *err)
     if (owner == NULL)
         return error_set(err, CLI_ERROR_USAGE, "Name the new owner with --project or --user");
     const char *below = cli_app_path(cli, "/owner", owner, "");
+    const char *former = find_owner(cli, name, NULL);
     r = cli_app_ask(cli, "PUT", cli_app_path(cli, PATH, name, below), "{}", NULL, err);
-    if (r == 0)
-        cli_done(cli, "host", name, "give", "The host name %s belongs to %s", name, owner);
-    return r;
+    if (r != 0)
+        return r;
+    if (former != NULL && strcmp(former, owner) != 0)
+        warn_of_volumes(cli, former);
+    cli_done(cli, "host", name, "give", "The host name %s belongs to %s", name, owner);
+    return 0;
 }
 
 const struct cli_command cli_ingress_commands[] = {
