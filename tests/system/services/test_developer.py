@@ -103,7 +103,7 @@ def test_previews_and_versions(day):
     assert day.deploy(WEB.replace("1.10", "1.20").replace("oops", "ouch"), "--dry-run").splitlines() == [
         "/shop/web would change, and start 2 instances",
         "  - /cmd, line 2: echo oops >&2", "  + /cmd, line 2: echo ouch >&2",
-        '  - /env/VERSION: "1.10"', '  + /env/VERSION: "1.20"',
+        '  - /env/VERSION: "***"', '  + /env/VERSION: "***"',
         "  - /instances: 0", "  + /instances: 2",
         "This was a dry run: nothing was changed."]
     assert "would change without a restart" in day.deploy(idle + "labels: {a: b}", "--dry-run --no-restart")

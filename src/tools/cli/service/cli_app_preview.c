@@ -43,6 +43,8 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change, 
         return arena_printf(cli->arena, "would be deleted, with its %s%s",
                             name_instances(cli, from),
                             cli_app_has_volumes(before) ? " and the data in its volumes" : "");
+    if (json_tree_is_true(change, "skipsStep"))
+        return "would be restored, and not run again";
     if (json_tree_has(after, "runOnce") && !keeps_tasks)
         return "would run once";
     if (before->type == JSON_TREE_NULL)
@@ -64,6 +66,17 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change, 
     return "would change without a restart";
 }
 
+// Replaces the values of the variables at or below `path`, since a preview may end in a CI log.
+static void hide_variables(struct arena *arena, const char *path, struct json_tree *value)
+{
+    if (value->type == JSON_TREE_TEXT &&
+        (strstr(path, "/env/") != NULL || strstr(path, "/environment/") != NULL))
+        value->text = "***";
+    JSON_TREE_FOREACH (value, one)
+        hide_variables(arena, arena_printf(arena, "%s/%s", path, one->key != NULL ? one->key : ""),
+                       one);
+}
+
 static void print_change(struct cli *cli, const struct json_tree *change, const char *target)
 {
     bool is_forced = strstr(target, "force=true") != NULL,
@@ -76,6 +89,10 @@ static void print_change(struct cli *cli, const struct json_tree *change, const 
     cli_print(cli->has_colours ? "\033[1m%s\033[0m %s\n" : "%s %s\n",
               cli_clean(cli->arena, json_tree_text(change, "id")),
               find_effect(cli, change, keeps_tasks));
+    JSON_TREE_FOREACH (json_tree_get(change, "differences"), one) {
+        hide_variables(cli->arena, json_tree_text(one, "path"), json_tree_find(one, "before"));
+        hide_variables(cli->arena, json_tree_text(one, "path"), json_tree_find(one, "after"));
+    }
     if (json_tree_has(change, "after"))
         cli_diff_put(json_tree_get(change, "differences"), cli->has_colours, &text);
     cli_write(text.data, text.size);

@@ -35,7 +35,13 @@ static int read_version(const struct history *h, const char *version,
     AUTO_BUF struct buf path = BUF_INIT;
     buf_printf(&path, "%s/", h->path);
     text_percent_encode(&path, version);
-    return cli_app_ask(h->cli, "GET", path.data, NULL, ret_definition, err);
+    int r = cli_app_ask(h->cli, "GET", path.data, NULL, ret_definition, err);
+    // For people, the digest counts like a field.
+    if (r == 0 && h->cli->output != CLI_JSON && cli_app_digest(*ret_definition) != NULL)
+        json_tree_set(
+            *ret_definition, "imageDigest",
+            json_tree_new(h->cli->arena, JSON_TREE_TEXT, cli_app_digest(*ret_definition)));
+    return r;
 }
 
 static bool is_listed(const struct json_tree *list, const char *version)
