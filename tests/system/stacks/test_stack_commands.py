@@ -141,7 +141,7 @@ def test_the_life_of_a_stack(lab):
     assert "/ann/shop/web would replace" in lab.mesos("ann", "app", "rollback", "shop", "--dry-run")
     assert read() == ["1", "2", "new", "sub"]
     lab.mesos("ann", "app", "rollback", "shop", "--wait")
-    assert read() == ["1", "2", "1", "ann", "sub"]
+    assert read() == ["1", "2", "ann", "sub"]
 
     assert lab.run("bob", "mesos", "app", "delete", "/ann/shop", "--yes").returncode != 0
     for who in "ann", "bob":

@@ -54,8 +54,8 @@ SERVE = "exec busybox httpd -f -p 8000"
 
 
 class Team:
-    def __init__(self, lab, registry):
-        self.lab, self.registry = lab, registry
+    def __init__(self, lab, registry, node):
+        self.lab, self.registry, self.node = lab, registry, node
 
     def push(self, release):
         return self.registry.push("my", "latest", [imaged.make_base(), make_layer([("release", release + "\n")])])["digest"]
@@ -106,7 +106,7 @@ def make_team(shared):
                              container_limits="mem,pids", docker_registry="http://" + registry.address,
                              launcher_dir=imaged.find_programs(shared))
             lab.wait_for_roster()
-            yield Team(lab, registry)
+            yield Team(lab, registry, node)
     finally:
         registry.close()
 
@@ -118,6 +118,8 @@ def test_all_services_get_a_newer_push_together_and_after_their_step(team):
     assert "deploy with --pull" in team.deploy(SHOP, "--wait", COLOUR="red")
     preview = team.deploy(SHOP, "--dry-run", COLOUR="blue")
     assert "/ann/shop/migrate would run once" in preview
+    assert '+ /env/COLOUR: "***"' in preview and "blue" not in preview and '"red"' not in preview
+    assert '"blue"' in team.deploy(SHOP, "--dry-run", "-o", "json", COLOUR="blue")
     assert (preview.count(first), preview.count(second)) == (3, 3), preview
     assert (team.list_tasks().keys(), team.list_digests()) == (tasks.keys(), {first})
 
@@ -153,6 +155,7 @@ def test_a_restart_names_a_newer_push_and_stops_nothing_for_a_silent_registry(te
     assert team.list_digests() == {first}
     assert "my has a new digest: " + second[:19] in team.run("restart", "shop/web", "--wait")
     assert team.read("web", "/release") == ["6"]
+    assert re.findall(r"imageDigest|\(a restart\)", team.run("versions", "shop/web")) == ["imageDigest", "(a restart)"]
     team.run("rollback", "shop", "--wait")
     assert team.list_digests() == {first}
 
@@ -206,7 +209,7 @@ def test_old_replicas_serve_until_the_new_replicas_listen(team):
     team.run("delete", "site", "--yes", "--wait")
 
 
-def test_a_pipeline_undoes_only_its_own_release_and_a_stopped_stack_says_what_a_rollback_needs(team):
+def test_a_pipeline_undoes_only_its_own_release_and_a_stopped_stack_rolls_back(team):
     text = """name: shop
 services:
   db: {image: base, init: true, command: [sleep, "1000"], volumes: [data:/data]}
@@ -226,7 +229,85 @@ volumes: {data: {}}"""
     team.run("start", "shop", "--wait")
     team.run("stop", "shop", "--wait")
     team.lab.mesos("ann", "volume", "import", "--replace", "ann.shop_data", "data.tar")
-    assert "First run `mesos app start /ann/shop/db`" in team.run("rollback", "shop", status=1)
+    team.run("rollback", "shop", "--wait")
+    team.run("delete", "shop", "--yes", "--wait")
+
+
+# Like a real migration, this step fails on a newer schema. A release of `web` fails while /state has its name.
+MIGRATED = """name: shop
+services:
+  migrate:
+    image: base
+    command: [sh, -c, "test ! -e /state/schema$$((${SCHEMA} + 1)) && busybox touch /state/schema${SCHEMA}"]
+    volumes: [state:/state]
+  web:
+    image: base
+    init: true
+    scale: ${SCALE:-1}
+    command: [sh, -c, 'test ${RELEASE} != bad -a ! -e /state/${RELEASE} && exec sleep 1000', "${RELEASE}"]
+    volumes: [state:/state]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {state: {}}"""
+
+
+def find_release(team):
+    web, = [app for app in team.list_apps("shop") if app["id"].endswith("/web")]
+    return web["args"][-1], web["instances"], web["tasksRunning"]
+
+
+def delete_migrated(team):
+    team.run("delete", "shop", "--yes", "--wait")
+    team.lab.mesos("ann", "volume", "remove", "ann.shop_state", "--yes")
+
+
+def test_a_rollback_runs_no_old_migration(team):
+    team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE="good")
+    said = team.deploy(MIGRATED, "--wait", "--watch=1", "--rollback-on-failure", status=1, SCHEMA=2, RELEASE="bad", SCALE=2)
+    assert "The deploy has failed, and was rolled back" in said
+    assert find_release(team) == ("good", 1, 1)
+    bad = team.run("versions", "shop", "-q").split()[1]
+
+    team.deploy(MIGRATED[:MIGRATED.index("  migrate")] + "  web: {image: base, init: true, command: sleep 1000}", "--wait", "--yes")
+    assert "migrate would be restored, and not run again" in team.run("rollback", "shop", "--dry-run")
+    team.run("rollback", "shop", "--wait")
+    assert find_release(team) == ("good", 1, 1)
+    team.run("logs", "shop")
+    team.run("info", "shop/migrate")
+    assert "migrate would run once" not in team.run("rollback", "shop", bad, "--dry-run")
+    delete_migrated(team)
+
+
+def test_a_repeated_rollback_keeps_its_target(team):
+    for release in "one", "two", "three":
+        team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE=release)
+    two = team.run("versions", "shop", "-q").split()[1]
+    team.run("exec", "shop/web", "busybox", "touch", "/state/two")
+    team.run("rollback", "shop")
+    harness.wait_for(lambda: "Last failure" in team.run("info", "shop/web"), 60, "a crash")
+    team.lab.service.kill()
+    harness.wait_for(team.lab.service.launch().serves, 30, "mesos-marathon")
+    for _ in range(2):
+        assert "Repeating the rollback to " + two in team.run("rollback", "shop")
+        assert find_release(team)[0] == "two"
+
+    team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE="four")
+    failed = team.run("versions", "shop", "-q").split()[1]
+    assert f"Skipping {failed}, which was given up" in team.run("rollback", "shop", "--wait")
+    assert find_release(team) == ("three", 1, 1)
+    delete_migrated(team)
+
+
+def test_an_unchanged_worker_may_exit_with_0(team):
+    text = """name: shop
+services:
+  web: {image: base, init: true, command: [sleep, "1000"], environment: [COLOUR]}
+  worker: {image: base, init: true, restart: always, volumes: [work:/work],
+           command: [sh, -c, "until test -e /work/done; do sleep 0.1; done"]}
+volumes: {work: {}}"""
+    team.deploy(text, "--wait", COLOUR="red")
+    team.lab.run("ann", "mesos", "app", "exec", "shop/worker", "busybox", "touch", "/work/done")
+    team.deploy(text, "--wait", "--watch=1", "--rollback-on-failure", COLOUR="blue")
+    assert "keeps failing" in team.deploy(text.replace("0.1", "0.2"), "--wait", "--watch=1", status=1, COLOUR="blue")
     team.run("delete", "shop", "--yes", "--wait")
 
 
@@ -359,3 +440,41 @@ def test_habits_from_docker_work_or_get_a_hint(team):
     assert "is 'ann.shop_data' meant?" in team.lab.run("ann", "mesos", "volume", "export", "shop_data", "x.tar").stderr
     assert "ann." not in team.lab.run("bob", "mesos", "volume", "export", "shop_data", "x.tar").stderr
     team.run("delete", "shop", "--yes", "--wait")
+
+
+def test_giving_a_host_name_away_warns_of_the_data_that_stays(team):
+    team.deploy(SITE + "  db: {image: base, init: true, command: sleep 1000, volumes: [data:/data]}\nvolumes: {data: {}}", COMMAND=SERVE)
+    for owner, warns in ("ann", False), ("bob", True), ("ann", False):
+        done = team.lab.run("admin", "mesos", "ingress", "give", "site.example.com", "--user=" + owner)
+        assert (done.returncode, "ann.site_data" in done.stderr and "mesos volume export" in done.stderr) == (0, warns), done.stderr
+    team.run("delete", "site", "--yes", "--wait")
+
+
+def test_a_service_names_the_absent_node_of_its_volume_and_ways_out_that_work(team):
+    text = """name: lost
+services:
+  db: {image: base, init: true, command: sleep 1000, volumes: [data:/data], environment: [COLOUR]}
+  web: {image: base, init: true, command: sleep 1000, depends_on: [db], environment: [COLOUR]}
+volumes: {data: {}}"""
+
+    def expect_remedy(said):
+        assert all(words in said for words in ("ann.lost_data", "is on a1", "Start that node", "mesos volume remove")), said
+        assert not any(words in said for words in ("volume move", "Make room", "Add or reactivate", "new, empty")), said
+
+    def read_problem():
+        problems = json.loads(team.lab.run("ann", "mesos", "status", "-o", "json").stdout)["troubles"]
+        print(problems)
+        return [str(one) for one in problems if one["subject"] == "/ann/lost/db" and one["severity"] == "critical"]
+
+    team.deploy(text, "--wait", COLOUR="red")
+    team.lab.mesos("ann", "volume", "export", "--live", "ann.lost_data", "lost.tar")
+    team.node.agent.kill_machine()
+    expect_remedy(harness.wait_for(read_problem, 120, "the problem")[0])
+    expect_remedy(team.run("info", "lost/db"))
+    expect_remedy(team.deploy(text, "--wait", "--watch=1", status=1, COLOUR="red"))
+    team.run("stop", "lost", "--wait")
+    team.lab.mesos("ann", "volume", "remove", "ann.lost_data", "--yes")
+    team.node.agent.restart()
+    harness.wait_for(lambda: team.lab.run("ann", "mesos", "volume", "import", "ann.lost_data", "lost.tar").returncode == 0, 60, "a node")
+    team.run("start", "lost", "--wait")
+    team.run("delete", "lost", "--yes", "--wait")

@@ -115,7 +115,7 @@ function Stack({ id, found, query, reload }) {
   const { deploys, error } = useDeploys(id, apps);
   const former = deploys && findFormer(deploys);
   // A deployment's own rollback returns to the deploy before it, even if that was given up. The stack's rollback skips it.
-  const followsGivenUp = Boolean(former && deploys?.[1].isGivenUp);
+  const followsGivenUp = Boolean(former && deploys?.[1]?.givenUp);
   const isOutline = apps.some(isAppOutline);
   const mayChange = useMayChange(apps[0].user) && !isOutline;
   /** @type {App[]} */

@@ -4,20 +4,18 @@
 import { useEffect, useState } from '../lib.js';
 import { Refresher, getJson } from '../data.js';
 import { compare, definitionOf } from './compare.js';
-import { pathOf } from './data.js';
 import { groupPath } from './stack_bits.js';
 
 /**
  * @typedef {import('./stack_bits.js').App} App
- * @typedef {{version: string, apps: App[]}} Group
- * @typedef {Group & {isGivenUp: boolean}} Deploy
+ * @typedef {{version: string, apps: App[], givenUp?: boolean, rolledBackTo?: string}} Deploy
  * @typedef {{id: string, before?: object, after?: object}} Difference a service that is added, changed or deleted
  */
 
-/** @type {(group: Group) => Map<string, object>} without what scaling and restarts change */
+/** @type {(group: Deploy) => Map<string, object>} without what scaling and restarts change */
 const definitionsOf = ({ apps }) => new Map(apps.map((app) => [app.id, { ...definitionOf(app), instances: undefined }]));
 
-/** @type {(from: Group, to: Group) => Difference[]} */
+/** @type {(from: Deploy, to: Deploy) => Difference[]} */
 export function findDifferences(from, to) {
   const [before, after] = [from, to].map(definitionsOf);
   return [...new Set([...after.keys(), ...before.keys()])].map((id) => ({ id, before: before.get(id), after: after.get(id) }))
@@ -30,51 +28,39 @@ function ignoreMissing(error) {
   throw error;
 }
 
-/** @type {(id: string, version: string) => Promise<Group | null>} */
+/** @type {(id: string, version: string) => Promise<Deploy | null>} */
 export const readVersion = (id, version) => getJson(`${groupPath(id)}/versions/${version}`).catch(ignoreMissing);
 
-/** @type {(id: string, known: Map<string, Group | null>) => Promise<Group[]>} the newest version from each deploy */
-async function readGroups(id, known) {
-  /** @type {Group[]} */
-  const groups = [];
-  for (const version of await getJson(`${groupPath(id)}/versions`)) {
-    if (!known.has(version)) known.set(version, await readVersion(id, version));
-    const group = known.get(version);
-    if (!group?.apps.length) break; // The history ends, or the stack was deleted then.
-    const newer = groups.at(-1);
-    if (!newer || findDifferences(group, newer).length > 0) groups.push(group);
+/** @type {(id: string) => Promise<Deploy[]>} the newest version from each deploy, the current deploy first */
+async function readDeploys(id) {
+  /** @type {Deploy[]} */
+  const deploys = [];
+  const versions = await getJson(`${groupPath(id)}/versions`);
+  for (const deploy of await Promise.all(versions.map((/** @type {string} */ version) => readVersion(id, version)))) {
+    if (!deploy?.apps.length) break; // The history ends, or the stack was deleted then.
+    const newer = deploys.at(-1);
+    if (!newer || findDifferences(deploy, newer).length > 0) deploys.push(deploy);
   }
-  return groups;
-}
-
-/** @type {(id: string, known: Map<string, Group | null>) => Promise<Deploy[]>} the current deploy first */
-async function readDeploys(id, known) {
-  const groups = await readGroups(id, known);
-  /** @type {Map<string, string[] | undefined>} the versions of each present service that were not given up */
-  const kept = new Map();
-  for (const app of groups.length > 1 ? groups[0].apps : []) {
-    kept.set(app.id, (await getJson(`${pathOf(app.id)}/versions`, { skipUnfinished: true }).catch(ignoreMissing))?.versions);
-  }
-  // A version that only scaled may have expired before the version of its definition.
-  const isGivenUp = (/** @type {App} */ app) => kept.get(app.id)
-    ?.every((version) => version !== app.version && version !== app.versionInfo?.lastConfigChangeAt) ?? false;
-  return groups.map((group, i) => ({ ...group, isGivenUp: i > 0 && group.apps.some(isGivenUp) }));
+  return deploys;
 }
 
 /** @type {(deploys: Deploy[]) => Deploy | undefined} where a plain rollback returns to */
-export const findFormer = (deploys) => deploys.find((one) => !one.isGivenUp && findDifferences(deploys[0], one).length > 0);
+export function findFormer(deploys) {
+  const [current] = deploys;
+  if (current?.givenUp && current.rolledBackTo) return { ...current, version: current.rolledBackTo };
+  return deploys.find((one) => !one.givenUp && findDifferences(current, one).length > 0);
+}
 
-/** @type {(id: string, apps: App[]) => {deploys?: Deploy[], error?: Error}} They are read again when a service's version changes. */
+/** @type {(id: string, apps: App[]) => {deploys?: Deploy[], error?: Error}} They are read again when a deployment starts or ends. */
 export function useDeploys(id, apps) {
-  const [known] = useState(() => new Map());
   const [state, setState] = useState({});
   useEffect(() => {
     const refresher = new Refresher(['link'], async (/** @type {AbortSignal} */ signal) => {
-      const next = await readDeploys(id, known).then((deploys) => ({ deploys, error: undefined }), (error) => ({ error }));
+      const next = await readDeploys(id).then((deploys) => ({ deploys, error: undefined }), (error) => ({ error }));
       if (!signal.aborted) setState(next);
       if (next.error) throw next.error; // The refresher then tries again.
     });
     return () => refresher.stop();
-  }, [id, apps.map((app) => app.version).join()]);
+  }, [id, apps.map((app) => [app.version, app.deployments.length]).join()]);
   return state;
 }

@@ -67,9 +67,9 @@ export function RollbackButton({ id, deploy }) {
 // ---- the table ----
 
 /** @param {Row} row */
-function stateCell({ isCurrent, isGivenUp }) {
+function stateCell({ isCurrent, givenUp }) {
   if (isCurrent) return html`<${Pill} kind="busy">${t('Current')}<//>`;
-  return html`<${Pill} kind=${isGivenUp ? 'warn' : 'quiet'}>${isGivenUp ? t('Given up') : t('Earlier')}<//>`;
+  return html`<${Pill} kind=${givenUp ? 'warn' : 'quiet'}>${givenUp ? t('Given up') : t('Earlier')}<//>`;
 }
 
 /** @type {(row: Row) => string} */

@@ -109,6 +109,8 @@ static void put_changes(const struct marathon *m, const struct change_set *set,
         DOC_KEY_OPTIONAL(w, "imageDigestBefore",
                          app != NULL ? app_digest(app, app->current.configured_at) : NULL);
         DOC_KEY_OPTIONAL(w, "imageDigestAfter", change->digest);
+        if (change->skips_step)
+            JSON_KEY_BOOL(w, "skipsStep", true);
         json_object_close(w);
     }
     json_array_close(w);
@@ -322,6 +324,8 @@ static void define(struct marathon *m, const struct deployment *d, struct change
     if (change->type != PLAN_SCALE)
         app->current.configured_at =
             change->configured_at != 0 ? change->configured_at : d->version;
+    if (change->skips_step)
+        once_skip(app);
     if (change->digest != NULL && app_lacks_digest(app, &app->current))
         app_set_digest(app, app->current.configured_at, change->digest);
     if (change->type != PLAN_SCALE && !change->has_new_digest &&
@@ -351,11 +355,34 @@ static bool removes_service(const struct marathon *m, const struct change_set *s
     return false;
 }
 
+static bool has_succeeded(const struct app *app)
+{
+    return app_runs_once(app) ? once_state(app) == ONCE_SUCCEEDED : !watch_has_failed_release(app);
+}
+
+bool change_is_unfinished(const struct marathon *m, const char *id, const char *stored,
+                          struct arena *arena)
+{
+    const struct app *app = app_find(m, id);
+    if (text_starts_with(stored, UNFINISHED_MARK))
+        return true;
+    if (app == NULL || !is_service(app->current.definition))
+        return false;
+    int64_t version = json_tree_integer(doc_parse(arena, stored), "version");
+    const struct changed_app *change = deployed(app)->change;
+    bool is_pending =
+        change != NULL && (deployed(app)->plan == PLAN_NONE || !change->action->is_done);
+    if (version == app->current.time && (is_pending || !has_succeeded(app)))
+        return true;
+    const struct kept_version *kept = app_version_find(app, version); // 0.5.0 marked only these
+    return kept != NULL && version_is_unfinished(kept);
+}
+
 // Call before a service's definition is replaced or deleted. The app's versions end with the app,
 // so the text for the stack's history gets the mark of a release that was given up too.
 static void note_outcome(struct app *app, char **stored)
 {
-    if (watch_has_failed_release(app))
+    if (!has_succeeded(app))
         app_mark_unfinished(app, app->current.configured_at);
     const struct kept_version *kept = app_version_find(app, app->current.time);
     if (kept == NULL || !version_is_unfinished(kept))

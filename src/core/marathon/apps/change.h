@@ -20,6 +20,7 @@ struct change {
     bool is_copy;    // the definition is one that a service has shown, as a backup has it
     bool is_restart; // restart even if nothing changed
     bool is_scaling; // the request is about the number of instances alone
+    bool skips_step; // a stack returns to a one-time step that has succeeded, so no task runs
     // These are set by plan.c.
     enum plan_type type;
     bool sets_definition, sets_number;
@@ -51,6 +52,10 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
 const char *change_find_owner(const struct marathon *m, const struct change_set *set);
 // While so many run, a member can at most delete and scale down. The rest is kept for admins.
 size_t change_places_for_members(const struct marathon *m);
+// Returns whether a stack's service has not become ready, or its step has not succeeded, in the
+// version that history_find has returned as `stored`.
+bool change_is_unfinished(const struct marathon *m, const char *id, const char *stored,
+                          struct arena *arena);
 // Rolls the deployment back by starting a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, bool is_by_admin,
                        struct marathon_answer *answer);

@@ -38,6 +38,8 @@ void history_note(struct marathon *m, const char *id, const char *before,
                   enum history_change change);
 // Gives the group of that service its own history, unless it has that already.
 void history_open_stack(struct marathon *m, const char *service_id);
+// Records that the newest change has returned the group `id` to the version `target`.
+void history_note_rollback(struct marathon *m, const char *id, int64_t target);
 void history_prune_stacks(struct marathon *m); // drops the history of each stack without services
 // These three take the id of any group. One that is no stack has an empty history.
 size_t history_measure_stack(const struct marathon *m, const char *id); // in bytes
@@ -49,8 +51,9 @@ void history_free(struct marathon *m);
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w); // a list
 struct former_state {
-    struct map apps;   // id -> as it is stored
-    struct map groups; // id -> its dependencies, as JSON
+    struct map apps;        // id -> as it is stored
+    struct map groups;      // id -> its dependencies, as JSON
+    int64_t rolled_back_to; // the version that this version restored; 0: it is no rollback
 };
 // Rebuilds a group's contents as they were after that change. Returns false for an unknown version.
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,

@@ -22,6 +22,8 @@ struct past_item {
 
 struct past {
     int64_t version; // of the change
+    int64_t
+        rolled_back_to; // the version that this change of a stack restored; 0: it is no rollback
     size_t count, capacity;
     size_t size; // of the items' texts
     struct past_item *items;
@@ -172,6 +174,15 @@ void history_open_stack(struct marathon *m, const char *service_id)
     open_journal(m, service_id);
 }
 
+void history_note_rollback(struct marathon *m, const char *id, int64_t target)
+{
+    struct journal *h = map_get(&m->history->stacks, id);
+    if (find_past(h, m->last_version) == NULL)
+        return; // the group is no stack, or the rollback has changed nothing
+    h->past[h->count - 1].rolled_back_to = target;
+    keep(m, h, m->last_version);
+}
+
 void history_prune_stacks(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -247,6 +258,8 @@ static char *write_entry(const struct journal *h, const char *version)
     put_items(past, false, &w);
     JSON_KEY(&w, "groups");
     put_items(past, true, &w);
+    if (past->rolled_back_to != 0)
+        JSON_KEY_I64(&w, "rolledBackTo", past->rolled_back_to);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -264,6 +277,7 @@ static void read_entry(struct marathon *m, struct journal *h, const char *versio
 {
     struct past *past = add(m, h, strtoll(version, NULL, 10));
     marathon_note_version(m, past->version);
+    past->rolled_back_to = json_tree_integer(json, "rolledBackTo");
     read_items(past, json_tree_get(json, "apps"), false);
     read_items(past, json_tree_get(json, "groups"), true);
     for (size_t i = 0; i < past->count; i++)
@@ -384,7 +398,7 @@ bool history_find(const struct marathon *m, const char *group, int64_t version, 
     const struct past *found = find_past(h, version);
     if (found == NULL || !touches(found, group))
         return false;
-    *ret_state = (struct former_state){0};
+    *ret_state = (struct former_state){.rolled_back_to = found->rolled_back_to};
     MAP_FOREACH (&m->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (app->is_removed || !id_is_in(app->id, group))

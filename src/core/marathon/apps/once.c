@@ -59,6 +59,17 @@ bool once_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status
     return once_state(app) != ONCE_PENDING;
 }
 
+void once_skip(struct app *app)
+{
+    struct once *once = &deployed(app)->once;
+    once->configured_at = app->current.configured_at;
+    once->has_succeeded = true;
+    if (once->task_id == NULL) {
+        once->task_id = mem_strdup("");
+        once->agent_id = mem_strdup("");
+    }
+}
+
 void once_show(const struct app *app, struct json_writer *w)
 {
     static const char *const names[] = {"pending", "succeeded", "failed"};
@@ -67,7 +78,7 @@ void once_show(const struct app *app, struct json_writer *w)
         return;
     DOC_OPEN_OBJECT(w, "runOnceState");
     JSON_KEY_STRING(w, "state", names[once_state(app)]);
-    if (once->configured_at == app->current.configured_at) {
+    if (once->configured_at == app->current.configured_at && once->task_id[0] != '\0') {
         JSON_KEY_STRING(w, "taskId", once->task_id);
         JSON_KEY_STRING(w, "slaveId", once->agent_id);
     }

@@ -17,7 +17,7 @@ struct once {
     int64_t configured_at; // 0: no task has ended
     int64_t failure_count;
     bool has_succeeded;
-    char *task_id, *agent_id; // of the task that ended last
+    char *task_id, *agent_id; // of the task that ended last; empty after once_skip without one
 };
 
 bool app_runs_once(const struct app *app);
@@ -25,6 +25,7 @@ enum once_state once_state(const struct app *app); // ONCE_PENDING for other app
 void once_settle(struct app *app);
 // Records the end of a task. Returns whether its instance is no longer needed.
 bool once_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+void once_skip(struct app *app); // counts the current configuration as succeeded
 void once_show(const struct app *app, struct json_writer *w); // the member `runOnceState`, if any
 
 // The member "once" of a stored app. once_store appends it with a comma, if a task has ended.

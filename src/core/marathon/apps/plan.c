@@ -418,7 +418,9 @@ static void take_over(const struct app *app, struct change *change)
         return;
     change->sets_definition = change->sets_number = true;
     change->configured_at = app->current.configured_at;
-    change->type = own->former != NULL || has_outdated(app) ? PLAN_RESTART : PLAN_SCALE;
+    // Only a restart gives its instances a trial, so one that crashes must not end it as a scaling.
+    bool is_restart = own->plan == PLAN_RESTART || own->former != NULL || has_outdated(app);
+    change->type = is_restart ? PLAN_RESTART : PLAN_SCALE;
 }
 
 void plan_changes(const struct marathon *m, struct change_set *set)

@@ -386,7 +386,7 @@ static void add_ended(struct reader *r, const struct app_view *view, uint64_t li
         if (task->hides_earlier && r->wants_past && !is_named)
             note(r, s,
                  arena_printf(r->cli->arena,
-                              "the instances that ended before this instance, at %s, are left "
+                              "some instances that ended before this instance, at %s, are left "
                               "out. `mesos task list --all` may show their tasks",
                               task->ended));
     }
@@ -402,7 +402,7 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
     for (size_t i = 0; i < view->task_count && !wants_failure; i++)
         if (has_started(&view->tasks[i]) && cli_app_selects(cli, &view->tasks[i]))
             add_source(r, &view->tasks[i], lines);
-    if (view->finished != NULL && !wants_failure)
+    if (view->finished != NULL && view->finished->id[0] != '\0' && !wants_failure)
         add_source(r, view->finished, lines);
     if (!wants_failure)
         add_ended(r, view, lines);

@@ -121,7 +121,9 @@ int cli_app_rollback(struct cli *cli, struct error *err)
     struct cli_stack stack;
     int r = cli_stack_resolve(cli, &stack, err);
     if (r != 0 || stack.id != NULL)
-        return r != 0 ? r : cli_stack_rollback(cli, &stack, err);
+        return r != 0 ? r
+                      : cli_stack_rollback(cli, &stack, cli->word_count > 1 ? cli->words[1] : NULL,
+                                           err);
     const char *id = cli->words[0];
     struct json_tree *pod, *found = NULL;
     r = cli_pod_find(cli, id, &pod, err);

@@ -6,7 +6,8 @@
 // A program that cannot be started at all holds its deployment, so failures count during that too.
 //
 // All services of a stack are watched, also in an update. Any exit is a failure, unless a restart
-// policy allows it. So is an instance that finds no node, or that stays unhealthy.
+// policy allows it, or an unchanged service exits with 0. So is an instance that finds no node, or
+// that stays unhealthy.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/cli_progress.h"
+#include "cli/cli_warning_codes.h"
 #include "cli/service/cli_app.h"
 #include "cli/stack/cli_stack.h"
 
@@ -77,12 +79,20 @@ static unsigned long launch_of(const struct app_task *task)
     return *rest == '.' ? strtoul(rest + 1, NULL, 10) : 1;
 }
 
+static bool is_changed(const struct newcomer *n, const struct app_view *view)
+{
+    return strcmp(json_tree_text(view->shown, "version"), n->version) >= 0;
+}
+
 // Returns whether the program has ended well since its last failure. Such a one is meant to end.
-static bool has_finished(struct cli *cli, const struct app_view *view)
+static bool has_finished(struct cli *cli, const struct newcomer *n, const struct app_view *view)
 {
     const struct app_task *last = &view->failures[0];
-    if (view->failure_count == 0 || cli_stack_has_app(view->shown))
+    if (view->failure_count == 0)
         return false;
+    if (cli_stack_has_app(view->shown))
+        return !is_changed(n, view) && last->is_current &&
+               strcmp(last->state, "TASK_FINISHED") == 0;
     if (strcmp(last->state, "TASK_FINISHED") == 0) // only pods record that
         return true;
     const char *instance = instance_of(cli, last);
@@ -97,7 +107,8 @@ static bool counts(const struct newcomer *n, const struct app_view *view,
 {
     if (!cli_stack_has_app(view->shown))
         return words_have("TASK_FAILED TASK_ERROR", failure->state);
-    if (cli_app_has_ended_well(view, failure))
+    if (cli_app_has_ended_well(view, failure) ||
+        (!is_changed(n, view) && strcmp(failure->state, "TASK_FINISHED") == 0))
         return false;
     bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
     return !is_past && words_have("TASK_FAILED TASK_ERROR TASK_DROPPED TASK_KILLED TASK_FINISHED",
@@ -149,9 +160,9 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
         return false;
     }
     uintptr_t most = count_failures(cli, n, view);
-    n->has_finished = (n->has_finished && most == 0) || has_finished(cli, view);
+    n->has_finished = (n->has_finished && most == 0) || has_finished(cli, n, view);
     n->is_short = (n->failed_at != 0 || cli_stack_has_app(view->shown)) &&
-                  view->ready < view->instances && !n->has_finished;
+                  view->ready < view->instances && (!n->has_finished || n->blocked_at != 0);
     if (most > 0 || n->is_short)
         n->since = now;
     n->is_settled = now - n->since >= ready_time;
@@ -175,6 +186,10 @@ static int check_placement(struct cli *cli, struct newcomer *n, const struct app
     const char *why = cli_stack_has_app(view->shown) && may_be_blocked(view)
                           ? cli_app_tell_wait(cli, view)
                           : NULL;
+    bool is_away = false;
+    JSON_TREE_FOREACH (view->warnings, one)
+        is_away |= cli_stack_has_app(view->shown) && cli_warning_code(one) == CODE_VOLUME_AWAY;
+    why = is_away ? "it waits for a volume" : why;
     if (why == NULL || n->blocked_at == 0)
         n->blocked_at = why != NULL ? cli_now() : 0;
     if (why == NULL || cli_now() - n->blocked_at < patience)
@@ -182,6 +197,9 @@ static int check_placement(struct cli *cli, struct newcomer *n, const struct app
     cli_progress_hide();
     fprintf(stderr, "%s: %s\n", cli_clean(cli->arena, view->id), why);
     cli_stack_warn(cli, view);
+    if (is_away)
+        return error_set(err, CLI_ERROR_FAILED, "%s starts when the node of its volume is back",
+                         view->id);
     if (cli_app_has_data(view->shown))
         return error_set(
             err, CLI_ERROR_FAILED,

@@ -758,7 +758,7 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Return an app to an earlier definition.",
      .help = "VERSION is one that `mesos app versions` lists. Default: the last definition that "
              "differs from the current one. The number of instances stays as it is. APP may be a "
-             "whole stack.",
+             "whole stack, whose one-time steps do not run again.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = {AT_SERVICE, CLI_PROJECT_FLAG, FORCE, DRY_RUN, UNTIL_DONE},
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},

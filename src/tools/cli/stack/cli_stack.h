@@ -82,4 +82,6 @@ int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack
                                   struct error *err);
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err);
 int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct error *err);
-int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err);
+// Chooses the version itself if `version` is NULL.
+int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, const char *version,
+                       struct error *err);

@@ -148,26 +148,56 @@ static void tell_scaling(struct cli *cli, const struct json_tree *former_apps,
     }
 }
 
-static const char *find_newest_version(const struct cli_stack *stack)
+static int read_newest_version(struct cli *cli, const struct cli_stack *stack,
+                               const char **ret_version, struct error *err)
 {
-    const char *newest = "";
-    JSON_TREE_FOREACH (stack->apps, app)
-        if (strcmp(cli_app_configured_at(app), newest) > 0)
-            newest = cli_app_configured_at(app);
-    return newest;
+    struct json_tree *versions;
+    int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", stack->id, "/versions"), NULL,
+                        &versions, err);
+    if (r == 0)
+        *ret_version = versions->count > 0 ? versions->first->text : NULL;
+    return r;
 }
 
-// For --rollback-on-failure. A deploy that has changed no service is not undone. Returns `code`.
-static int undo(struct cli *cli, struct cli_stack *stack, int code, struct error *err)
+// Returns a PATCH that gives the services their former numbers, which no version restores.
+static struct json_tree *find_rescaled(struct cli *cli, const struct json_tree *former_apps,
+                                       const struct json_tree *apps)
 {
-    const char *before = find_newest_version(stack);
+    struct json_tree *list = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (former_apps, former) {
+        const struct json_tree *now = cli_stack_find_app(apps, json_tree_text(former, "id"));
+        if (now == NULL || json_tree_has(now, "runOnce") || json_tree_has(now, "scheduler") ||
+            json_tree_integer(now, "instances") == json_tree_integer(former, "instances"))
+            continue;
+        struct json_tree *one = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+        json_tree_set(one, "id", json_tree_copy(cli->arena, json_tree_get(former, "id")));
+        json_tree_set(one, "instances",
+                      json_tree_copy(cli->arena, json_tree_get(former, "instances")));
+        json_tree_add(list, one);
+    }
+    return list;
+}
+
+// For --rollback-on-failure: returns to the version `before`, and to the numbers in `stack`. A
+// deploy that has changed nothing is not undone. Returns `code`.
+static int undo(struct cli *cli, struct cli_stack *stack, const char *before, int code,
+                struct error *err)
+{
+    const struct json_tree *former_apps = stack->apps;
+    const char *newest = NULL;
     struct error own;
     int r = cli_stack_read_apps(cli, stack, &own);
-    if (r == 0 && (before[0] == '\0' || strcmp(find_newest_version(stack), before) <= 0))
+    if (r == 0)
+        r = read_newest_version(cli, stack, &newest, &own);
+    const struct json_tree *rescaled = find_rescaled(cli, former_apps, stack->apps);
+    if (r == 0 && text_is_equal(newest, before) && rescaled->count == 0)
         return code;
     fprintf(stderr, "%s\n", cli_clean(cli->arena, err->text));
+    if (r == 0 && rescaled->count > 0)
+        r = cli_app_ask(cli, "PATCH", "/v2/apps?force=true", cli_json_text(cli, rescaled), NULL,
+                        &own);
     if (r == 0)
-        r = cli_stack_rollback(cli, stack, &own);
+        r = cli_stack_rollback(cli, stack, before, &own);
     return r == 0 ? error_set(err, code, "The deploy has failed, and was rolled back")
                   : error_set(err, code, "The deploy has failed, and so has its rollback: %s",
                               own.text);
@@ -177,7 +207,10 @@ static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_
                  const struct cli_change *change, struct error *err)
 {
     const struct json_tree *whole = cli_stack_keep_inactive(cli, stack, file, true);
+    const char *before = NULL; // the version that a failure returns to
     int r = cli_app_confirm_group(cli, cli_json_text(cli, whole), err);
+    if (r == 0 && cli_has_flag(cli, "rollback-on-failure") && stack->apps->count > 0)
+        r = read_newest_version(cli, stack, &before, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), next)
@@ -186,8 +219,8 @@ static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_
     r = cli_stack_upload(cli, stack, file, err);
     if (r == 0)
         r = cli_app_change(cli, change, err);
-    if (r != 0 && cli_has_flag(cli, "rollback-on-failure"))
-        return undo(cli, stack, r, err);
+    if (r != 0 && before != NULL)
+        return undo(cli, stack, before, r, err);
     if (r != 0 || !cli_has_flag(cli, "wait"))
         return r;
     r = cli_stack_read_apps(cli, stack, err);

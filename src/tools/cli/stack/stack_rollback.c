@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app versions` and `rollback` for a whole stack, from the versions of its group.
+// `mesos app versions` and `rollback` for a whole stack, from the versions of its group. The
+// service records whether a version became ready (`givenUp`), and which version a rollback restored
+// (`rolledBackTo`). The target of a rollback follows from these two.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,31 +36,6 @@ static struct json_tree *find_definitions(struct cli *cli, const struct json_tre
         json_tree_set(all, json_tree_text(app, "id"), copy);
     }
     return all;
-}
-
-// Whether the deployment of one of the group's definitions was given up.
-static bool is_unfinished(struct cli *cli, const struct json_tree *group)
-{
-    if (json_tree_is_true(group, "givenUp"))
-        return true;
-    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app) {
-        const char *path = cli_app_path(cli, "/v2/apps", json_tree_text(app, "id"),
-                                        "/versions?skipUnfinished=true");
-        struct json_tree *json;
-        struct error ignored; // the app was deleted since
-        if (cli_app_ask(cli, "GET", path, NULL, &json, &ignored) != 0)
-            continue;
-        // A version that only scaled may have expired before the version of its definition.
-        const char *defined =
-            json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
-        bool is_listed = false;
-        JSON_TREE_FOREACH (json_tree_get(json, "versions"), one)
-            is_listed |= text_is_equal(one->text, json_tree_text(app, "version")) ||
-                         text_is_equal(one->text, defined);
-        if (!is_listed)
-            return true;
-    }
-    return false;
 }
 
 // Returns the newest version of the group from each deploy, the current deploy first.
@@ -126,9 +103,9 @@ int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct er
         struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
         JSON_TREE_FOREACH (groups, one) {
             cli_table_add(table, json_tree_text(one, "version"));
-            cli_table_add(table, one == groups->first      ? "current"
-                                 : is_unfinished(cli, one) ? "given up"
-                                                           : "earlier");
+            cli_table_add(table, one == groups->first                ? "current"
+                                 : json_tree_is_true(one, "givenUp") ? "given up"
+                                                                     : "earlier");
             cli_table_add(table, one->next != NULL ? name_changes(cli, one->next, one)
                                                    : "(the oldest that is kept)");
         }
@@ -137,7 +114,14 @@ int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct er
     return 0;
 }
 
-static int find_former(struct cli *cli, const struct cli_stack *stack, struct json_tree **ret_group,
+static void tell(struct cli *cli, const char *what, const char *version, const char *why)
+{
+    if (cli->output != CLI_JSON)
+        cli_say(cli, "%s %s, which %s", what, version, why);
+}
+
+// Returns the target of an unfinished rollback, or else the last good version that differs.
+static int find_target(struct cli *cli, const struct cli_stack *stack, const char **ret_version,
                        struct error *err)
 {
     struct json_tree *groups = NULL;
@@ -147,14 +131,25 @@ static int find_former(struct cli *cli, const struct cli_stack *stack, struct js
     if (stack->apps->count > 0 && cli_app_is_outline(stack->apps->first))
         return error_set(err, CLI_ERROR_DENIED, "The stack %s belongs to '%s'", stack->id,
                          stack->owner != NULL ? stack->owner : "the admins");
-    JSON_TREE_FOREACH (groups, one) {
-        const char *changes = name_changes(cli, groups->first, one);
-        if (changes[0] == '\0' || is_unfinished(cli, one))
-            continue;
-        if (cli->output != CLI_JSON)
-            cli_say(cli, "A rollback to %s changes %s", json_tree_text(one, "version"), changes);
-        *ret_group = one;
+    const struct json_tree *current = groups->first;
+    if (current != NULL && json_tree_is_true(current, "givenUp") &&
+        json_tree_has(current, "rolledBackTo")) {
+        *ret_version = json_tree_text(current, "rolledBackTo");
+        tell(cli, "Repeating the rollback to", *ret_version, "has not finished");
         return 0;
+    }
+    JSON_TREE_FOREACH (groups, one) {
+        const char *version = json_tree_text(one, "version");
+        const char *changes = name_changes(cli, current, one);
+        if (changes[0] != '\0' && !json_tree_is_true(one, "givenUp")) {
+            tell(cli, "The last good version is", version,
+                 arena_printf(cli->arena, "differs in %s", changes));
+            *ret_version = version;
+            return 0;
+        }
+        if (one != current)
+            tell(cli, "Skipping", version,
+                 changes[0] != '\0' ? "was given up" : "equals the current version");
     }
     return error_set(err, CLI_ERROR_NOT_FOUND,
                      "%s has no earlier deploy that has succeeded. Deploy an earlier "
@@ -162,40 +157,18 @@ static int find_former(struct cli *cli, const struct cli_stack *stack, struct js
                      stack->id);
 }
 
-// A rollback keeps the numbers of instances, so a step would fail without its stopped database.
-static int check_steps(const struct cli_stack *stack, const struct json_tree *group,
+int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, const char *version,
                        struct error *err)
 {
-    JSON_TREE_FOREACH (json_tree_get(group, "apps"), step) {
-        const struct json_tree *now = cli_stack_find_app(stack->apps, json_tree_text(step, "id"));
-        if (!json_tree_has(step, "runOnce") ||
-            (now != NULL && strcmp(cli_app_configured_at(now), cli_app_configured_at(step)) == 0))
-            continue;
-        JSON_TREE_FOREACH (json_tree_get(step, "dependencies"), id) {
-            const struct json_tree *needed = cli_stack_find_app(stack->apps, id->text);
-            if (needed != NULL && !json_tree_has(needed, "runOnce") &&
-                !json_tree_has(needed, "scheduler") && json_tree_integer(needed, "instances") == 0)
-                return error_set(err, CLI_ERROR_FAILED,
-                                 "The rollback would run %s, which needs the stopped %s. First run "
-                                 "`mesos app start %s`, or add --force",
-                                 json_tree_text(step, "id"), id->text, id->text);
-        }
-    }
-    return 0;
-}
-
-int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, struct error *err)
-{
     struct json_tree *group = NULL, *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-    int r = cli->word_count > 1 ? read_version(cli, stack, cli->words[1], &group, err)
-                                : find_former(cli, stack, &group, err);
+    int r = version == NULL ? find_target(cli, stack, &version, err) : 0;
+    if (r == 0)
+        r = read_version(cli, stack, version, &group, err);
     if (r == 0)
         r = cli_stack_check_only_services(cli, stack, err);
-    if (r == 0 && !cli_has_flag(cli, "force"))
-        r = check_steps(stack, group, err);
     if (r != 0)
         return r;
-    const char *version = json_tree_text(group, "version");
+    version = json_tree_text(group, "version");
     json_tree_set(body, "id", json_tree_new(cli->arena, JSON_TREE_TEXT, stack->id));
     json_tree_set(body, "version", json_tree_new(cli->arena, JSON_TREE_TEXT, version));
     struct cli_change change = cli_stack_change(cli, stack, body, json_tree_get(group, "apps"));
