@@ -40,6 +40,7 @@ struct newcomer {
     bool is_settled;
     bool is_short;       // of ready instances
     const char *version; // of the deployment
+    bool is_in_release;  // the deployment has changed something in its group
     bool is_looping;     // an instance has failed more often than is forgiven
 };
 
@@ -79,9 +80,11 @@ static unsigned long launch_of(const struct app_task *task)
     return *rest == '.' ? strtoul(rest + 1, NULL, 10) : 1;
 }
 
-static bool is_changed(const struct newcomer *n, const struct app_view *view)
+// Returns whether the deployment has changed only other services. A deploy that changes nothing
+// may be the retry of a failed one, and must fail as that did.
+static bool is_left_alone(const struct newcomer *n, const struct app_view *view)
 {
-    return strcmp(json_tree_text(view->shown, "version"), n->version) >= 0;
+    return n->is_in_release && strcmp(json_tree_text(view->shown, "version"), n->version) < 0;
 }
 
 // Returns whether the program has ended well since its last failure. Such a one is meant to end.
@@ -91,7 +94,7 @@ static bool has_finished(struct cli *cli, const struct newcomer *n, const struct
     if (view->failure_count == 0)
         return false;
     if (cli_stack_has_app(view->shown))
-        return !is_changed(n, view) && last->is_current &&
+        return is_left_alone(n, view) && last->is_current &&
                strcmp(last->state, "TASK_FINISHED") == 0;
     if (strcmp(last->state, "TASK_FINISHED") == 0) // only pods record that
         return true;
@@ -108,7 +111,7 @@ static bool counts(const struct newcomer *n, const struct app_view *view,
     if (!cli_stack_has_app(view->shown))
         return words_have("TASK_FAILED TASK_ERROR", failure->state);
     if (cli_app_has_ended_well(view, failure) ||
-        (!is_changed(n, view) && strcmp(failure->state, "TASK_FINISHED") == 0))
+        (is_left_alone(n, view) && strcmp(failure->state, "TASK_FINISHED") == 0))
         return false;
     bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
     return !is_past && words_have("TASK_FAILED TASK_ERROR TASK_DROPPED TASK_KILLED TASK_FINISHED",
@@ -292,6 +295,13 @@ struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *
     if (count > 0)
         JSON_TREE_FOREACH (change->created, one)
             add_newcomer(cli, watch, one->text);
+    struct json_tree *group;
+    struct error ignored; // it is no group
+    if (count > 1 && change->id != NULL &&
+        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", change->id, ""), NULL, &group,
+                    &ignored) == 0)
+        for (size_t i = 0; i < count; i++)
+            watch->all[i].is_in_release = strcmp(json_tree_text(group, "version"), version) >= 0;
     return watch;
 }
 
