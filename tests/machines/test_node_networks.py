@@ -92,6 +92,17 @@ def test_broken_networks_are_named_and_fixed(lab):
     for machine in machines.values():
         machine.wait("grep 'passed.*DNS, other machines, private networks' /var/run/mesos/probe")
 
+    # ufw without the agent's port, and a name server that has gone
+    m3.check(f"""ufw allow {",".join(str(port) for port in TCP_PORTS if port != 5051)}/tcp
+        ufw delete allow {",".join(map(str, TCP_PORTS))}/tcp""")
+    m2.check(f"cp /etc/resolv.conf /root; echo nameserver {n4.address} >/etc/resolv.conf")
+    n4.check("iptables -I INPUT -i eth0 -p udp --dport 53 -j DROP")
+    problems = {one["kind"]: one for one in wait_faults(m1, "agent_port_closed m3", "bridge_fails m2")}
+    assert "name servers" in problems["bridge_fails"]["text"]
+    m2.check("cp /root/resolv.conf /etc")
+    m3.check(problems["agent_port_closed"]["command"], "ann")
+    wait_faults(m1)
+
     # A deliberate block
     n4.check("iptables -I FORWARD -j REJECT")
     [problem] = wait_faults(m1, "bridge_blocked n4")

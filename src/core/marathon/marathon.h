@@ -120,6 +120,7 @@ struct marathon_options {
     bool names_slurm_nodes;      // --job_node_names
     bool has_owned_domains;      // --owned_domains
     bool requests_before_ready;  // --request_before_ready
+    bool rollback_skips_steps;   // --rollback_skips_steps
     const char *owner_limits;    // --owner_limits, which must be valid; NULL: not given
     uint64_t app_log_size;       // --app_log_size
     uint64_t auto_mem_limit;     // --auto_mem_limit

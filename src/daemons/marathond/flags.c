@@ -107,6 +107,9 @@ static const struct flag rows[] = {
         "Not in Marathon. A new instance with a host name, and without a health or readiness "
         "check, is ready only once it answers a GET of its first route with a status below 500. "
         "`mesos cluster init` sets it."),
+    ROW(rollback_skips_steps, FLAG_BOOL, "false", FLAG_CLUSTER,
+        "Not in Marathon. A stack's rollback does not repeat a one-time step that had succeeded, "
+        "since an old migration may fail on a newer schema. `mesos cluster init` sets it."),
     ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "

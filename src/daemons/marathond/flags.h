@@ -84,6 +84,7 @@ struct marathon_flags {
     char *compatibility_level;
     bool owned_domains;
     bool request_before_ready;
+    bool rollback_skips_steps;
     const char *job_access;
     bool job_requeue;
     bool job_node_names;

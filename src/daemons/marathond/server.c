@@ -647,6 +647,7 @@ static struct marathon *make_core(struct marathon_server *server)
         options.compatibility = strcmp(flags->compatibility_level, COMPATIBILITY_0_4) == 0
                                     ? COMPATIBILITY_AS_0_4
                                     : COMPATIBILITY_AS_0_5;
+    options.rollback_skips_steps = flags->rollback_skips_steps;
     options.has_owned_domains = flags->owned_domains;
     options.requests_before_ready = flags->request_before_ready;
     options.lets_jobs_use_queue = strcmp(flags->job_access, JOB_ACCESS_QUEUE) == 0;

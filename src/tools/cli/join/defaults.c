@@ -78,6 +78,9 @@ const struct cluster_default cluster_defaults[] = {
     {"marathon", "request_before_ready", "true",
      .effect = "A new instance with a host name gets traffic only once its first route answers "
                "with a status below 500. An app whose route always fails needs a health check."},
+    {"marathon", "rollback_skips_steps", "true",
+     .effect = "A stack's rollback no longer repeats the former one-time steps, such as a "
+               "migration. `mesos app restart STACK/STEP` runs a step."},
     {"marathon", "headroom", "0.2",
      .effect = "Batch jobs leave room for one node's stateless instances, a rolling update and "
                "`mesos app run`, up to a fifth of the cluster. Without apps they leave nothing."},
