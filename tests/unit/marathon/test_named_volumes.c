@@ -490,6 +490,7 @@ static void test_a_member_gets_half_of_a_nodes_disk(void **state)
     struct world *w = begin_as_ann(&c);
     send(&c, "POST", "/v2/volumes", "{'name':'x','size':501}", 403, "half of a node's disk");
     send(&c, "POST", "/v2/apps", APP("/x", "", SIZED("x", 501)), 403, "--max-volume-disk");
+    send(&c, "POST", "/v2/apps", APP("/x", "", SIZED("x", 501)), 403, "x-size");
     send(&c, "POST", "/v2/volumes", "{'name':'x','size':400,'node':'a0'}", 201, "");
     send(&c, "POST", "/v2/volumes", "{'name':'y','size':101,'node':'a0'}", 403, "only 100 MB");
     send(&c, "POST", "/v2/volumes", "{'name':'y','size':200,'node':'a1'}", 201, "");

@@ -61,16 +61,17 @@ int64_t volumes_find_allowance(const struct marathon *m, const char *user, const
     return most >= 0 && nodes_are_known(m) ? most : INT64_MAX;
 }
 
-const char *volumes_tell_limit(const struct marathon *m, const char *user, struct arena *arena)
+const char *volumes_tell_limit(const struct marathon *m, const char *user, bool is_of_app,
+                               struct arena *arena)
 {
     int64_t limit = m->volumes->find_limit(m, user);
     const char *rule = limit >= 0 ? arena_printf(arena, "%lld MB in all", (long long)limit)
                                   : "half of a node's disk";
-    return arena_printf(arena,
-                        "volumes of '%s' may have %s, with their copies. Give a smaller size "
-                        "(x-size in Compose), remove a volume, or ask an "
-                        "admin for `mesos queue user %s --max-volume-disk=SIZE`",
-                        user, rule, user);
+    return arena_printf(
+        arena,
+        "volumes of '%s' may have %s, with their copies. Give a smaller size%s, "
+        "remove a volume, or ask an admin for `mesos queue user %s --max-volume-disk=SIZE`",
+        user, rule, is_of_app ? " (x-size in Compose)" : "", user);
 }
 
 bool volumes_check_limit(struct rest_call *c, const char *user, const struct node *node,
@@ -82,6 +83,7 @@ bool volumes_check_limit(struct rest_call *c, const char *user, const struct nod
         marathon_answer_error(
             c->answer, 403,
             "That needs %lld MB more for volumes, but only %lld MB are left. The %s",
-            (long long)more, (long long)left, volumes_tell_limit(c->marathon, user, c->arena));
+            (long long)more, (long long)left,
+            volumes_tell_limit(c->marathon, user, node == NULL, c->arena));
     return more <= left;
 }

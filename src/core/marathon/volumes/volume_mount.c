@@ -237,7 +237,7 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
     if (is_within_limit(m, version, first != NULL ? nodes_find(m, first->current->agent_id) : NULL))
         return judge_count(m, version, arena);
     return arena_printf(arena, "its new volumes exceed a limit. The %s",
-                        volumes_tell_limit(m, owner_of(m, version), arena));
+                        volumes_tell_limit(m, owner_of(m, version), true, arena));
 }
 
 bool volumes_hinder(const struct marathon *m, const struct version *version)

@@ -110,8 +110,10 @@ bool volumes_check_count(struct rest_call *c, const char *user);
 // Returns how many more MB the user's volumes may have on that node, or on the best one for NULL.
 // Returns INT64_MAX if she has no limit.
 int64_t volumes_find_allowance(const struct marathon *m, const char *user, const struct node *node);
-const char *volumes_tell_limit(const struct marathon *m, const char *user, struct arena *arena);
-// Returns false after it has refused a member so many more MB. `node` is as above.
+// `is_of_app`: the size is from an app's definition, and not from a request to /v2/volumes.
+const char *volumes_tell_limit(const struct marathon *m, const char *user, bool is_of_app,
+                               struct arena *arena);
+// Returns false after it has refused a member so many more MB. `node` is NULL for an app's volume.
 bool volumes_check_limit(struct rest_call *c, const char *user, const struct node *node,
                          int64_t more);
 // Returns the MB of a volume that a task creates. `given` is the size in its mount, or 0 for none.

@@ -48,6 +48,9 @@ int cli_volume_read_size(const char *text, int64_t *ret_megabytes, struct error 
 // Creates the volume, by --node and --project, and waits until it exists. `user` may be NULL.
 int cli_volume_make(struct cli *cli, const char *name, const char *user, int64_t megabytes,
                     const struct json_tree **ret_row, struct error *err);
+// The same for the command's first word, if it has the flag --size. A lack of disk names that flag.
+int cli_volume_make_sized(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
+                          struct error *err);
 // Resizes the volume, and waits until it has that size.
 int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
                         struct error *err);

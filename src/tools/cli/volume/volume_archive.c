@@ -94,9 +94,7 @@ static int make_for_archive(struct cli *cli, const struct json_tree **ret_row, s
         return r;
     int64_t size = (int64_t)(((bytes + bytes / 2) >> 30) + 1) * 1024;
     r = given != NULL ? cli_volume_read_size(given, &size, err) : 0;
-    return r != 0 ? r
-                  : cli_volume_make(cli, cli->words[0], cli_flag_value(cli, "user"), size, ret_row,
-                                    err);
+    return r != 0 ? r : cli_volume_make_sized(cli, size, ret_row, err);
 }
 
 // After a refusal the new volume is empty, and would only be in the way of the next attempt.

@@ -132,6 +132,18 @@ int cli_volume_make(struct cli *cli, const char *name, const char *user, int64_t
                : error_set(err, CLI_ERROR_FAILED, "The volume '%s' was removed meanwhile", name);
 }
 
+int cli_volume_make_sized(struct cli *cli, int64_t megabytes, const struct json_tree **ret_row,
+                          struct error *err)
+{
+    int r =
+        cli_volume_make(cli, cli->words[0], cli_flag_value(cli, "user"), megabytes, ret_row, err);
+    // Only the refusals for a lack of disk count in MB.
+    if (r != 0 && (cli->status == 403 || cli->status == 409) && strstr(err->text, " MB ") != NULL)
+        return cli_wrap(err, r, "Try a --size below %s",
+                        cli_text_megabytes(cli->arena, (double)megabytes));
+    return r;
+}
+
 int cli_volume_create(struct cli *cli, struct error *err)
 {
     const struct json_tree *rows, *row;
@@ -141,7 +153,7 @@ int cli_volume_create(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_volume_read_rows(cli, &rows, err); // it names an older service
     if (r == 0)
-        r = cli_volume_make(cli, cli->words[0], cli_flag_value(cli, "user"), size, &row, err);
+        r = cli_volume_make_sized(cli, size, &row, err);
     if (r == 0)
         cli_done(cli, "volume", cli->words[0], "created", "Created the volume %s of %s on %s",
                  cli->words[0], cli_text_megabytes(cli->arena, (double)size),
