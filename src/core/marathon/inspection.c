@@ -20,11 +20,12 @@
 
 enum { LOOKS_PER_SLICE = 2000 };
 
+// The backups come before the volumes, which read `has_backups`.
 static findings_fn *const parts[] = {
-    apps_find_troubles,         jobs_find_troubles,    runs_find_troubles,
-    quarantine_find_troubles,   status_find_troubles,  inherit_find_troubles,
-    inherit_find_down_apps,     loss_find_trouble,     volumes_find_troubles,
-    reservations_find_troubles, ingress_find_troubles, backups_find_troubles};
+    apps_find_troubles,       jobs_find_troubles,         runs_find_troubles,
+    quarantine_find_troubles, status_find_troubles,       inherit_find_troubles,
+    inherit_find_down_apps,   loss_find_trouble,          backups_find_troubles,
+    volumes_find_troubles,    reservations_find_troubles, ingress_find_troubles};
 
 struct inspection {
     struct findings findings;
@@ -42,7 +43,8 @@ static void begin_part(struct inspection *inspection, size_t part)
                            .troubles = f->troubles,
                            .figures = f->figures,
                            .before = f->figures,
-                           .looks = f->looks};
+                           .looks = f->looks,
+                           .has_backups = f->has_backups};
     inspection->part = part;
 }
 

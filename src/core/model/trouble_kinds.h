@@ -587,6 +587,11 @@
       "Go on with another copy by `mesos volume use COPY`. Otherwise remove the volume, create "   \
       "it again, and import its last export.",                                                     \
       "mesos volume list")                                                                         \
+    K(VOLUME_MISSING_RESTORABLE, "volume_missing_restorable", CRITICAL, "app",                     \
+      "The volume {0} is gone from the node {1}.",                                                 \
+      "Stop its apps, restore its last backup, and start them. If it has another copy, go on "     \
+      "with that instead, by `mesos volume use COPY`.",                                            \
+      "mesos volume restore {0}")                                                                  \
     K(VOLUME_MOVE_STUCK, "volume_move_stuck", WARNING, "app",                                      \
       "The move of the volume {0} from {1} to {2} makes no progress. No task can mount it.",       \
       "Bring both nodes back, and the move goes on. `mesos volume move --cancel` returns to the "  \
@@ -594,11 +599,13 @@
       "mesos volume list")                                                                         \
     K(VOLUME_BACKUP_FAILED, "volume_backup_failed", WARNING, "backup",                             \
       "The last backup of the volume {0} has failed: {1}",                                         \
-      "Fix that. The backup is tried again within 15 minutes, or by `mesos volume backup`.",       \
+      "A backup needs the volume's node, the repository, and a backup command that succeeds in a " \
+      "running task. It is tried again within 15 minutes, or by `mesos volume backup`.",           \
       "mesos volume backups {0}")                                                                  \
     K(REMOTE_BACKUP_FAILED, "remote_backup_failed", WARNING, "backup",                             \
       "The last backup by {0} has failed: {1}",                                                    \
-      "Fix that. The backup is tried again within 15 minutes, or by `mesos volume backup`.",       \
+      "Check that the repository is mounted or reachable on the masters, has room, and accepts "   \
+      "the secrets. The backup is tried again within 15 minutes, or by `mesos volume backup`.",    \
       "mesos app logs {0}")                                                                        \
     K(REMOTE_BACKUP_OVERDUE, "remote_backup_overdue", WARNING, "backup",                           \
       "{0} has completed no backup for over two of its intervals, or does not report.",            \

@@ -40,7 +40,7 @@ const PLACES = {
 };
 
 // Their part is `app`, but their subject is a volume.
-const OF_VOLUMES = ['volume_undecided', 'volume_missing', 'volume_move_stuck'];
+const OF_VOLUMES = ['volume_undecided', 'volume_missing', 'volume_missing_restorable', 'volume_move_stuck'];
 
 /** @type {(trouble: Trouble) => boolean} */
 const isOfWork = ({ part }) => ['app', 'job', 'run'].includes(part);

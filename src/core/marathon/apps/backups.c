@@ -101,6 +101,7 @@ bool backups_find_troubles(struct findings *f)
         if ((entry = findings_next(f, apps_all(m))) == NULL)
             break;
     }
+    f->has_backups = all->app != NULL;
     drop_requests(all, m->now.mono - LEFT_NS);
     if (all->app != NULL && m->now.mono > all->overdue_at)
         findings_raise(

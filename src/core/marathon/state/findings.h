@@ -24,6 +24,7 @@ struct findings {
     struct work_figures figures;
     struct work_figures before; // as they were before this directory's turn
     int64_t looks;              // left in this slice
+    bool has_backups;           // the package `backup` is installed
     // The cursor of the directory that is being inspected. It begins as zeros.
     size_t position, moves; // in a map
     uint64_t number;        // of a run

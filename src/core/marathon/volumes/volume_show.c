@@ -301,7 +301,8 @@ bool volumes_find_troubles(struct findings *f)
         if (v->is_undecided) {
             raise_undecided(f, v);
         } else if (v->current->is_missing) {
-            trouble.kind = TROUBLE_VOLUME_MISSING;
+            trouble.kind =
+                f->has_backups ? TROUBLE_VOLUME_MISSING_RESTORABLE : TROUBLE_VOLUME_MISSING;
             trouble.values[0] = v->current->node;
             findings_raise(f, &trouble);
         } else if (v->target != NULL && v->transfer.progress_at != 0 &&
