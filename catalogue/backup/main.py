@@ -14,7 +14,7 @@ import cluster
 import restores
 from process import Failure, Json, log
 from repository import open_repository, read_time
-from rounds import INTERVAL_S, Rounds
+from rounds import OVERDUE_S, Rounds
 
 PATH = "/v2/backups/task"
 REPORT_S, SLACK_S = 15, 10
@@ -72,7 +72,7 @@ class Task:
             return
         report: Json = {"app": os.environ["MARATHON_APP_ID"], "problems": list(problems.values()), "savedAt": saved_at, "results": results}
         if saved_at:
-            report["overdueInSeconds"] = min(saved_at.values()) + 2 * INTERVAL_S + SLACK_S - time.time()
+            report["overdueInSeconds"] = min(saved_at.values()) + OVERDUE_S + SLACK_S - time.time()
         cluster.ask_service(PATH, report)
         self.reported, self.reported_at = state, time.monotonic()
 

@@ -46,8 +46,11 @@ class Program:
 
 
 def pick_error(text: str) -> str:
-    """Returns the lines with the cause. restic follows it with hints, and ssh's line comes before restic's."""
-    lines = [line.strip() for line in text.splitlines() if line.strip()]
+    """Returns the lines with the cause. restic follows it with hints, and ssh's line comes before restic's.
+
+    The program's name is left out, since the `mesos` that shows the text adds its own.
+    """
+    lines = [line.strip().removeprefix("mesos: ") for line in text.splitlines() if line.strip()]
     end = next((at + 1 for at, line in enumerate(lines) if line.startswith("Fatal:")), len(lines))
     return "; ".join(lines[max(end - 2, 0):end])[-350:]
 

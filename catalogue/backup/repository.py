@@ -72,6 +72,9 @@ class Repository:
         except RepositoryFailure as failure:
             if "wrong password" in str(failure):
                 raise RepositoryFailure(f"The secret backup_password does not open the repository {PLACE}") from None
+            if not may_create and re.search(r"config file.*(does not exist|no such file)", str(failure)):
+                raise RepositoryFailure(f"The repository {PLACE} is gone. Mount its disk again, or start a new, empty repository "
+                                        f"there with `mesos app restart {os.environ['MARATHON_APP_ID']}`") from None
             if not may_create or "has not answered" in str(failure):
                 raise
             self.run(PROBE_S, "init")  # it refuses where a repository exists

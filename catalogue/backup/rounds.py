@@ -13,6 +13,7 @@ from process import Failure, Json, describe, log
 from repository import Repository, RepositoryFailure, open_repository, path_of
 
 INTERVAL_S = float(os.environ["HOURS"]) * 3600
+OVERDUE_S = 2 * INTERVAL_S
 RETRY_S = min(INTERVAL_S, 900)
 
 
@@ -31,6 +32,7 @@ class Rounds:
         self.saved_at: dict[str, float] = report.get("savedAt", {})
         self.is_awaited = is_awaited
         self.due_at = self.prune_at = 0.0
+        self.has_deferred = False  # the last round has left a volume for a retry, without a problem
 
     def note(self, failure: object, volume: Json | None = None) -> None:
         """A volume's `failedAt` is its place in the next round. A postponed volume keeps its place."""
@@ -46,7 +48,18 @@ class Rounds:
     def clear(self, name: str) -> None:
         self.problems = {key: problem for key, problem in self.problems.items() if key != name}
 
-    def save_volume(self, repository: Repository, cluster_id: str, volume: Json, commands: Commands, has_copy: bool) -> None:
+    def may_defer(self, volume: Json) -> bool:
+        """Whether its node is away, and its last good snapshot is not overdue. The node may have left since the round began."""
+        if time.time() >= self.saved_at[path_of(volume)] + OVERDUE_S:
+            return False
+        try:
+            rows = [volume] if volume["state"] == "unreachable" else cluster.list_volumes()
+        except Failure:
+            return False
+        return any(row["id"] == volume["id"] and row["state"] == "unreachable" for row in rows)
+
+    def save_volume(self, repository: Repository, cluster_id: str, volume: Json, commands: Commands, has_copy: bool,
+                    is_asked: bool) -> None:
         """With `has_copy`, a failed command leads to no further one."""
         try:
             if volume["state"] in ("unreachable", "missing", "undecided"):
@@ -64,7 +77,11 @@ class Rounds:
             self.note("The repository has not taken it. The package's log has the cause", volume)
             repository.probe(may_create=False)  # ends the round if no other volume can be saved either
         except Exception as error:  # whatever one volume causes, the others are saved
-            self.note(describe(error), volume)
+            if not is_asked and self.may_defer(volume):
+                log(f"{volume['name']} waits for its node {volume['node']}")
+                self.has_deferred = True
+            else:
+                self.note(describe(error), volume)
 
     def save_volumes(self, repository: Repository, cluster_id: str, volumes: list[Json], is_asked: bool, copied: set[str]) -> None:
         """Volumes without a command come first, and the latest failure comes last. `copied` has the paths saved in this interval."""
@@ -72,7 +89,7 @@ class Rounds:
         for volume in sorted(volumes, key=lambda one: (self.failed_at(one["name"]), bool(commands.find(one)))):
             if not is_asked and self.is_awaited():
                 raise Interrupted
-            self.save_volume(repository, cluster_id, volume, commands, path_of(volume) in copied)
+            self.save_volume(repository, cluster_id, volume, commands, path_of(volume) in copied, is_asked)
 
     def take_stock(self, snapshots: list[Json], volumes: list[Json], now: float) -> None:
         """Brings `saved_at` and `problems` in line with the repository and the volumes that exist."""
@@ -105,6 +122,7 @@ class Rounds:
                 self.note(failure)
         copied = {one["path"] for one in own if one["time"] >= max(began, now - INTERVAL_S) and not is_asked}
         due = [one for one in volumes if path_of(one) not in copied or one["name"] in self.problems]
+        self.has_deferred = False
         self.save_volumes(repository, cluster_id, due, is_asked, copied)
         if not is_asked and self.prune_at <= now:
             repository.remove_old(cluster_id)
@@ -135,7 +153,7 @@ class Rounds:
         except Exception as error:
             self.note(describe(error))
             keys = [""]
-        if self.problems:
+        if self.problems or self.has_deferred:
             retry_at = time.time() + RETRY_S
             is_pending = self.due_at > started or name is not None  # a request for one volume does not replace a due round
             self.due_at = min(self.due_at, retry_at) if is_pending else retry_at

@@ -117,13 +117,17 @@ def test_bad_input_fails_the_installation_and_is_reported_later(secure):
     w.do("admin", "package uninstall /second --yes")
 
     # The mount is gone. No new repository hides that.
-    away = w.place.rename(w.place.with_name("away"))
+    w.place.rename(w.place.with_name("away"))
     w.place.mkdir()
     assert "not complete" in w.refusal("admin", "volume backup") and not list(w.place.iterdir())
     assert str(w.place) not in w.refusal("ann", "volume backups")
     wait_for(lambda: ("remote_backup_failed", APP) in w.problems(), 30, w.problems)
-    assert w.problems("ann") == {}
-    away.rename(w.place)
+    assert f"{w.place} is gone. Mount" in w.problems()["remote_backup_failed", APP] and w.problems("ann") == {}
+    status = w.run("admin", "status")[1]
+    assert "Fix that" not in status and "mesos app restart " + APP in " ".join(status.split()), status
+    w.do("admin", "app restart " + APP)
+    wait_for(lambda: (w.place / "config").exists() and not w.app()["deployments"] and not w.problems(), 60, "a new repository")
+    assert "(cluster)" in w.do("admin", "volume backup")
 
     w.do("admin", "package update backup", *w.options(hours=0.001))
     newest = w.list("admin")[-1]["id"]
@@ -255,6 +259,87 @@ def test_commands_failures_and_retention(secure):
         holder.kill()
     w.do("admin", "volume backup copy")
     assert not list((w.place / "locks").iterdir())
+
+
+def test_the_status_names_the_command_for_each_lost_volume(secure):
+    w = World(secure)
+    w.install()
+    for name in "mounted", "unmounted", "unsaved":
+        w.fill("ann", name, "of " + name)
+    w.deploy("ann", "mounted", "true")
+    w.do("admin", "volume backup")
+    secure["a1"].agent.kill_machine()
+    w.do("admin", "node remove a1 --yes --abandon-volumes")
+
+    def list_commands():
+        listed = json.loads(secure.run("ann", "mesos", "status", "-o", "json").stdout)["troubles"]
+        return {one["subject"]: one["command"] for one in listed if one["kind"].startswith("volume_missing")}
+
+    commands = {name: "mesos volume restore " + name for name in ("mounted", "unmounted", "unsaved")}
+    wait_for(lambda: list_commands() == commands, 60, list_commands)
+    status = w.run("ann", "status")[1]
+    assert all(command in status for command in commands.values()) and "last export" not in status, status
+    w.do("ann", "app stop mounted --wait")
+    for name in "mounted", "unmounted":
+        w.do("ann", commands[name].removeprefix("mesos "))
+        assert w.read("ann", name) == "of " + name
+    w.do("admin", "package uninstall backup --yes")
+    wait_for(lambda: list_commands() == {"unsaved": "mesos volume list"}, 60, list_commands)
+
+
+def test_a_volume_whose_node_is_away_waits_until_it_is_overdue(secure):
+    w = World(secure)
+    w.install()
+    w.fill("ann", "notes", "x")
+    w.do("admin", "volume backup")
+    agent = secure["a1"].agent
+    agent.kill()
+    wait_for(lambda: "unreachable" in w.do("ann", "volume list"), 60, "the outage")
+
+    # A new task finds that a round has begun, and owes the volume's snapshot.
+    w.restic("backup", "--stdin", "--stdin-filename=cluster.tar", "--tag=meseta,good", "--host=" + w.do("admin", "cluster-id").strip())
+    w.do("admin", "app restart " + APP)
+    wait_for(lambda: not w.app()["deployments"] and "notes" in w.do("admin", "app logs " + APP), 90, "the round")
+    w.list("ann")  # the task has reported since
+    assert not secure.request("admin", "GET", "/v2/backups/task?report=true", to=secure.service).json()["report"]["problems"]
+    w.do("admin", "package update backup", *w.options(hours=0.003))
+    wait_for(lambda: ("volume_backup_failed", "notes") in w.problems(), 90, w.problems)
+    assert "not complete" in w.refusal("admin", "volume backup")
+    agent.restart()
+    wait_for(lambda: not w.problems(), 90, w.problems)
+
+
+def test_a_new_leader_and_a_new_task_know_of_a_failed_command(secure):
+    w = World(secure)
+    w.install()
+    w.deploy("ann", "db", "false")
+    w.refusal("admin", "volume backup")
+    w.do("admin", f"app scale {APP} 0 --wait")
+    secure.service.kill()
+    secure.service.start()
+    wait_for(lambda: w.run("admin", "app list")[0] == 0, 60, "the new leader")
+    assert "report" not in secure.request("admin", "GET", "/v2/backups/task?report=true", to=secure.service).json()
+    w.do("admin", f"app scale {APP} 1 --wait")
+    wait_for(lambda: ("volume_backup_failed", "db") in w.problems("ann"), 60, w.problems)
+
+
+def test_a_volume_that_is_too_large_names_the_flag(secure):
+    w = World(secure)
+    w.do("admin", "queue user ann --max-volume-disk=100M")
+    path = pathlib.Path(secure.home("ann"), "in.tar")
+    path.write_bytes(make_tar(("file", b"x")))
+    for who, line in ("ann", f"volume import new {path}"), ("ann", "volume create new"), ("admin", "volume create new --size=900T"):
+        said = w.refusal(who, line)
+        assert "--size" in said and "x-size" not in said, said
+    w.do("ann", f"volume import new {path} --size=20M")
+    assert "--size" not in w.refusal("ann", "volume create new --size=30M") + w.refusal("ann", "volume resize new 1G")
+
+
+def test_an_error_of_mesos_is_passed_on_without_its_name():
+    script = "import sys; from process import *\ntry: run(Program(sys.argv[1:], {}), 60)\nexcept Failure as failure: print(failure)"
+    said = subprocess.check_output([sys.executable, "-Bc", script, BIN + "/mesos", "volume", "create", "x", "--size=big"], text=True,
+                                   cwd=os.path.join(ROOT, "catalogue/backup"))
+    assert "no size" in said and "mesos:" not in said, said
 
 
 def test_a_command_that_cannot_run_fails_only_its_volume(secure):
