@@ -42,6 +42,7 @@ def test_all_machines_are_lost(lab, tmp_path):
     for machine, kind in (m2, "master"), (m3, "master"), (n4, "agent"):
         machine.check("mesos cluster join " + m1.check(f"mesos cluster token {kind} -q"))
     key = m1.check("ssh-keygen -q -t ed25519 -N '' -f nas_key; cat nas_key.pub", "ann")
+    private_key = m1.check("cat nas_key", "ann").strip() + "\n"
     nas.check("useradd -m restic; install -d -o restic /srv/restic /home/restic/.ssh")
     nas.write("/home/restic/.ssh/authorized_keys", key)
     m1.write("/home/ann/password", PASSWORD)
@@ -62,6 +63,7 @@ def test_all_machines_are_lost(lab, tmp_path):
     desk.wait("mesos volume backups ann.shop_data | grep shop_data", "ann", timeout=400)
     ask(desk, "insert into rows values (0, 'the last order')")
     rows = ask(desk, DIGEST)
+    desk.wait(f"mesos volume create unmounted --node={desk.name} --size=20M", "ann")
     desk.check("mesos volume backup")
     assert rows.startswith("100001|")
     assert n4.run(f"grep -rlsF '{PASSWORD.strip()}' /var/lib/mesos* /run/mesos* /var/log/mesos")[1] == ""
@@ -71,11 +73,17 @@ def test_all_machines_are_lost(lab, tmp_path):
             machine.cut_power()
     r1 = boot(lab, "r1", "restic", "python3")
     r1.write("/home/ann/password", PASSWORD)
-    nas.check("cat /root/.ssh/authorized_keys >>/home/restic/.ssh/authorized_keys")
-    assert len(reader.steps[-1].commands.splitlines()) == 6
+    r1.write("/home/ann/nas_key", private_key)
+    r1.check("cd /home/ann; chown ann password nas_key; chmod 600 password nas_key")
+    r1.check("rm /etc/ssh/ssh_config.d/lab.conf")  # it accepts any host key
+    assert len(reader.steps[-1].commands.replace("\\\n", "").splitlines()) == 6
     reader.follow("After the loss of all machines")
     reader.check_all_ran()
     assert ask(r1, DIGEST) == rows
+
+    # The status names the volume that no app mounts. Its node was a master.
+    r1.wait("(mesos status || true) | grep 'mesos volume restore unmounted'", "ann")
+    r1.check("mesos volume restore unmounted", "ann")
 
     # The dump is good too, and the backups go on.
     ask(r1, "drop table rows")
