@@ -406,6 +406,7 @@ static bool admit_from_service(void *ctx, struct trouble *trouble)
         trouble->service = f->info->name;
         trouble->service_address = NULL;
     }
+    trouble->is_package &= reporter->is_trusted;
     if (!reporter->is_trusted)
         trouble->user = f->info->user;
     if (trouble->user != NULL && !acls_allow(f->master->options.acls, f->info->principal,

@@ -344,6 +344,7 @@ static void raise_in(struct troubles *set, struct trouble_group *group,
         set->changes++;
     }
     e->facts.more = trouble->more;
+    e->facts.is_package = trouble->is_package;
     if (!is_shown(e) && e->wait.deadline <= now.mono)
         show(e);
 }

@@ -69,6 +69,7 @@ struct trouble {
     // address as --service. Without an address, there is no command.
     const char *service, *service_address;
     const char *node; // whose loss would explain it; NULL: none, or its kind tells
+    bool is_package;  // the subject is an app of an installed package
 };
 
 // Stands for a path that is not known, or not told. A command leaves it out.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An incident is a trouble under a key that is the same for every leader. A daemon's outage keeps
-// its key when its kind changes. The stored state is
+// An incident is a trouble under a key that is the same for every leader. The outage of a daemon or
+// a package keeps its key when its kind changes. The stored state is
 //   {"announced": {"KEY": RECORD, ...}, "messages": [MESSAGE, ...]}
 
 #include "model/trouble_alerts.h"
@@ -16,6 +16,7 @@
 
 #define START_NS (15 * NS_PER_S)        // plus the delay: a new leader has all reports by then
 #define SAME_OUTAGE_NS (180 * NS_PER_S) // a dead node's last daemon has been missed by then
+#define DRAINED_NS (900 * NS_PER_S)     // a drained node may be down for so long, as for a reboot
 
 // The state must fit into one write to ZooKeeper. Beyond these sizes, changes wait.
 enum { RECORDS_SIZE_MAX = 300 * 1024, MESSAGES_SIZE_MAX = 64 * 1024, INCIDENTS_MAX = 20000 };
@@ -28,7 +29,8 @@ struct incident {
     const struct json_tree *record;
     size_t record_size;
     int64_t changed; // monotonic: when it appeared, or went after its announcement; 0: neither
-    uint64_t round;  // of the last review that saw it
+    int64_t seen;    // monotonic: the time of the last review that saw it
+    uint64_t round;  // of the last review that saw it, except during a drained node's grace period
 };
 
 struct trouble_alerts {
@@ -44,9 +46,10 @@ struct trouble_alerts {
 struct review {
     struct trouble_alerts *alerts;
     struct troubles *set;
+    const struct map *drained;
     struct instant now;
     struct arena *arena;
-    struct map down; // the nodes with an outage, shown or not
+    struct map down; // the nodes with an outage, shown or not, or with an agent that flaps
     struct map told; // node -> struct incident, its outage that was announced last
     struct buf text, list;
     struct json_writer writer; // of `list`
@@ -85,22 +88,30 @@ static void set_record(struct trouble_alerts *a, const char *key, const struct b
     a->records_size += one->record_size;
 }
 
-static const char *make_key(const struct review *r, const struct trouble_entry *e)
+static const char *make_outage_key(const struct review *r, const struct trouble_entry *e)
 {
-    const char *node = e->node != NULL ? e->node : "";
-    if (!trouble_is_outage(e->facts.kind))
-        return arena_printf(r->arena, "%.*s %s", (int)e->own_id_size, e->id, node);
     const char *key = strchr(e->id, ':');
     return arena_printf(r->arena, "%s%.*s", trouble_row(e->facts.kind)->part,
                         (int)(e->id + e->own_id_size - key), key);
 }
 
-// Whether the operator is told of the trouble. Users' work is told only as an effect.
+static const char *make_key(const struct review *r, const struct trouble_entry *e)
+{
+    if (trouble_is_outage(e->facts.kind) || e->facts.is_package)
+        return make_outage_key(r, e);
+    return arena_printf(r->arena, "%.*s %s", (int)e->own_id_size, e->id,
+                        e->node != NULL ? e->node : "");
+}
+
+// Whether the operator is told of the trouble. Users' work is told only as an effect, and a
+// package also when it is down.
 static bool is_of_cluster(const struct trouble *trouble)
 {
     enum trouble_kind kind = trouble->kind;
     if (trouble_row(kind)->severity >= TROUBLE_IS_UNKNOWN || kind == TROUBLE_ALERT_FAILED)
         return false;
+    if (trouble->is_package)
+        return trouble_row(kind)->severity == TROUBLE_IS_CRITICAL;
     if (trouble->user != NULL)
         return trouble_is_of_part(kind, "agent") || trouble_is_of_part(kind, "backup") ||
                trouble_is_of_part(kind, "cluster");
@@ -108,24 +119,58 @@ static bool is_of_cluster(const struct trouble *trouble)
            !trouble_is_of_part(kind, "run");
 }
 
+static bool is_announced(const struct incident *one)
+{
+    return one != NULL && one->record != NULL;
+}
+
+static bool is_drained(const struct review *r, const struct trouble_entry *e)
+{
+    return trouble_is_outage(e->facts.kind) && map_has(r->drained, e->node);
+}
+
+// Returns the announced incident that the trouble continues, or NULL. An agent that flaps or a
+// package that is starting again has not recovered yet.
+static struct incident *find_announced(const struct review *r, const struct trouble_entry *e)
+{
+    bool restarts = e->facts.is_package && e->worst >= TROUBLE_IS_UNKNOWN;
+    if (!is_of_cluster(&e->facts) && !restarts)
+        return NULL;
+    struct incident *one = map_get(&r->alerts->incidents, make_key(r, e));
+    if (!is_announced(one) && e->facts.kind == TROUBLE_AGENT_FLAPS)
+        one = map_get(&r->alerts->incidents, make_outage_key(r, e));
+    return is_announced(one) ? one : NULL;
+}
+
 // A trouble that is not shown yet starts no incident, but keeps an announced incident open.
 static void see_trouble(void *ctx, struct trouble_entry *e)
 {
     struct review *r = ctx;
     struct trouble_alerts *a = r->alerts;
-    if (!is_of_cluster(&e->facts))
-        return;
     bool is_outage = trouble_is_outage(e->facts.kind);
-    bool is_news = !list_is_empty(&e->by_kind) && (e->cause == NULL || is_outage);
-    const char *key = make_key(r, e);
-    struct incident *one = map_get(&a->incidents, key);
-    if (is_outage)
+    if ((is_outage || e->facts.kind == TROUBLE_AGENT_FLAPS) && is_of_cluster(&e->facts))
         map_put(&r->down, e->node, e);
-    if (one == NULL && is_news && a->incidents.count < INCIDENTS_MAX) {
+    struct incident *one = find_announced(r, e);
+    if (one != NULL)
+        one->round = a->round;
+    if (one != NULL || !is_of_cluster(&e->facts) || list_is_empty(&e->by_kind))
+        return;
+    const char *key = make_key(r, e);
+    one = map_get(&a->incidents, key);
+    if (e->cause != NULL && !is_outage) { // its cause's message covers it
+        if (one != NULL)
+            remove_incident(a, key);
+        return;
+    }
+    if (one == NULL && a->incidents.count >= INCIDENTS_MAX)
+        return;
+    if (one == NULL) {
         one = add_incident(a, key);
         one->changed = r->now.mono;
     }
-    if (one != NULL && (is_news || one->record != NULL))
+    one->seen = r->now.mono;
+    bool is_planned = is_drained(r, e) && e->cause == NULL && e->worst != TROUBLE_IS_CRITICAL;
+    if (!is_planned || r->now.mono - one->changed >= DRAINED_NS)
         one->round = a->round;
 }
 
@@ -160,7 +205,8 @@ static bool follow_incidents(struct review *r, bool knows_backups)
         struct incident *one = entry->value;
         bool is_seen = one->round == a->round;
         if (one->record == NULL && !is_seen) {
-            remove_incident(a, entry->key);
+            if (r->now.mono - one->seen >= a->delay_ns)
+                remove_incident(a, entry->key);
             continue;
         }
         if (one->record != NULL && (is_seen || is_in_doubt(r, one->record, knows_backups)))
@@ -245,19 +291,31 @@ static void put_effects(struct review *r, const struct trouble_entry *cause)
         buf_printf(&r->text, "- And %zu more.\n", omitted);
 }
 
+// Says where to run a command of the system, as `mesos status` does.
+static void put_place(struct review *r, const struct trouble_entry *e)
+{
+    const char *subject = e->facts.subject, *port = strrchr(subject, ':'), *place = e->node;
+    if (place == NULL && port != NULL)
+        place = arena_strndup(r->arena, subject, (size_t)(port - subject));
+    put_line(r, "On ", arena_printf(r->arena, "%s:", place != NULL ? place : "its machine"));
+}
+
 static void put_problem(struct review *r, const struct trouble_entry *e)
 {
-    const struct trouble_row *row = trouble_row(e->facts.kind);
-    if (!begin_item(r, row->severity == TROUBLE_IS_CRITICAL ? "Critical" : "Warning", tell(r, e)))
+    if (!begin_item(r, e->worst == TROUBLE_IS_CRITICAL ? "Critical" : "Warning", tell(r, e)))
         return;
     AUTO_BUF struct buf remedy = BUF_INIT, command = BUF_INIT;
     json_object_open(&r->writer);
-    trouble_put_fields(&r->writer, e, row->severity);
+    trouble_put_fields(&r->writer, e, e->worst);
     put_effects(r, e);
     json_object_close(&r->writer);
-    trouble_put_text(&remedy, row->remedy, &e->facts);
+    if (is_drained(r, e))
+        put_line(r, "", arena_printf(r->arena, "Node %s is drained.", e->node));
+    trouble_put_text(&remedy, trouble_row(e->facts.kind)->remedy, &e->facts);
     put_line(r, "Fix: ", remedy.data);
     trouble_put_command(&command, &e->facts);
+    if (command.size > 0 && !text_starts_with(command.data, "mesos "))
+        put_place(r, e);
     if (command.size > 0)
         put_line(r, "$ ", command.data);
 }
@@ -313,12 +371,12 @@ static void put_problems(struct review *r)
     for (unsigned pass = TROUBLE_IS_CRITICAL; pass <= TROUBLE_IS_UNKNOWN; pass++) {
         for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
             LIST_FOREACH (&r->set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
-                unsigned turn = e->cause != NULL ? TROUBLE_IS_UNKNOWN : trouble_row(kind)->severity;
+                unsigned turn = e->cause != NULL ? TROUBLE_IS_UNKNOWN : e->worst;
                 if (turn != pass || !is_of_cluster(&e->facts))
                     continue;
                 const char *key = make_key(r, e);
                 const struct incident *one = map_get(&r->alerts->incidents, key);
-                if (is_due(r, one) && one->record == NULL &&
+                if (is_due(r, one) && one->record == NULL && one->round == r->alerts->round &&
                     r->alerts->records_size < RECORDS_SIZE_MAX)
                     announce(r, key, e);
             }
@@ -333,7 +391,7 @@ static void put_cleared(struct review *r)
         if (one->record == NULL || !is_due(r, one))
             continue;
         if (!json_tree_is_true(one->record, "is_effect") &&
-            begin_item(r, "Cleared", json_tree_text(one->record, "text")))
+            begin_item(r, "No longer true", json_tree_text(one->record, "text")))
             json_tree_put(&r->writer, one->record);
         remove_incident(r->alerts, entry->key);
     }
@@ -385,10 +443,10 @@ void trouble_alerts_put_test(const char *cluster, struct instant now, struct buf
 }
 
 bool trouble_alerts_review(struct trouble_alerts *a, struct troubles *set, const char *cluster,
-                           bool knows_backups, struct instant now)
+                           const struct map *drained, bool knows_backups, struct instant now)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct review r = {.alerts = a, .set = set, .now = now, .arena = arena};
+    struct review r = {.alerts = a, .set = set, .drained = drained, .now = now, .arena = arena};
     size_t records_size = a->records_size;
     a->round++;
     troubles_walk(set, see_trouble, &r);

@@ -53,6 +53,7 @@ static void find_node(void *ctx, struct trouble_entry *e)
     bool is_of_node = trouble_is_of_part(trouble->kind, "agent") ||
                       trouble_is_of_part(trouble->kind, "machine") || follows_outage(trouble->kind);
     const char *port = strrchr(trouble->subject, ':');
+    e->worst = trouble_row(trouble->kind)->severity;
     if (trouble->node != NULL || !is_of_node) {
         replace_text(&e->node, trouble->node);
     } else if (port == NULL) {
@@ -81,12 +82,14 @@ static void find_cause(void *ctx, struct trouble_entry *e)
         node = find_first_node(e->set, TROUBLE_MASTER_DOWN);
     if (kind == TROUBLE_SERVICE_NO_MARGIN)
         node = find_first_node(e->set, TROUBLE_SERVICE_DOWN);
-    const struct trouble_entry *cause = node != NULL ? map_get(&s->causes, node) : NULL;
+    struct trouble_entry *cause = node != NULL ? map_get(&s->causes, node) : NULL;
     // Two agents of one node are two troubles, and so are two masters.
     if (cause != NULL && trouble_is_outage(kind) &&
         trouble_is_of_part(kind, trouble_row(cause->facts.kind)->part))
         cause = NULL;
     replace_text(&e->cause, cause != NULL ? cause->id : NULL);
+    if (cause != NULL && !list_is_empty(&e->by_kind) && e->worst < cause->worst)
+        cause->worst = e->worst;
 }
 
 void troubles_find_causes(struct troubles *set, trouble_name_node_fn *name_node, void *ctx)

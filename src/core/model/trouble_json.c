@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Troubles as JSON: the list that people's tools read, and the report that a daemon sends to the
-// master. An item of a report has the fields of the list's items, and `key` and `more`.
+// master. An item of a report has the fields of the list's items, and `key`, `more` and `package`.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -255,6 +255,8 @@ static void put_report_item(struct json_writer *w, const struct item *item)
     // An earlier master would take a note for a warning. A later master goes by the kind.
     trouble_put_fields(w, item->entry, MIN(severity_of(item), TROUBLE_IS_UNKNOWN));
     JSON_KEY_STRING(w, "key", strchr(item->entry->id, ':') + 1);
+    if (item->entry->facts.is_package)
+        JSON_KEY_BOOL(w, "package", true);
     if (item->more > 0)
         JSON_KEY_U64(w, "more", item->more < MORE_MAX ? item->more : MORE_MAX);
     json_object_close(w);
@@ -360,6 +362,7 @@ static int read_item(const struct json_tree *json, struct arena *arena, struct t
         .user = json_tree_has(json, "user") ? json_tree_text(json, "user") : NULL,
         .since_ns = since_ms > 0 && since_ms < 9e12 ? (int64_t)since_ms * NS_PER_MS : 0,
         .more = (size_t)more,
+        .is_package = json_tree_is_true(json, "package"),
     };
     if (find_kind(name, &trouble.kind)) {
         size_t count = 0;

@@ -21,6 +21,8 @@ struct trouble_entry {
     struct timer wait;     // set until it is shown
     uint64_t round;        // its group's, when it was last raised
     bool is_logged;        // its start is in the log, so its end will be
+    // The worst severity of itself and its effects. troubles_find_causes() sets it.
+    enum trouble_severity worst;
 };
 
 // The troubles of the daemon itself, or of one reporter.

@@ -11,6 +11,7 @@ from group import CALM, Masters
 from harness import wait_for
 from lib.status import PATIENT
 from lib.webhook import Webhook
+from marathon_service import Marathon
 from secure import run_secure
 
 secure = pytest.fixture(run_secure)
@@ -67,6 +68,34 @@ def test_the_leaders_node_is_one_problem_and_two_messages(cluster, hook):
     wait_for(lambda: find_problem(masters, "agent_disconnected"), 60, "the new leader's problem")
     agent.restart()
     wait_outages(hook, [[node], []], [[], [node]])
+
+
+def test_a_drained_leader_may_be_down(cluster, hook):
+    masters = Masters(cluster, [{"ip": "127.0.0.%d" % n} for n in (2, 3, 4)], election_timeout=CALM, alert=hook.url, alert_delay="3secs")
+    leader = masters.wait_whole()
+    node = leader.address.partition(":")[0]
+    agent, other = [cluster.start_agent(leader, master_flag=masters.list, hostname=name) for name in (node, "other")]
+    Cli(cluster, leader)(["node", "drain", node], DONE)
+    agent.kill()
+    leader.kill()
+    wait_for(lambda: find_problem(masters, "master_down"), 60, "the new leader's problem")
+    other.kill()
+    wait_outages(hook, [["other"], []])
+
+
+def test_a_package_that_is_down_is_sent(cluster, hook):
+    master = cluster.start_master(alert=hook.url, alert_delay="1secs")
+    cluster.start_agent(master)
+    service = Marathon(cluster, master).start()
+    for app in {"id": "/own"}, {"id": "/backup/restic", "labels": {"MESOS_PACKAGE": "backup"}}:
+        assert service.ask("POST", "/v2/apps", {**app, "cmd": "exit 4", "cpus": 0.1, "mem": 16}).status == 201
+
+    def list_apps(key):
+        return [one["subject"] for message in hook.messages for one in message[key] if one["kind"].startswith("app_")]
+    wait_for(lambda: list_apps("problems") and "/own is down" in master.get("/troubles").text, 60, lambda: "an app in %s" % hook.messages)
+    assert service.ask("DELETE", "/v2/apps/backup/restic?force=true").status == 200
+    wait_for(lambda: list_apps("cleared"), 60, lambda: "its end in %s" % hook.messages)
+    assert list_apps("problems") == list_apps("cleared") == ["/backup/restic"]
 
 
 def test_messages_wait_for_a_webhook_that_is_down(cluster, hook):

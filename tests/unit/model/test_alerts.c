@@ -22,6 +22,7 @@ static struct trouble_alerts *alerts;
 static struct arena *arena;
 static struct instant now;
 static struct buf stored;
+static struct map drained;
 static bool knows_backups;
 
 static void ignore_log(void *ctx, enum log_level level, const char *file, int line,
@@ -55,6 +56,7 @@ static int tear_down(void **state)
     set = troubles_free(set);
     alerts = trouble_alerts_free(alerts);
     buf_free(&stored);
+    map_free(&drained);
     arena_free(arena);
     return 0;
 }
@@ -78,7 +80,7 @@ static void pass(int seconds)
         now.wall += NS_PER_S;
         troubles_step(set, now);
         troubles_find_causes(set, name_node, NULL);
-        if (trouble_alerts_review(alerts, set, "shop", knows_backups, now))
+        if (trouble_alerts_review(alerts, set, "shop", &drained, knows_backups, now))
             store();
     }
 }
@@ -107,6 +109,12 @@ static const struct json_tree *expect(size_t problems, size_t cleared)
     assert_int_equal(json_tree_get(message, "problems")->count, problems);
     assert_int_equal(json_tree_get(message, "cleared")->count, cleared);
     return message;
+}
+
+static void assert_says(const struct json_tree *message, const char *part)
+{
+    if (strstr(json_tree_text(message, "text"), part) == NULL)
+        fail_msg("'%s' is not in '%s'", part, json_tree_text(message, "text"));
 }
 
 static void expect_silence(int seconds)
@@ -140,7 +148,7 @@ static void a_dead_node_is_two_messages(void **state)
     expect_silence(100);
     troubles_clear(set, TROUBLE_SERVICE_DOWN, "10.0.0.3:8080");
     pass(300);
-    assert_true(text_starts_with(json_tree_text(expect(0, 1), "text"), "[shop] Cleared: Agent m3"));
+    assert_says(expect(0, 1), "[shop] No longer true: Agent m3");
 }
 
 static void a_daemon_that_fails_much_later_is_news(void **state)
@@ -260,6 +268,137 @@ static void a_text_mentions_nobody(void **state)
     assert_non_null(strstr(json_tree_text(expect(1, 0), "text"), "< !channel> @ all"));
 }
 
+static void report_package(const char *kind, const char *node)
+{
+    report("service/f1",
+           arena_printf(arena,
+                        "{\"troubles\": [{\"kind\": \"%s\", \"subject\": \"/backup/restic\", "
+                        "\"user\": \"root\", \"node\": \"%s\", \"package\": true}]}",
+                        kind, node));
+}
+
+static void a_package_that_is_down_is_two_messages(void **state)
+{
+    (void)state;
+    report_package("app_starting", "");
+    expect_silence(100);
+    report_package("app_short_crashes", "");
+    expect_silence(100);
+    report_package("app_down_crashes", "");
+    pass(60);
+    assert_says(expect(1, 0), "Critical: /backup/restic is down");
+    report_package("app_recovering", "");
+    expect_silence(100);
+    report_package("app_down_not_ready", "");
+    expect_silence(100);
+    troubles_drop_source(set, "service/f1");
+    pass(60);
+    expect(0, 1);
+}
+
+static void a_dead_node_is_as_severe_as_its_effects(void **state)
+{
+    (void)state;
+    report_package("app_down_agent_away", "n1");
+    pass(5);
+    raise_one(TROUBLE_AGENT_DISCONNECTED, "n1");
+    pass(300);
+    const struct json_tree *message = expect(1, 0);
+    assert_says(message, "[shop] Critical: Agent n1");
+    assert_string_equal(json_tree_text(json_tree_get(message, "problems")->first, "severity"),
+                        "critical");
+    troubles_clear(set, TROUBLE_AGENT_DISCONNECTED, "n1");
+    pass(5);
+    troubles_drop_source(set, "service/f1");
+    pass(300);
+    expect(0, 1);
+}
+
+static void a_flapping_node_is_two_messages(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 20; i++) {
+        if (i == 2)
+            raise_one(TROUBLE_AGENT_FLAPS, "m3");
+        raise_one(TROUBLE_NO_QUORUM_MARGIN, "masters");
+        pass(4);
+        raise_one(TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+        pass(6);
+        raise_one(TROUBLE_AGENT_DISCONNECTED, "m3");
+        pass(14);
+        troubles_clear(set, TROUBLE_NO_QUORUM_MARGIN, "masters");
+        troubles_clear(set, TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+        troubles_clear(set, TROUBLE_AGENT_DISCONNECTED, "m3");
+        pass(7);
+    }
+    assert_says(expect(1, 0), "does not answer");
+    expect_silence(100);
+    troubles_clear(set, TROUBLE_AGENT_FLAPS, "m3");
+    pass(300);
+    expect(0, 1);
+}
+
+static void short_troubles_that_are_far_apart_are_not_sent(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        raise_one(TROUBLE_AGENT_DISCONNECTED, "n1");
+        pass(24);
+        troubles_clear(set, TROUBLE_AGENT_DISCONNECTED, "n1");
+        expect_silence(31);
+    }
+}
+
+static void stop_drained_master(void)
+{
+    map_put(&drained, "m3", &drained);
+    raise_one(TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    raise_one(TROUBLE_NO_QUORUM_MARGIN, "masters");
+    raise_one(TROUBLE_SERVICE_DOWN, "10.0.0.3:8080");
+}
+
+static void a_drained_node_has_a_grace_period(void **state)
+{
+    (void)state;
+    stop_drained_master();
+    pass(60);
+    troubles_clear(set, TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    troubles_clear(set, TROUBLE_NO_QUORUM_MARGIN, "masters");
+    pass(10);
+    troubles_clear(set, TROUBLE_SERVICE_DOWN, "10.0.0.3:8080");
+    expect_silence(1000);
+    stop_drained_master();
+    expect_silence(890);
+    pass(1000);
+    assert_says(expect(1, 0), "\nNode m3 is drained.\n");
+}
+
+static void a_critical_effect_ends_the_grace_period(void **state)
+{
+    (void)state;
+    stop_drained_master();
+    expect_silence(300);
+    troubles_raise(
+        set, &(struct trouble){TROUBLE_APP_DOWN_NO_ROOM, "/db", .user = "ann", .node = "m3"}, now);
+    pass(5);
+    assert_says(expect(1, 0), "Critical: Node m3");
+    expect_silence(1000);
+}
+
+static void a_command_of_the_system_has_its_place(void **state)
+{
+    (void)state;
+    troubles_raise(set, &(struct trouble){TROUBLE_PRIVATE_PORT_CLOSED, "m4", .values = {"ufw"}},
+                   now);
+    raise_one(TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
+    raise_one(TROUBLE_TWO_MASTERS, "masters");
+    pass(60);
+    const struct json_tree *message = expect(3, 0);
+    assert_says(message, "\nOn m4:\n$ sudo ufw ");
+    assert_says(message, "\nOn m3:\n$ sudo systemctl start mesos-master");
+    assert_null(strstr(json_tree_text(message, "text"), ":\n$ mesos "));
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -272,6 +411,13 @@ int main(void)
         CASE(undelivered_messages_survive_a_failover),
         CASE(a_thousand_nodes_are_a_few_messages),
         CASE(a_text_mentions_nobody),
+        CASE(a_package_that_is_down_is_two_messages),
+        CASE(a_dead_node_is_as_severe_as_its_effects),
+        CASE(a_flapping_node_is_two_messages),
+        CASE(short_troubles_that_are_far_apart_are_not_sent),
+        CASE(a_drained_node_has_a_grace_period),
+        CASE(a_critical_effect_ends_the_grace_period),
+        CASE(a_command_of_the_system_has_its_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -377,7 +377,10 @@ static const char *tell_detail(const struct app *app, enum cause cause)
 static void raise_about(struct findings *f, const struct app *app, struct trouble trouble,
                         int64_t waited_ns)
 {
+    const Marathon__App *d = app->current.definition;
     trouble.subject = app->id;
+    trouble.is_package =
+        d != NULL && definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE") != NULL;
     trouble.user = findings_user(f, app_user(app));
     trouble.since_ns = f->marathon->now.wall - waited_ns;
     findings_raise(f, &trouble);

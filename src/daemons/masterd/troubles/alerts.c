@@ -164,6 +164,27 @@ void troubles_alerts_judge(const struct master_troubles *t, struct instant now)
     troubles_raise(t->set, &trouble, now);
 }
 
+// Returns the set of the nodes with a drained or deactivated agent. The caller frees it.
+static struct map find_drained(struct master *m)
+{
+    struct map nodes = MAP_INIT;
+    MAP_FOREACH (&m->deactivations, entry) {
+        const struct deactivation *d = entry->value;
+        const struct agent *a = map_get(&m->agents, d->id);
+        const struct recovered_agent *r = map_get(&m->recovered, d->id);
+        const struct unreachable_agent *u = map_get(&m->unreachable, d->id);
+        const char *name = master_agent_owner(m, d->id);
+        if (name == NULL)
+            name = a != NULL   ? a->info->hostname
+                   : r != NULL ? r->info->hostname
+                   : u != NULL ? u->hostname
+                               : NULL;
+        if (name != NULL && d->now.is_deactivated)
+            map_put(&nodes, name, m);
+    }
+    return nodes;
+}
+
 void troubles_alerts_review(const struct master_troubles *t, struct instant now)
 {
     struct master_alerts *a = t->alerts;
@@ -174,8 +195,11 @@ void troubles_alerts_review(const struct master_troubles *t, struct instant now)
     // A new leader finds a backup overdue only after two intervals.
     bool knows_backups =
         (now.mono - a->server->elected.mono - BACKUP_SLACK_NS) / 2 > a->flags->backup_interval;
-    if (trouble_alerts_review(a->core, t->set, name_cluster(a->server), knows_backups, now))
+    const char *cluster = name_cluster(a->server);
+    struct map drained = find_drained(a->server->core);
+    if (trouble_alerts_review(a->core, t->set, cluster, &drained, knows_backups, now))
         store(a);
+    map_free(&drained);
     send_first(a);
 }
 
