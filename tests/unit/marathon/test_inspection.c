@@ -647,6 +647,8 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
                                            "mesos agent rests",
                                            "mesos node list",
                                            "mesos volume list",
+                                           "mesos volume backups {0}",
+                                           "mesos volume restore {0}", // of a lost volume; it asks
                                            "mesos ingress list",
                                            "mesos group status --marathon",
                                            "mesos group status --service={0}",

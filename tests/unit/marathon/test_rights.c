@@ -111,6 +111,9 @@ static const struct row {
     {"GET", "/v2/drains/a0", .who = PEOPLE, NULL, 404},
     {"PUT", "/v2/drains/a0", .who = ADMIN},
     {"DELETE", "/v2/drains/a0", .who = ADMIN},
+    // test_remote_backups.py has whose a backup is. Here the package is not installed.
+    {"POST", "/v2/backups", .who = MEMBERS, "{'action':'list'}", 409},
+    {"GET", "/v2/backups/bobs", .who = PEOPLE, NULL, 404},
     // test_named_volumes.c has whose a volume is.
     {"GET", "/v2/volumes", .who = PEOPLE},
     {"POST", "/v2/volumes", .who = MEMBERS, "{'name':'v'}", 422},
