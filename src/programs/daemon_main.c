@@ -124,8 +124,9 @@ static int run_until_removal(const struct daemon_program *program, struct env *e
 // Root writes this file, so only a local flag may choose its directory.
 static void name_audit_log(const struct daemon_program *program, struct daemon_flags *flags)
 {
+    const char *name = program->name + strlen("mesos-");
     if (flags->audit && flags->audit_log == NULL && flags->log_dir != NULL)
-        flags->audit_log = mem_printf("%s/%s.audit", flags->log_dir, program->kind);
+        flags->audit_log = mem_printf("%s/%s.audit", flags->log_dir, name);
 }
 
 static int run(const struct daemon_program *program, struct daemon_flags *flags, char *argv[],

@@ -75,6 +75,40 @@ def test_what_is_told(cluster):
         assert os.stat(one).st_mode & 0o777 == 0o600
 
 
+def test_the_service_records_changes_and_refusals(secure):
+    logs = secure.cluster.path("logs")
+    secure.start(agents=0, services=True, service_flags={"log_dir": logs, "audit": "true"})
+    path = logs + "/marathon.audit"
+
+    def ask(who, method, target, body=None):
+        return secure.request(who, method, target, body, to=secure.service).status
+
+    app = {"id": "/ann/shop/web", "cmd": "echo hunter2", "instances": 0}
+    assert ask("ann", "PUT", "/v2/apps/ann/shop/web?plan=true", app) == 200
+    wait_line(path, principal="ann", method="PUT", call="PREVIEW", status=200)
+    assert ask("ann", "POST", "/v2/apps?force=true", app) == 201
+    line = wait_line(path, path="/v2/apps")
+    assert line.pop("from").startswith("127.0.0.1:") and line.pop("time").endswith("Z")
+    assert line == {"allowed": True, "principal": "ann", "method": "POST", "path": "/v2/apps", "status": 201,
+                    "object": "/v2/apps/ann/shop/web"}
+    assert ask("bob", "DELETE", "/v2/groups/ann/shop") == 403
+    wait_line(path, principal="bob", method="DELETE", path="/v2/groups/ann/shop", allowed=False, status=403)
+    assert ask("ann", "DELETE", "/v2/groups/ann/shop?force=true") == 200
+    wait_line(path, principal="ann", method="DELETE", path="/v2/groups/ann/shop", allowed=True, status=200)
+    assert ask("ann", "GET", "/v2/apps") == 200 and ask("ann", "GET", "/config") == 403
+    wait_line(path, principal="ann", path="/config", allowed=False, status=403)
+
+    assert secure.run("ann", "sbatch", "--hold", "--wrap=echo hunter2").returncode == 0
+    for target in "/v1/runs/1/actions/release?plan=true", "/v1/runs/1/actions/hold?dryRun=true":
+        assert ask("ann", "POST", target, {}) == 400, "no change may pass for a preview"
+    assert secure.run("ann", "scancel", "1").returncode == 0
+    wait_line(path, principal="ann", path="/v1/runs/1/actions/cancel", status=200)
+    secure.mesos("admin", "queue", "user", "bob", "--weight=2")
+    assert wait_line(path, principal="master:m1", allowed=True)["path"].startswith("/v1/queue/")
+    assert [line for line in read(path) if line["method"] == "GET" and line["allowed"]] == []
+    assert "hunter2" not in json.dumps(read(path)) and "force" not in json.dumps(read(path))
+
+
 def test_looks_if_asked_for(cluster):
     master, agent, (path, agent_path) = start(cluster, audit_looks=True)
     assert (master.get("/state").status, agent.get("/state").status) == (200, 200)

@@ -127,6 +127,7 @@ PATHS = {
         **TLS,
         "ssl_cert_file": Path("good.crt"),  # the keystore takes the place of these two
         "ssl_key_file": Path("good.key"),
+        "audit_log": Path("file", is_read=True),
         "http_users": Path("file", PASSWORDS, is_read=True),
         "log_dir": Path(is_read=True),
         "mesos_authentication_secret_file": Path("file", "s"),

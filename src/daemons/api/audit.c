@@ -156,6 +156,8 @@ void audit_note(struct audit *a, const struct audit_entry *entry)
     put_if(&w, "method", entry->method);
     put_if(&w, "path", entry->path);
     put_if(&w, "call", entry->call);
+    if (entry->status != 0)
+        json_key_u64(&w, "status", (uint64_t)entry->status);
     put_if(&w, "action", action_name(d->action));
     put_if(&w, "object", d->object);
     put_if(&w, "about", d->about);

@@ -33,6 +33,7 @@ struct audit_entry {
     const char *call;              // which of the path's calls it is
     const char *executor;          // the container of an executor that showed a token
     const char *refused;           // the reason, if no ACL refused it
+    int status;                    // of the response; 0: not known yet
     bool is_change;                // log it even if the action only reads
     struct acls_decision decision; // its action may be one that no rule is about
 };

@@ -140,6 +140,24 @@ void api_audit(struct http_request *r, const char *object, const char *refused)
     note(entry_of(r)->router, r, &e);
 }
 
+void api_audit_response(struct http_request *r, int status, const char *object, const char *about)
+{
+    const struct entry *entry = entry_of(r);
+    struct audit_entry e = {
+        .status = status,
+        .is_change = true,
+        .decision = {.action = ACTION_ANY_PRINCIPAL,
+                     .object = object,
+                     .about = about,
+                     .is_allowed = status != 401 && status != 403},
+    };
+    // The routes for anybody take the regular reports of packages and standbys.
+    bool is_change = !api_is_get(r) && strcmp(http_method(r), "HEAD") != 0 &&
+                     entry->route->action != ACTION_ANYBODY;
+    if (is_change || !e.decision.is_allowed)
+        note(entry->router, r, &e);
+}
+
 void api_audit_decision(const struct api_router *router, const struct acls_decision *decision)
 {
     audit_note(router->audit, &(struct audit_entry){.decision = *decision});

@@ -267,6 +267,10 @@ static const struct flag log_rows[] = {
     LOG(log_format, "text", FLAG_CLUSTER, "Not in Marathon. text, or json: one object a line."),
     LOG(log_dir, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
         "Not in Marathon. Where log files go. Not given: none."),
+    LOG(audit_log, NULL, FLAG_CLUSTER | FLAG_LOCAL | FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+        "Not in Marathon. A file that gets a line of JSON for each change and each refusal."),
+    FLAG_ROW(struct marathon_flags, daemon.audit, "audit", NULL, FLAG_BOOL, "false", FLAG_CLUSTER,
+             "Not in Marathon. Without --audit_log, write that log to --log_dir/marathon.audit."),
 };
 
 #define MISSING(...) FLAG_MISSING(struct marathon_flags, __VA_ARGS__)

@@ -19,6 +19,7 @@
 #include "marathond/metrics.h"
 #include "marathond/secret_names.h"
 #include "marathond/troubles.h"
+#include "model/job_access.h"
 #include "model/job_mail.h"
 #include "net/launch_ports.h"
 #include "net/transport.h"
@@ -82,11 +83,20 @@ size_t http_put_headers(struct marathon_server *server, struct http_request *r,
     return count;
 }
 
+// `created` is the path of what the request has made, or NULL.
+static void audit_response(struct marathon_server *server, struct http_request *r, int status,
+                           const char *created)
+{
+    api_audit_response(r, status, created,
+                       ranks_is_of_job(server, r) ? http_get_header(r, JOB_HEADER) : NULL);
+}
+
 static void respond(struct marathon_server *server, struct http_request *r, int status,
                     const char *type, struct buf *body)
 {
     struct http_header headers[HTTP_OWN_HEADERS_MAX];
     size_t count = http_put_headers(server, r, headers);
+    audit_response(server, r, status, NULL);
     http_respond_buf(r, status, body->size > 0 ? type : NULL, body, headers, count);
 }
 
@@ -127,6 +137,7 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
         marathon_confirm_run(server->core, answer->run, true, env_now(server->env));
     const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
     bool has_type = answer->body.size > 0 || (answer->is_text && answer->status == 200);
+    audit_response(server, held->request, answer->status, answer->location);
     http_respond_buf(held->request, answer->status, has_type ? type : NULL, &answer->body, headers,
                      count);
     free_answer(held);
@@ -134,6 +145,7 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
 
 void http_drop_answer(struct held_answer *held)
 {
+    api_audit_response(held->request, 503, NULL, NULL);
     http_respond_text(held->request, 503,
                       "This service is ending; whether the change was kept is "
                       "not known\n");
@@ -284,6 +296,8 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
     held->is_counted = is_preview(r, query);
+    if (is_preview(r, query))
+        api_tell_call(r, "PREVIEW");
     const char *name = is_looking || is_preview(r, query) ? NULL : repeats_name(r);
     if (name != NULL && repeats_find(server, request.login, name, held)) {
         answer_repeat(server, held);

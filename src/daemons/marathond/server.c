@@ -568,6 +568,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
                      flags->daemon.membership != NULL;
     gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
     gate.credentials = flags->http_users;
+    gate.audit_log = flags->daemon.audit_log;
     server->members =
         api_members_new(&(struct api_members_options){.env = server->env,
                                                       .router = server->router,
