@@ -366,7 +366,7 @@ def test_a_job_says_that_its_caller_was_gone(slurm):
 def test_mesos_goes_on_after_a_job_that_it_cannot_change(slurm):
     assert lines(slurm.shell("""a=$(submit -H --no-requeue --wrap=true); b=$(submit -H --wrap=true); scancel $a $b; ended $b
         $MESOS job requeue $a 99999999 $b 2>errors; echo $?; grep -c '^mesos: ' errors; ended $b; states $b""", MESOS=MESOS)) == [
-            "Done for 1 task", "4", "2", "COMPLETED|0:0"]
+            "Requeued 1 task", "4", "2", "COMPLETED|0:0"]
 
 
 def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):

@@ -65,6 +65,8 @@ def test_each_ended_task_is_a_row(cluster, master, agent):
     assert sums["measured_cpu_hours"] == pytest.approx((0.5 * busy["seconds"] + 0.1 * bad["seconds"]) / 3600)
     assert sums["cpu_hours"] > sums["measured_cpu_hours"]
     assert "rows" not in cli.json("usage --role=chemistry") and "rows" not in cli.json("usage --until=1days")
+    empty = cli.run("usage --role=chemistry")
+    assert (empty.returncode, empty.stdout, empty.stderr) == (0, b"", b"No task that you may see ran in that period.\n")
     cli.fails("usage --by=colour", 1, "Cannot group by 'colour'")
     cli.fails("usage --since=2026-02-30", 2, "--since: '2026-02-30'")
     cli.fails("usage --since=1days --until=2days", 1, "'since' must be earlier")

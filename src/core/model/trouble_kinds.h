@@ -613,14 +613,14 @@
       "It needs a master that takes work, a repository that answers, and no failing volume.",      \
       "mesos app info {0}")                                                                        \
     K(APP_DOWN_BARRED, "app_down_barred", CRITICAL, "app",                                         \
-      "{0} is down and starts no instance, since the account that made it may not any more.",      \
-      "Give that account its role back. Or take the app over: deploy it without the label "        \
-      "MESOS_MEMBER.",                                                                             \
+      "{0} is down and starts no instance, since its user was removed or lost that right.",        \
+      "Make that user a member again, or delete the app. To keep it, deploy it without the "       \
+      "label MESOS_MEMBER.",                                                                       \
       "mesos app info {0}")                                                                        \
     K(APP_BARRED, "app_barred", WARNING, "app",                                                    \
-      "{0} starts no instance, since the account that made it may not any more.",                  \
-      "Give that account its role back. Or take the app over: deploy it without the label "        \
-      "MESOS_MEMBER.",                                                                             \
+      "{0} starts no instance, since its user was removed or lost that right.",                    \
+      "Make that user a member again, or delete the app. To keep it, deploy it without the "       \
+      "label MESOS_MEMBER.",                                                                       \
       "mesos app info {0}")                                                                        \
     K(DEPLOYMENT_STUCK, "deployment_stuck", WARNING, "app",                                        \
       "The deployment of {0} is stuck, since {2}. The old ones still serve.",                      \
@@ -692,9 +692,9 @@
       "another zone.",                                                                             \
       "mesos job info job:{0}")                                                                    \
     K(JOB_BARRED, "job_barred", WARNING, "job",                                                    \
-      "The job {0} does not start, since the account that made it may not any more.",              \
-      "Give that account its role back. Or take the job over: add it again without the label "     \
-      "MESOS_MEMBER.",                                                                             \
+      "The job {0} does not start, since its user was removed or lost that right.",                \
+      "Make that user a member again, or remove the job. To keep it, add it without the "          \
+      "label MESOS_MEMBER.",                                                                       \
       "mesos job info job:{0}")                                                                    \
     K(RUN_NEVER_FITS, "run_never_fits", WARNING, "run",                                            \
       "Job {0} of {1} waits for agents that the cluster lacks now: {2}.",                          \

@@ -127,7 +127,8 @@ bool ranks_check(struct marathon_server *server, struct http_request *r)
                            "'%s' has no role at this service. An admin gives a person one with "
                            "`mesos user add`",
                            name)
-            : arena_printf(http_arena(r), "The %s '%s' may not use %s %s. An admin may",
+            : arena_printf(http_arena(r),
+                           "The %s '%s' may not use %s %s. An admin may, as with sudo on a master",
                            rank == RANK_MEMBER ? "member" : "viewer", name, http_method(r),
                            api_route_of(r)->path);
     http_respond_error(server, r, 403, text);

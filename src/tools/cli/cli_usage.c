@@ -182,7 +182,10 @@ static void print_table(struct cli *cli, const Meseta__Usage__Report *report)
         for (size_t k = 0; k < shown; k++)
             cli_table_add(table, cell_of(cli, row, k));
     }
-    cli_table_print_or(table, "No task ran in that period.");
+    if (report->n_rows > 0)
+        cli_table_print(table);
+    else
+        fputs("No task that you may see ran in that period.\n", stderr);
 }
 
 int cli_usage(struct cli *cli, struct error *err)

@@ -79,7 +79,7 @@ def test_a_running_job_gets_more_time_and_shows_its_use(cluster):
     os.mkdir(folder)
     number = submit(service, BUSY, {"mem": 128, "maxCompletionTime": 8}, workDir=folder)
     wait_running(service, number)
-    assert mesos("job update 1 --time=1hrs --name=longer --label=a=b") == "Changed run 1\n"
+    assert mesos("job update 1 --time=1hrs --name=longer --label=a=b") == "Changed job 1\n"
     # This one starts later with the first limit, so its end shows that that has passed.
     assert wait_ended(service, submit(service, "sleep 100", {"maxCompletionTime": 8}))[0]["state"] == "TIMEOUT"
     wait_for_text(folder + "/used", "all", 30)

@@ -115,9 +115,14 @@ To run again what hit no limit: mesos job requeue 1 --state=FAILED,node_fail --w
     mesos.fails("job requeue 1 --state=faild", FAILED, "no state")
     mesos.fails("job requeue 1 --failed --state=running", USAGE, "exclude each other")
     again = mesos.run("job requeue 1 --state=FAILED,node_fail --wait")
-    assert again.stdout == b"Done for 5 tasks\n" and again.stderr.endswith(b"Job 1: 5 completed, 3 failed\n")
+    assert again.stdout == b"Requeued 5 tasks\n" and again.stderr.endswith(b"Job 1: 5 completed, 3 failed\n")
     again = mesos.run("job requeue 1 --failed --wait")
-    assert again.stdout == b"Done for 3 tasks\n" and again.stderr.endswith(b"Job 1: 6 completed, 2 failed\n")
+    assert again.stdout == b"Requeued 3 tasks\n" and again.stderr.endswith(b"Job 1: 6 completed, 2 failed\n")
+    mesos.fails("job update 1 --max-running=1", FAILED, "`mesos job requeue --hold`")
+    assert mesos("job requeue 1 --failed --hold") == "Requeued 2 tasks\n" and "held" in mesos("job runs 1 --state=pending").lower()
+    mesos("job update 1 --max-running=1")
+    mesos("job release 1")
+    assert mesos.run("job wait 1").stderr.endswith(b"Job 1: 6 completed, 2 failed\n")
 
 
 def test_an_error_outside_the_last_lines_is_shown(mesos):
@@ -161,7 +166,7 @@ def test_a_frozen_master_does_not_hold_up_a_report(mesos, master):
     assert mesos.run("job submit --wait --cpus=0.1 -- ./prog 1").returncode == FAILED
     master.process.send_signal(signal.SIGSTOP)
     try:
-        assert "its output cannot be read" in mesos("job info 1 --service=" + mesos.service.address)
+        assert "its output is not shown" in mesos("job info 1 --service=" + mesos.service.address)
     finally:
         master.process.send_signal(signal.SIGCONT)
 
@@ -176,7 +181,7 @@ def test_output_in_files_of_a_shared_file_system(mesos):
     mesos.fails("job logs 1_1", FAILED, "is older than the job")
     os.remove("out.3")
     os.mkfifo("out.3")
-    assert "its output cannot be read: it is in %s/out.3, which is no file" % os.getcwd() in mesos("job info 1")
+    assert "its output is not shown: it is in %s/out.3, which is no file" % os.getcwd() in mesos("job info 1")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="a limit on memory needs root")
@@ -255,7 +260,7 @@ def test_progress_and_why_a_run_waits(cluster, mesos):
     terminal = mesos.terminal("job wait 1", columns=80)
     terminal.wait("[#####.....] 50%").wait("1 completed, 1 running")
     wait_for(lambda: [row["WHY"] for row in mesos.rows("job runs")] == ["-", "waits for resources", "fits on no agents"])
-    assert "it needs 64 CPUs on a node, and no agent for it has more than 4" in mesos("job info 4")
+    assert "it needs 64 CPUs on a node, and no node for it has more than 4" in mesos("job info 4")
     assert re.search(r"Memory so far: [\d.]+[KM]B of 128MB asked.*only the largest process", mesos("job info 1"))
     never = mesos.terminal("job wait 4").wait("pending: fits on no agents")
     assert never.text.count("Warning: The job cannot start: it needs 64 CPUs") == 1

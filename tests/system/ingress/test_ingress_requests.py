@@ -46,15 +46,17 @@ class Site:
         self.ingress = Ingress(secure, certificate=self.admins, dashboard="dashboard.test", timeout=3, connections=CONNECTIONS,
                                trusted_proxies=PROXY)
         secure.mesos("ann", "secret", "set", "tls", stdin=pathlib.Path(self.anns).read_text(encoding="ascii"))
-        self.deploy("ann", "web", {"host": "shop.test"}, {"host": "www.shop.test", "redirect": "shop.test"},
-                    {"host": "slow.shop.test", "timeoutSeconds": 600}, {"host": "slow.test", "timeoutSeconds": 600, "tls": False},
-                    {"host": "cart.shop.test", "sticky": True},
-                    *({"host": f"slow{at}.test", "timeoutSeconds": 601 + at, "tls": False} for at in range(4)))
+        said = self.deploy(
+            "ann", "web", {"host": "shop.test"}, {"host": "www.shop.test", "redirect": "shop.test"},
+            {"host": "slow.shop.test", "timeoutSeconds": 600}, {"host": "slow.test", "timeoutSeconds": 600, "tls": False},
+            {"host": "cart.shop.test", "sticky": True},
+            *({"host": f"slow{at}.test", "timeoutSeconds": 601 + at, "tls": False} for at in range(4)))
+        assert said.count(" redirects to shop.test\n") == 1 and "is at https://www." not in said, said
         self.deploy("bob", "patient", {"host": "patient.test", "timeoutSeconds": 600, "tls": False})
 
-    def deploy(self, who: str, name: str, *routes: dict[str, Any]) -> None:
+    def deploy(self, who: str, name: str, *routes: dict[str, Any]) -> str:
         app = {"id": name, "args": ["python3", "-c", ECHO], "cpus": 0.1, "mem": 32, "ingress": routes}
-        self.secure.mesos(who, "app", "deploy", "-", "--wait", "--watch=0", stdin=json.dumps(app), timeout=120)
+        return self.secure.mesos(who, "app", "deploy", "-", "--wait", "--watch=0", stdin=json.dumps(app), timeout=120)
 
     def curl(self, url: str, *flags: str, source: str = CLIENT) -> str:
         port = self.ingress.https_port if url.startswith("https:") else self.ingress.http_port

@@ -305,13 +305,13 @@ def test_may_stop_looks_at_apps_volumes_jobs_and_other_tasks(cluster, master):
     wait_for(lambda: runs.elements(service, run)[0]["state"] == "RUNNING", what="the run")
     assert status.may_stop("n2") == (FAILED, ["no jobs", "no volume", "note instances", "note volume"])
     text = status.cli(["status", PATIENT, "--may-stop=n2"], FAILED)
-    assert text.startswith("No: n2") and "1 running job" in text and "mesos node drain --keep-tasks" in text
+    assert text.startswith("No: n2") and "1 running job" in text and "mesos node drain --keep-tasks n2" in text
     assert text.count("$ mesos node drain") == text.count("$ mesos node drain --keep-tasks")  # it would end that job
     assert "mesos node resume" in " ".join(text.split())
     status.cli("agent deactivate n2")
     assert "note deactivated" in status.may_stop("n2")[1]
     text = status.cli(["status", PATIENT, "--may-stop=n2"], FAILED)
-    assert "takes no more, so wait" in " ".join(text.split()) and "--keep-tasks" not in text
+    assert "takes no new work, so wait" in " ".join(text.split()) and "--keep-tasks" not in text
     status.cli("agent reactivate n2")
     runs.act(service, run, "cancel")
     service.change("DELETE", "/v2/apps/db")
@@ -524,7 +524,7 @@ def test_may_stop_with_odd_answers_of_services(cluster, master):
     with FakeService({**leads, "GET /v1/troubles": [listed]}) as proxy, FakeService({**leads, "GET /v1/troubles": [listed]}) as real:
         listed.update(self="n2:8080", peers=[real.flag.partition("=")[2]])
         status = Status(cluster, master, proxy.flag)
-        assert status.may_stop("n2")[0] == FAILED and "No other service is known" in str(status.last)
+        assert status.may_stop("n2")[0] == FAILED and "No other mesos-marathon is known" in str(status.last)
 
 
 def test_may_stop_does_not_overlook_hidden_tasks(cluster):

@@ -25,6 +25,10 @@ def test_logs_fetch_a_file_that_only_the_node_has(cluster):
     assert slurm.shell("""id=$(mesos job submit --wait --nodes=2 --stdout=/dev/shm/rank{rank} -- printenv MESOS_JOB_RANK 2>/dev/null)
         mesos job logs $id 2>/dev/null""") == "0\n1\n"
 
+    said = slurm.shell("""id=$(submit -W -w n2 -o /dev/shm/out -e /dev/shm/err --wrap='echo cause >&2; exit 3'); mesos job info $id""")
+    hint = said.partition("gets it with: ")[2].partition(")")[0]
+    assert hint.startswith("mesos job logs ") and slurm.shell(hint + " 2>/dev/null") == "cause\n", said
+
     # A whole array would take a job for each of its tasks.
     array, error = slurm.shell("""id=$(submit -W -a 1,2 -w n2 -o '/dev/shm/my %a' --wrap='echo result')
         echo $id; mesos job logs $id""").split("\n", 1)

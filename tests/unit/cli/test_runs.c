@@ -113,7 +113,7 @@ static void a_sample_is_called_one(void **state)
                         "  17_9 ends with:\n"
                         "    (the program wrote nothing)\n"
                         "17_4 and 89 more: failed, out of memory (asked for 64MB) (indices 4,…)\n"
-                        "    (its output cannot be read: away)\n"
+                        "    (its output is not shown: away)\n"
                         "  Submit it again with a larger --mem, and --array=$(mesos job runs 17 "
                         "--state=out_of_memory -q | cut -d_ -f2 | paste -sd,)\n"
                         "5 more have other causes: mesos job runs 17 --state=failed,cancelled\n"

@@ -445,7 +445,7 @@ static void runs_that_can_never_start_are_named(void **state)
     NAMES(&w, "run_never_fits 1, run_dependency_failed 4, run_reservation_over 5");
     SAYS(&w, "text",
          "Job 1 of root waits for agents that the cluster lacks now: it needs 64 CPUs on a node, "
-         "and no agent for it has more than 4.");
+         "and no node for it has more than 4.");
     world_add_agent_as(&w, "cpus:64;mem:4096", NULL);
     crash_after_s = 100000;
     act(&w, "3", "requeue", "{}");

@@ -769,9 +769,9 @@ static void test_a_run_is_told_how_it_has_lost_its_reservation(void **state)
 static void test_a_run_that_never_fits_is_told_at_once(void **state)
 {
     static const char *const rows[][3] = {
-        {",'cpus':64", "", "needs 64 CPUs on a node, and no agent for it has more than 4"},
+        {",'cpus':64", "", "needs 64 CPUs on a node, and no node for it has more than 4"},
         {",'mem':5000", "", "needs 5000 MB of memory"},
-        {",'mem':921600", "", "900 GB of memory on a node, and no agent for it has more than 4 GB"},
+        {",'mem':921600", "", "900 GB of memory on a node, and no node for it has more than 4 GB"},
         {"", ",'nodes':3", "needs 3 nodes, and only 2"},
         {",'placement':{'constraints':[{'attribute':'rack','operator':'IS','value':'x'}]}", "",
          "no agent meets its constraints"},

@@ -113,7 +113,7 @@ static void test_a_run_that_never_fits_says_why(void **state)
               "{'firstWaiting':{'reason':'Resources'},'summary':{'obstacle':null}}");
     expect_at(&w, "/v1/runs/3?embed=firstWaiting", "{'firstWaiting':{'reason':'NeverFits'}}");
     expect_answer(&w, "GET", "/v1/runs/3?embed=summary", "", 200,
-                  "it needs 64 CPUs on a node, and no agent for it has more than 4");
+                  "it needs 64 CPUs on a node, and no node for it has more than 4");
     world_close(&w);
 }
 

@@ -112,8 +112,7 @@ void job_warn_of_run(struct rest_call *c, struct job_run *run)
 {
     const char *misfit = nodes_are_current(c->marathon) ? job_run_misfit(run) : NULL;
     if (misfit != NULL)
-        rest_warn(c,
-                  "The job cannot start: %s. It waits until such agents join, for at most %lld s",
+        rest_warn(c, "The job cannot start: %s. It waits until such nodes join, for at most %lld s",
                   misfit, (long long)run->job->definition->run->max_launch_delay);
 }
 
@@ -138,7 +137,7 @@ void job_warn_of_definition(struct rest_call *c, struct job *job)
     const char *misfit = tell_definitions_misfit(job, c->arena);
     if (misfit != NULL) {
         rest_warn(c,
-                  "The job's runs cannot start: %s. They wait until such agents join, each for at "
+                  "The job's runs cannot start: %s. They wait until such nodes join, each for at "
                   "most %lld s",
                   misfit, (long long)job->definition->run->max_launch_delay);
         return;

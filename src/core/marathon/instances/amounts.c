@@ -85,7 +85,7 @@ const char *amounts_tell_excess(struct amounts size, struct amounts most, struct
     for (size_t i = 0; i < ROOM_KINDS; i++)
         if (size.of[i] > most.of[i])
             return arena_printf(arena,
-                                "it needs %s %s on a node, and no agent for it has more than %s",
+                                "it needs %s %s on a node, and no node for it has more than %s",
                                 tell_amount(size, i, arena), nouns[i], tell_amount(most, i, arena));
     return NULL;
 }

@@ -117,8 +117,9 @@ bool asker_refuse(struct rest_call *c, const char *format, ...)
     const char *rank = asker_is_member(c)                      ? "member"
                        : c->request->rights == MARATHON_VIEWER ? "viewer"
                                                                : "user";
-    marathon_answer_error(c->answer, 403, "The %s '%s' may not %s. An admin may", rank,
-                          c->request->login, text.data);
+    marathon_answer_error(c->answer, 403, "The %s '%s' may not %s. An admin may%s", rank,
+                          c->request->login, text.data,
+                          strcmp(rank, "user") != 0 ? ", as with sudo on a master" : "");
     return false;
 }
 

@@ -46,11 +46,16 @@ static const struct json_tree *find_pending(const struct json_tree *app)
 
 static void report(struct cli *cli, const struct json_tree *app, struct wait *wait)
 {
+    const struct json_tree *given = json_tree_get(app, "ingress")->first; // in the same order
     cli_progress_end();
     JSON_TREE_FOREACH (json_tree_get(app, "ingressState"), route) {
+        const char *target = given != NULL ? json_tree_text(given, "redirect") : "";
+        given = given != NULL ? given->next : NULL;
         bool has_failed = is_in_state(route, "failed") || is_in_state(route, "pending");
         wait->unserved_count += has_failed;
-        if (is_in_state(route, "ready"))
+        if (is_in_state(route, "ready") && target[0] != '\0')
+            cli_say(cli, "%s redirects to %s", describe(cli, route), target);
+        else if (is_in_state(route, "ready"))
             cli_say(cli, "%s is at %s", json_tree_text(app, "id"), describe(cli, route));
         else
             fprintf(stderr, "%s%s\n", has_failed ? "" : "Warning: ", describe(cli, route));

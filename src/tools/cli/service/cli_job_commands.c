@@ -162,6 +162,7 @@ const struct cli_command cli_job_commands[] = {
                 "Only array tasks that failed, also at a limit or with their node.", NULL, 0},
                {0, "state", "LIST", "Only array tasks in these states, as `job runs` takes them.",
                 NULL, 0},
+               {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
                {'w', "wait", NULL, "Then wait, as `job wait` does.", NULL, 0}},
      .examples = {{"job requeue 17 --failed --wait", "repeat what went wrong"}},
      .has_output = true,

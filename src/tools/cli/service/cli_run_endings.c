@@ -97,7 +97,11 @@ struct reading {
 static int read_here(const struct reading *r, const struct json_tree *element, const char *path,
                      struct buf *out, struct error *err)
 {
-    AUTO_CLOSE int fd = cli_run_open_output(r->run, element, path, err);
+    bool is_stdout = text_is_equal(path, cli_run_output_path(r->cli, r->run, element, false));
+    const char *fetch =
+        arena_printf(r->cli->arena, "mesos job logs %s%s", cli_run_id(r->cli, r->run, element),
+                     is_stdout ? "" : " --stderr");
+    AUTO_CLOSE int fd = cli_run_open_output(r->run, element, path, fetch, err);
     char tail[TAIL_SIZE];
     if (fd < 0)
         return fd;

@@ -176,14 +176,19 @@ static const char *host_of_rank(const struct json_tree *element, int rank)
     return host != NULL ? host->text : NULL;
 }
 
-// Suggests a job that reads the file on its node. No daemon reads users' files outside sandboxes.
-static int point_to_node(const char *host, const char *path, const char *why, struct error *err)
+// Suggests `fetch`, or if that is NULL, a job that reads the file on its node. No daemon reads
+// users' files outside sandboxes.
+static int point_to_node(const char *host, const char *path, const char *fetch, const char *why,
+                         struct error *err)
 {
     AUTO_BUF struct buf command = BUF_INIT;
     if (host == NULL || path[0] != '/')
         return error_set(err, CLI_ERROR_FAILED, "it is in the file %s, %s", path, why);
-    trouble_put_command_of(&command, "srun --nodelist={0} cat {1}",
-                           &(struct trouble){.subject = host, .values = {path}});
+    if (fetch != NULL)
+        buf_puts(&command, fetch);
+    else
+        trouble_put_command_of(&command, "srun --nodelist={0} cat {1}",
+                               &(struct trouble){.subject = host, .values = {path}});
     // A command that was cut could name another file.
     if (command.size == 0 || command.size + strlen(host) + strlen(why) > HINT_SIZE_MAX)
         return error_set(err, CLI_ERROR_FAILED, "it is on %s in the file %s, %s", host, path, why);
@@ -194,7 +199,7 @@ static int point_to_node(const char *host, const char *path, const char *why, st
 // A run may name any path. So a file counts only if the run's user owns it, and it is not older
 // than the element. A pending element has neither a start nor hosts.
 static int open_output(const struct json_tree *run, const struct json_tree *element, int rank,
-                       const char *path, struct error *err)
+                       const char *path, const char *fetch, struct error *err)
 {
     const char *host = host_of_rank(element, rank);
     const struct passwd *user = getpwnam(json_tree_text(run, "user"));
@@ -205,22 +210,22 @@ static int open_output(const struct json_tree *run, const struct json_tree *elem
         return error_set(err, CLI_ERROR_FAILED,
                          "look for the file %s, with its host in place of %%N", path);
     if (stat(path, &file) < 0)
-        return point_to_node(host, path, "which this machine lacks", err);
+        return point_to_node(host, path, fetch, "which this machine lacks", err);
     AUTO_CLOSE int fd = S_ISREG(file.st_mode) ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
     if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode))
         return error_set(err, CLI_ERROR_FAILED, "it is in %s, which is no file that you can read",
                          path);
     if (user == NULL || user->pw_uid != file.st_uid)
-        return point_to_node(host, path, "and that of this machine is not the job's user's", err);
+        return point_to_node(host, path, fetch, "and the one here is not the job's user's", err);
     if ((double)file.st_mtime + CLI_CLOCKS_APART_S < since_ms / 1000)
-        return point_to_node(host, path, "and that of this machine is older than the job", err);
+        return point_to_node(host, path, fetch, "and the one here is older than the job", err);
     return TAKE_FD(fd);
 }
 
 int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
-                        const char *path, struct error *err)
+                        const char *path, const char *fetch, struct error *err)
 {
-    return open_output(run, element, 0, path, err);
+    return open_output(run, element, 0, path, fetch, err);
 }
 
 // Prints a file that this machine lacks. `err` says so, and stays if no other way works. A whole
@@ -243,7 +248,7 @@ static int print_from_node(struct cli *cli, const struct json_tree *run,
 static int print_file(struct cli *cli, const struct json_tree *run, const struct json_tree *element,
                       int rank, const char *path, struct error *err)
 {
-    AUTO_CLOSE int fd = open_output(run, element, rank, path, err);
+    AUTO_CLOSE int fd = open_output(run, element, rank, path, NULL, err);
     struct cli_lines lines = {.task_id = json_tree_text(element, "taskId"), .file = path};
     int64_t index = json_tree_integer(element, "index");
     char piece[16 * 1024];

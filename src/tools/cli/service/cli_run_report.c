@@ -146,8 +146,7 @@ static void put_endings(struct cli *cli, const struct json_tree *run, const stru
     if (others > 0)
         buf_printf(out, "  %lld more that were read end in other ways\n", (long long)others);
     if (json_tree_has(cause, "unread") && shown == 0)
-        buf_printf(out, "    (its output cannot be read: %s)\n",
-                   cli_run_text(cli, cause, "unread"));
+        buf_printf(out, "    (its output is not shown: %s)\n", cli_run_text(cli, cause, "unread"));
 }
 
 static bool has_short_indices(const struct json_tree *cause)

@@ -678,7 +678,7 @@ int cli_run_update(struct cli *cli, struct error *err)
         r = cli_run_change_all(cli, 0, cli_json_text(cli, o.body), changes, err);
     if (cli->output != CLI_JSON)
         JSON_TREE_FOREACH (changes, change)
-            cli_say(cli, "Changed run %s", json_tree_text(change, "run"));
+            cli_say(cli, "Changed job %s", json_tree_text(change, "run"));
     else if (changes->count > 0)
         cli_app_put_json(cli, changes);
     return r;

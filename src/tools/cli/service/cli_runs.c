@@ -421,6 +421,8 @@ static const char *make_action(struct cli *cli, const char *action)
         JSON_KEY_STRING(&w, "signal", cli->words[0]);
         JSON_KEY_STRING(&w, "to", cli_has_flag(cli, "all") ? "all" : "first");
     }
+    if (strcmp(action, "requeue") == 0 && cli_has_flag(cli, "hold"))
+        JSON_KEY_BOOL(&w, "hold", true);
     const char *states = NULL;
     if (strcmp(action, "requeue") == 0)
         states = cli_has_flag(cli, "failed") ? "failed" : cli_flag_value(cli, "state");
@@ -506,7 +508,8 @@ int cli_run_act(struct cli *cli, struct error *err)
     JSON_TREE_FOREACH (changes, change)
         changed += json_tree_integer(change, "changed");
     if (changes->count > 0 && cli->output != CLI_JSON)
-        cli_say(cli, "Done for %lld task%s", (long long)changed, changed == 1 ? "" : "s");
+        cli_say(cli, "%s %lld task%s", strcmp(action, "requeue") == 0 ? "Requeued" : "Done for",
+                (long long)changed, changed == 1 ? "" : "s");
     if (r == 0 && strcmp(action, "requeue") == 0 && cli_has_flag(cli, "wait"))
         r = wait_after(cli, changes, err);
     else if (r == 0 && strcmp(action, "requeue") == 0)

@@ -146,6 +146,7 @@ bool cli_run_shares_output(const struct json_tree *run,
                            bool is_stderr); // several elements may have one file
 // Returns true for a job of srun or salloc, whose output goes to that command.
 bool cli_run_is_interactive(const struct json_tree *run);
-// Opens that file, if this machine has it. Returns a descriptor, or a negative code.
+// Opens that file, if this machine has it. Returns a descriptor, or a negative code. If the file is
+// on another node, the error suggests the command `fetch`.
 int cli_run_open_output(const struct json_tree *run, const struct json_tree *element,
-                        const char *path, struct error *err);
+                        const char *path, const char *fetch, struct error *err);

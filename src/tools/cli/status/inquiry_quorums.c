@@ -60,7 +60,7 @@ static const struct json_tree *find_view(const struct inquiry *q, bool is_servic
 
 static void check_group(struct inquiry *q, bool is_service, const struct json_tree *view)
 {
-    const char *what = is_service ? "services" : "masters";
+    const char *what = is_service ? "mesos-marathon daemons" : "masters";
     const char *command = is_service ? "mesos group status --marathon" : "mesos group status";
     size_t voters = 0, here = 0, left = 0;
     bool has_leader_here = false;
@@ -102,7 +102,7 @@ static void check_group(struct inquiry *q, bool is_service, const struct json_tr
 // Checks the standbys of daemons that run alone, or elect their leader in ZooKeeper.
 static void check_standbys(struct inquiry *q, bool is_service)
 {
-    const char *what = is_service ? "service" : "master";
+    const char *what = is_service ? "mesos-marathon" : "master";
     size_t here = 0, left = 0;
     bool is_no_group = false;
     DAEMONS_FOREACH(q->roll, is_service, one)

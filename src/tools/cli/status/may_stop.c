@@ -38,13 +38,19 @@ void inquiry_find(struct inquiry *q, enum weight weight, const char *kind, const
     q->worst = weight > q->worst ? weight : q->worst;
 }
 
-// Makes a command with the agent's id. The id is quoted, since an agent chooses it itself.
+// Makes a command with the node's name, or with the agent's id for JSON or if the name is
+// ambiguous. Either is quoted, since an agent chooses it itself.
 const char *inquiry_command(const struct inquiry *q, const char *verb, const char *agent_id)
 {
+    const agent_record *own = q->cli->output != CLI_JSON ? map_get(&q->stopping, agent_id) : NULL;
+    const char *name = own != NULL ? node_name_of_agent(own->agent_info) : agent_id;
+    for (agent_record **other = q->agents; *other != NULL; other++)
+        if (*other != own && strcmp(node_name_of_agent((*other)->agent_info), name) == 0)
+            name = agent_id;
     bool names_service = strcmp(verb, "drain") == 0 && cli_flag_value(q->cli, "service") != NULL;
     const char *pattern = arena_printf(q->cli->arena, "mesos node %s%s {0}", verb,
                                        names_service ? " --service={1}" : "");
-    return status_fill(q->cli, pattern, agent_id);
+    return status_fill(q->cli, pattern, name);
 }
 
 void inquiry_find_loss(struct inquiry *q, const char *kind, const char *agent_id, const char *loss,
@@ -53,13 +59,12 @@ void inquiry_find_loss(struct inquiry *q, const char *kind, const char *agent_id
     const agent_record *agent = map_get(&q->stopping, agent_id);
     // Do not advise a drain of an agent that is drained already.
     if (agent != NULL && agent_is_out(agent) && q->cli->output != CLI_JSON)
-        inquiry_find(q, WEIGHT_NO, kind, NULL, "%s The agent on %s takes no more, so wait.%s", loss,
+        inquiry_find(q, WEIGHT_NO, kind, NULL, "%s The node %s takes no new work, so wait.%s", loss,
                      node_name_of_agent(agent->agent_info), more);
     else
-        inquiry_find(
-            q, WEIGHT_NO, kind, inquiry_command(q, "drain --keep-tasks", agent_id),
-            "%s Let the agent take no more, and wait. It stays out until `mesos node resume`.%s",
-            loss, more);
+        inquiry_find(q, WEIGHT_NO, kind, inquiry_command(q, "drain --keep-tasks", agent_id),
+                     "%s Keep new work off the node, and wait. `mesos node resume` undoes that.%s",
+                     loss, more);
 }
 
 // ---- the answer ----

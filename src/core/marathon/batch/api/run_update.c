@@ -260,7 +260,7 @@ static bool can_take_effect(struct rest_call *c, const struct run *run,
         marathon_answer_error(c->answer, 409, "Job %llu has ended. %s", number,
                               run_forbids_requeue(run_load_given(run, c->arena))
                                   ? "Submit it anew, since it may not be requeued"
-                                  : "Requeue it with 'hold', and then change it");
+                                  : "Run `mesos job requeue --hold`, and then change it");
         return false;
     }
     if (field != NULL && run->counts[ELEMENT_PENDING] == 0) {

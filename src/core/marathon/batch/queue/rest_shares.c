@@ -748,6 +748,6 @@ const char *queue_find_warning(struct run *run, struct arena *arena)
             arena,
             "The job cannot start in its reservation '%s': %s. It waits until that has such hosts",
             booking->name, run_tell_misfit(run, arena));
-    return arena_printf(arena, "The job cannot start: %s. It waits until such agents join",
+    return arena_printf(arena, "The job cannot start: %s. It waits until such nodes join",
                         run_tell_misfit(run, arena));
 }
