@@ -126,6 +126,23 @@ def test_drain_resume_and_remove(cluster):
     assert [path.read_text() for path in Path(agent.flags["work_dir"]).glob("volumes/roles/*/*/file")] == ["kept\n"]
 
 
+def test_a_drain_follows_one_that_kept_the_tasks(cluster, master):
+    """The steps of docs/admin/maintenance.md for a reboot."""
+    cluster.start_agent(master, hostname="n1")
+    service, cli = Marathon(cluster, master, mesos_role="services").start(), Cli(cluster, master)
+    for app in APP, DATABASE:
+        service.change("POST", "/v2/apps", app, 201)
+    wait_for(lambda: list_running(service, "web") and list_running(service, "db"), 30, "the apps")
+    cluster.start_agent(master, hostname="n2")
+    cli("node drain --keep-tasks n1")
+    cli.fails("node drain n1", FAILED, "--allow-downtime")
+    cli("node drain n1 --allow-downtime")
+    wait_for(lambda: cli.json("node info n1")["state"] == "drained", 30, "the drain")
+    assert [task["host"] for task in list_running(service, "web")] == ["n2"]
+    cli("node resume n1")
+    wait_for(lambda: list_running(service, "db"), 30, "the database")
+
+
 @pytest.mark.root
 def test_one_command_removes_a_node_of_a_secure_cluster(secure):
     secure.start(masters=3, people=("ann",))
