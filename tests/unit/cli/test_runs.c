@@ -149,10 +149,10 @@ static void a_pending_element_gets_no_wrong_file(void **state)
     struct error err = {0};
     const struct json_tree *element = parse("{`state`:`PENDING`}");
     const struct json_tree *run = parse("{`user`:`root`,`submitted`:9e12,`stdout`:`/no/out-%N`}");
-    assert_true(cli_run_open_output(run, element, "/etc/passwd", &err) < 0);
+    assert_true(cli_run_open_output(run, element, "/etc/passwd", NULL, &err) < 0);
     assert_non_null(strstr(err.text, "older than the job"));
     const char *path = cli_run_output_path(&cli, run, element, false);
-    assert_true(cli_run_open_output(run, element, path, &err) < 0);
+    assert_true(cli_run_open_output(run, element, path, NULL, &err) < 0);
     assert_non_null(strstr(err.text, "/no/out-%N, with its host in place of %N"));
 }
 
