@@ -113,7 +113,7 @@ static void a_sample_is_called_one(void **state)
                         "  17_9 ends with:\n"
                         "    (the program wrote nothing)\n"
                         "17_4 and 89 more: failed, out of memory (asked for 64MB) (indices 4,…)\n"
-                        "    (its output cannot be read: away)\n"
+                        "    (its output is not shown: away)\n"
                         "  Submit it again with a larger --mem, and --array=$(mesos job runs 17 "
                         "--state=out_of_memory -q | cut -d_ -f2 | paste -sd,)\n"
                         "5 more have other causes: mesos job runs 17 --state=failed,cancelled\n"
@@ -149,10 +149,10 @@ static void a_pending_element_gets_no_wrong_file(void **state)
     struct error err = {0};
     const struct json_tree *element = parse("{`state`:`PENDING`}");
     const struct json_tree *run = parse("{`user`:`root`,`submitted`:9e12,`stdout`:`/no/out-%N`}");
-    assert_true(cli_run_open_output(run, element, "/etc/passwd", &err) < 0);
+    assert_true(cli_run_open_output(run, element, "/etc/passwd", NULL, &err) < 0);
     assert_non_null(strstr(err.text, "older than the job"));
     const char *path = cli_run_output_path(&cli, run, element, false);
-    assert_true(cli_run_open_output(run, element, path, &err) < 0);
+    assert_true(cli_run_open_output(run, element, path, NULL, &err) < 0);
     assert_non_null(strstr(err.text, "/no/out-%N, with its host in place of %N"));
 }
 
