@@ -149,6 +149,7 @@ OTHERS = {
     "a file system of the kernel": ["cgroups_hierarchy"],
     "opened by the service mesos-backup alone": ["backup_dir"],
     "opened only by a shell that the service starts": ["mail_program"],
+    "opened only by mesos-alert": ["alert"],
     "a path inside containers": ["sandbox_directory"],
     "a file in --seccomp_config_dir": ["seccomp_profile_name"],
 }

@@ -21,7 +21,7 @@ static const struct firewall {
      "-j ACCEPT",
      "sudo iptables -I INPUT -p udp --dport 789 -j ACCEPT && "
      "sudo iptables -I OUTPUT -p udp --dport 789 -j ACCEPT",
-     "sudo iptables -I INPUT -p tcp -m multiport --dports {2},31000:32000,56000:60999 -j ACCEPT"},
+     "sudo iptables -I INPUT -p tcp -m multiport --dports 31000:32000,56000:60999,{2} -j ACCEPT"},
     {"ufw",
      "sudo ufw prepend allow in on mesos-bridge to any port 53,{2} proto tcp && "
      "sudo ufw prepend allow in on mesos-bridge to any port 53 proto udp && "

@@ -98,11 +98,14 @@ def test_a_closed_agent_port_and_a_lost_way_out_are_named(hub, cluster):
     master, machines, agents = start_nodes(hub, cluster, 2)
     shell(machines[1], "iptables -I INPUT -i eth0 -p tcp --syn -j DROP")
     [problem] = wait_faults(master, "agent_port_closed n1")
-    assert str(agents[1].port) in problem["text"] and list_withheld(master) == {}
+    assert f"port {agents[1].flags['port']} " in problem["text"] and list_withheld(master) == {}
     shell(machines[1], problem["command"])
     wait_faults(master)
 
-    route = shell(machines[0], "ip route show default").strip()
+    route = "default via " + OUTSIDE
+    shell(machines[0], "ip route replace " + route)
+    agents[0].restart()
+    wait_for(lambda: "passed" in read_result(agents[0]), 60, "a probe with the route")
     shell(machines[0], "ip route delete default")
     [problem] = wait_faults(master, "bridge_fails n0")
     assert "default route is gone" in problem["text"] and list_withheld(master) == {}

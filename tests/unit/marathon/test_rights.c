@@ -114,6 +114,8 @@ static const struct row {
     // test_remote_backups.py has whose a backup is. Here the package is not installed.
     {"POST", "/v2/backups", .who = MEMBERS, "{'action':'list'}", 409},
     {"GET", "/v2/backups/bobs", .who = PEOPLE, NULL, 404},
+    {"GET", "/v2/backups/task", .who = ADMIN, NULL, 409},
+    {"POST", "/v2/backups/task", .who = ADMIN, "{}", 409},
     // test_named_volumes.c has whose a volume is.
     {"GET", "/v2/volumes", .who = PEOPLE},
     {"POST", "/v2/volumes", .who = MEMBERS, "{'name':'v'}", 422},

@@ -91,6 +91,19 @@ static bool find_app(struct marathon *m, const struct app *candidate)
     return all->app != NULL;
 }
 
+// Returns false after it has answered.
+static bool require_package(struct rest_call *c)
+{
+    if (!find_app(c->marathon, NULL)) // a new leader may not have inspected the apps yet
+        MAP_FOREACH (apps_all(c->marathon), entry)
+            find_app(c->marathon, entry->value);
+    if (c->marathon->backups->app == NULL)
+        marathon_answer_error(c->answer, 409,
+                              "The package backup is not installed. An admin runs `mesos package "
+                              "install backup`");
+    return c->marathon->backups->app != NULL;
+}
+
 bool backups_find_troubles(struct findings *f)
 {
     struct marathon *m = f->marathon;
@@ -153,17 +166,12 @@ static bool check_request(struct rest_call *c, Marathon__BackupRequest *given)
         const struct backup_request *other = entry->value;
         open += other->answer == NULL && text_is_equal(other->given->user, given->user);
     }
-    if (!find_app(c->marathon, NULL)) // a new leader may not have inspected the apps yet
-        MAP_FOREACH (apps_all(c->marathon), entry)
-            find_app(c->marathon, entry->value);
-    if (all->app == NULL)
-        marathon_answer_error(c->answer, 409,
-                              "The package backup is not installed. An admin runs `mesos package "
-                              "install backup`");
-    else if (open >= OPEN_PER_USER_MAX)
+    if (!require_package(c))
+        return false;
+    if (open >= OPEN_PER_USER_MAX)
         marathon_answer_error(c->answer, 429, "%zu requests of this user wait. Try again later",
                               open);
-    return all->app != NULL && open < OPEN_PER_USER_MAX;
+    return open < OPEN_PER_USER_MAX;
 }
 
 static void add_request(struct rest_call *c)
@@ -243,6 +251,8 @@ static void take_report(struct rest_call *c)
 static void list_open_requests(struct rest_call *c)
 {
     struct json_writer w;
+    if (!require_package(c))
+        return;
     rest_open_object(c, &w);
     if (rest_is_set(c, "report", false) && c->marathon->backups->report != NULL) // for a new task
         DOC_KEY_TREE(&w, "report", c->marathon->backups->report);
