@@ -104,6 +104,7 @@ def test_a_closed_agent_port_and_a_lost_way_out_are_named(hub, cluster):
 
     route = "default via " + OUTSIDE
     shell(machines[0], "ip route replace " + route)
+    agents[0].stop()
     agents[0].restart()
     wait_for(lambda: "passed" in read_result(agents[0]), 60, "a probe with the route")
     shell(machines[0], "ip route delete default")

@@ -115,7 +115,7 @@ static Meseta__Overlay__Probe__Bridge try_all(const Meseta__NetworkOrder *order,
         overlay_parse_endpoint(arena_printf(arena, "%s:53", order->name_server), &to)) {
         if (!reaches(ns, ask_dns, &to))
             return is_served(&to, arena) ? PROBE_BRIDGE(NO_DNS) : PROBE_BRIDGE(DNS_DOWN);
-        WIRE_SET(found, resolves_names, reaches(ns, ask_name_servers, &to));
+        WIRE_SET(found, resolves_names, order->asks_outside && reaches(ns, ask_name_servers, &to));
     }
     return try_way_out(order, ns);
 }

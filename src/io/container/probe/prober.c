@@ -128,6 +128,7 @@ static void put_order(const struct round *round, struct buf *out)
     Mesos__V1__NetworkInfo bridge = MESOS__V1__NETWORK_INFO__INIT;
     bridge.name = arena_strdup(arena, BRIDGE_NETWORK);
     WIRE_SET(&order, is_probe, true);
+    WIRE_SET(&order, asks_outside, p->summary != NULL); // `join` waits for the first result
     WIRE_SET(&order, address, p->address);
     order.container_id = order.hostname = round->id;
     order.folder = arena_printf(arena, "%s/%s", c->networks->folder, round->id);
