@@ -18,6 +18,7 @@ from process import Failure, Json, Program, TimeIsUp, pipe, run
 
 PLACE = os.environ["REPOSITORY"]
 COPY_S = float(os.environ["COPY_HOURS"]) * 3600
+CREDENTIAL = r"""(?:export +)?(\w+)=("[^"\0]*"|'[^'\0]*'|[^\0]*?)(?:\s+#.*)?"""
 PROBE_S, READ_S = 25, 600
 pruning = threading.Lock()  # a prune moves the data that a restore reads
 
@@ -115,7 +116,7 @@ class Repository:
 
 def read_credentials() -> dict[str, str]:
     lines = (cluster.read_secret("backup_credentials") or b"").decode(errors="replace").splitlines()
-    pairs = [re.fullmatch(r"(?:export +)?(\w+)=([^\0]*)", line.strip()) for line in lines if line.strip() and line[0] != "#"]
+    pairs = [re.fullmatch(CREDENTIAL, line.strip()) for line in lines if line.strip() and line[0] != "#"]
     if not all(pairs):
         raise RepositoryFailure("Each line of the secret backup_credentials must be like AWS_ACCESS_KEY_ID=VALUE")
     return {pair[1]: pair[2].strip("\"'") for pair in pairs if pair}

@@ -335,6 +335,14 @@ def test_a_volume_that_is_too_large_names_the_flag(secure):
     assert "--size" not in w.refusal("ann", "volume create new --size=30M") + w.refusal("ann", "volume resize new 1G")
 
 
+def test_credentials_are_read_as_a_shell_would():
+    text = b'# S3\r\nexport A=a#b  # checked\r\n\r\nB="c # d=="\r\n'
+    script = f"import cluster, repository; cluster.read_secret = lambda _: {text!r}; print(repository.read_credentials())"
+    env = {"REPOSITORY": "/r", "COPY_HOURS": "1", "MEMBERSHIP": "/m"}
+    printed = subprocess.check_output([sys.executable, "-B", "-c", script], cwd=os.path.join(ROOT, "catalogue/backup"), env=env, text=True)
+    assert printed.strip() == str({"A": "a#b", "B": "c # d=="})
+
+
 def test_an_error_of_mesos_is_passed_on_without_its_name():
     script = "import sys; from process import *\ntry: run(Program(sys.argv[1:], {}), 60)\nexcept Failure as failure: print(failure)"
     said = subprocess.check_output([sys.executable, "-Bc", script, BIN + "/mesos", "volume", "create", "x", "--size=big"], text=True,

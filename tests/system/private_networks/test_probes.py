@@ -56,6 +56,7 @@ def list_withheld(master):
 def start_nodes(hub, cluster, count, **flags):
     master = cluster.start_master(ip=OUTSIDE, agent_ping_timeout="2secs", max_agent_ping_timeouts=200)
     machines = [hub.add() for _ in range(count)]
+    shell(machines[0], "ip route replace default via " + OUTSIDE)
     agents = [cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}", node_features="bridge",
                                   probe_network=True, **flags)
               for number, machine in enumerate(machines)]
@@ -102,15 +103,10 @@ def test_a_closed_agent_port_and_a_lost_way_out_are_named(hub, cluster):
     shell(machines[1], problem["command"])
     wait_faults(master)
 
-    route = "default via " + OUTSIDE
-    shell(machines[0], "ip route replace " + route)
-    agents[0].stop()
-    agents[0].restart()
-    wait_for(lambda: "passed" in read_result(agents[0]), 60, "a probe with the route")
     shell(machines[0], "ip route delete default")
     [problem] = wait_faults(master, "bridge_fails n0")
     assert "default route is gone" in problem["text"] and list_withheld(master) == {}
-    shell(machines[0], "ip route add " + route)
+    shell(machines[0], "ip route add default via " + OUTSIDE)
     wait_faults(master)
 
 
