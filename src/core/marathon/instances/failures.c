@@ -48,9 +48,11 @@ static bool drop_repeat(char **list, size_t size)
     }
     if (2 * repeats <= count || (count < ENDED_COUNT_MAX && strlen(*list) + size <= LIST_SIZE_MAX))
         return false;
-    AUTO_FREE char *newer = mem_strndup(*list, (size_t)(oldest - *list)), *former = *list;
+    AUTO_FREE char *newer = mem_strndup(*list, (size_t)(oldest - *list));
     size_t kept = strlen(newer) - strlen(text_ends_with(newer, GAP_END) ? GAP_END : "}\n");
-    *list = mem_printf("%.*s" GAP_END "%s", (int)kept, newer, strchr(oldest, '\n') + 1);
+    char *shorter = mem_printf("%.*s" GAP_END "%s", (int)kept, newer, strchr(oldest, '\n') + 1);
+    mem_free(*list);
+    *list = shorter;
     return true;
 }
 
