@@ -27,7 +27,7 @@ static void review(struct troubles *set, const uint8_t *data, size_t size, struc
         trouble_alerts_new(arena_strndup(arena, (const char *)data, size), NS_PER_S, now);
     troubles_find_causes(set, name_no_node, NULL);
     for (int i = 0; i < 3; i++, now.mono += 60 * NS_PER_S)
-        trouble_alerts_review(alerts, set, "c", &(struct map)MAP_INIT, true, now);
+        trouble_alerts_review(alerts, set, "c", &(struct map){0}, true, now);
     trouble_alerts_put(alerts, &state);
     CHECK(json_tree_read(arena, state.data, state.size, &json, NULL) == 0);
     trouble_alerts_free(alerts);
