@@ -144,7 +144,8 @@ def test_work_avoids_a_fault_unless_all_nodes_have_it(hub, cluster):
     wait_faults(site.master)
     wait_for(lambda: site.service.get("/v2/apps/waits")["app"]["tasksRunning"], 60, "the waiting app")
 
-    for damage, repair in ("sysctl -w net.ipv4.ip_forward=0", "ip_forward on"), ("ip link delete mesos-bridge", "to mesos-bridge again"):
+    for damage, repair in (("sysctl -w net.ipv4.ip_forward=0", "ip_forward on"), ("ip link delete mesos-bridge", "to mesos-bridge again"),
+                           ("iptables -F FORWARD; iptables -P FORWARD DROP", "Restored the filter rules")):
         shell(site.machines[0], damage)
         wait_for(lambda repair=repair: repair in site.agents[0].read_log(), 60, repair)
         wait_for(lambda: fetch(socket.socket(), site.machines[0].ip, 31080, 1) == db.id, 90, "the mapped port")

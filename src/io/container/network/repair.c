@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's rules are intact if a rule masquerades its address. A repair adds that rule last.
+// A firewall may flush the tables `filter` and `nat` separately. A container's rules in `nat` are
+// intact if a rule masquerades its address. A repair adds that rule last.
 
 #include "container/network/repair.h"
 
@@ -35,7 +36,7 @@ enum { TEXT_SIZE_MAX = 64 << 20 };
 struct repair {
     const Meseta__NetworkOrder *order;
     struct arena *arena;
-    const char *listing; // the output of the last iptables
+    const char *nat, *filter; // the last listings; `filter` is NULL if that table cannot be used
 };
 
 static const char *read_saved(struct arena *arena, const char *directory, const char *name)
@@ -46,18 +47,17 @@ static const char *read_saved(struct arena *arena, const char *directory, const 
     return arena_strdup(arena, text);
 }
 
-// Applies `action` to the rule for `address`, or without an address to its chain.
-static int run_iptables(struct repair *repair, const char *action, const char *address,
+// Sets `*ret_output`, if that is not NULL. The first word is replaced by the program's path.
+static int run_iptables(const struct repair *repair, const char **words, const char **ret_output,
                         struct error *err)
 {
     const char *path = getenv("PATH");
     AUTO_FREE char *file = cni_find_program(path != NULL ? path : ORDER_PATH_DEFAULT, "iptables");
     if (file == NULL)
         return error_set(err, -ENOENT, "There is no iptables in the agent's PATH");
+    words[0] = file;
     const struct program_order program = {
-        .arguments = (const char *[]){file, "--wait", "-t", "nat", action, "POSTROUTING",
-                                      address != NULL ? "-s" : NULL, address, "!", "-o",
-                                      BRIDGE_NETWORK, "-j", "MASQUERADE", NULL},
+        .arguments = words,
         .timeout_ns = repair->order->patience_ms * NS_PER_MS + 1,
         .output_size_max = TEXT_SIZE_MAX,
     };
@@ -65,15 +65,36 @@ static int run_iptables(struct repair *repair, const char *action, const char *a
     int r = program_run(&program, &result, err);
     if (r < 0)
         return r;
-    repair->listing = arena_strdup(repair->arena, result.output);
+    if (ret_output != NULL)
+        *ret_output = arena_strdup(repair->arena, result.output);
     return result.end == PROGRAM_SUCCEEDED
                ? 0
                : error_set(err, -EIO, "iptables has failed: %s", text_trim(result.errors));
 }
 
-static bool is_listed(const struct repair *repair, const char *address)
+static int change_masquerading(const struct repair *repair, const char *action, const char *address,
+                               struct error *err)
 {
-    return strstr(repair->listing, arena_printf(repair->arena, " -s %s/32 ", address)) != NULL;
+    const char *words[] = {"iptables", "--wait", "-t", "nat",          action, "POSTROUTING", "-s",
+                           address,    "!",      "-o", BRIDGE_NETWORK, "-j",   "MASQUERADE",  NULL};
+    return run_iptables(repair, words, NULL, err);
+}
+
+static bool is_masqueraded(const struct repair *repair, const char *address)
+{
+    return strstr(repair->nat, arena_printf(repair->arena, " -s %s/32 ", address)) != NULL;
+}
+
+// Whether each chain that the container's `rules` name has a rule for its address.
+static bool is_let_through(const struct repair *repair, const char *address, const char *rules)
+{
+    static const char *const chains[] = {"FORWARD", "INPUT"};
+    for (size_t i = 0; i < ARRAY_COUNT(chains); i++) {
+        const char *rule = arena_printf(repair->arena, "-A %s -s %s/32 ", chains[i], address);
+        if (strstr(rules, chains[i]) != NULL && strstr(repair->filter, rule) == NULL)
+            return false;
+    }
+    return true;
 }
 
 static const char *find_address(const char *answer, struct arena *arena)
@@ -110,6 +131,25 @@ static int map_ports(const struct repair *repair, const char *id, const char *di
     return r;
 }
 
+// A failure is no error, as at the container's start, since most nodes need none of these rules.
+static void restore_filter(struct repair *repair, const char *id, const char *address,
+                           const char *rules)
+{
+    if (repair->filter == NULL || is_let_through(repair, address, rules))
+        return;
+    if (run_iptables(repair, (const char *[]){"iptables", "--wait", "-S", NULL}, &repair->filter,
+                     NULL) < 0)
+        repair->filter = NULL;
+    if (repair->filter == NULL || is_let_through(repair, address, rules))
+        return;
+    if (firewall_delete(repair->order, rules, NULL) == 0 &&
+        firewall_add(repair->order, rules, NULL) == 0)
+        log_info("Restored the filter rules of container %s", id);
+    else
+        repair->filter = NULL;
+}
+
+// Each table is listed again before a repair, since a listing from before the lock proves nothing.
 static int restore_rules(struct repair *repair, const char *id, const char *directory,
                          struct error *err)
 {
@@ -117,19 +157,21 @@ static int restore_rules(struct repair *repair, const char *id, const char *dire
     const char *rules = read_saved(arena, directory, INNER "/firewall");
     const char *answer = read_saved(arena, directory, INNER "/network.info");
     const char *address = rules != NULL ? find_address(answer, arena) : NULL;
-    if (address == NULL || is_listed(repair, address))
+    if (address == NULL)
         return 0;
-    int r = run_iptables(repair, "-S", NULL, err); // a listing from before the lock proves nothing
-    if (r < 0 || is_listed(repair, address))
+    restore_filter(repair, id, address, rules);
+    if (is_masqueraded(repair, address))
+        return 0;
+    const char *words[] = {"iptables", "--wait", "-t", "nat", "-S", "POSTROUTING", NULL};
+    int r = run_iptables(repair, words, &repair->nat, err);
+    if (r < 0 || is_masqueraded(repair, address))
         return r;
-    if (firewall_delete(repair->order, rules, NULL) == 0)
-        (void)firewall_add(repair->order, rules, NULL); // as at its start, most nodes need none
     r = map_ports(repair, id, directory, answer, err);
     if (r == 0)
         r = file_write(arena_printf(arena, "%s/" INNER "/" MARK_FILE, directory), address,
                        strlen(address), err);
     if (r == 0)
-        r = run_iptables(repair, "-A", address, err);
+        r = change_masquerading(repair, "-A", address, err);
     if (r == 0)
         log_info("Restored the firewall rules of container %s", id);
     return r;
@@ -187,7 +229,7 @@ void network_restore_forwarding(void)
 int network_repair(const Meseta__NetworkOrder *order, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct repair repair = {.order = order, .arena = arena, .listing = ""};
+    struct repair repair = {.order = order, .arena = arena, .nat = "", .filter = ""};
     DIR *all = opendir(order->folder);
     int r = 0;
     if (all == NULL)
@@ -205,5 +247,6 @@ void network_undo_repair(const Meseta__NetworkOrder *order, const char *director
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *address = read_saved(arena, directory, MARK_FILE);
     if (address != NULL) // after another flush, the rule is gone already
-        (void)run_iptables(&(struct repair){.order = order, .arena = arena}, "-D", address, NULL);
+        (void)change_masquerading(&(struct repair){.order = order, .arena = arena}, "-D", address,
+                                  NULL);
 }
