@@ -46,7 +46,7 @@ def sparing(admin, *nodes):
 
 def read_manuals_ports(protocol):
     table = disks.read("docs/admin/production.md").partition("## Firewall ports")[2]
-    cells = re.findall(r"\| (\d[^|]*)\|[^|]*\|$", table, re.M)
+    cells = re.findall(r"^(?!\| containers).*\| (\d[^|]*)\|[^|]*\|$", table, re.M)  # the agent adds the containers' rules
     cells = [cell for cell in cells if ("UDP" in cell if protocol == "udp" else "only UDP" not in cell)]
     return set(re.findall(r"[\d:]+", " ".join(cells).replace(" to ", ":")))
 

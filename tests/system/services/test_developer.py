@@ -103,9 +103,11 @@ def test_previews_and_versions(day):
     assert day.deploy(WEB.replace("1.10", "1.20").replace("oops", "ouch"), "--dry-run").splitlines() == [
         "/shop/web would change, and start 2 instances",
         "  - /cmd, line 2: echo oops >&2", "  + /cmd, line 2: echo ouch >&2",
-        '  - /env/VERSION: "***"', '  + /env/VERSION: "***"',
+        '  - /env/VERSION: "1.10"', '  + /env/VERSION: "1.20"',
         "  - /instances: 0", "  + /instances: 2",
         "This was a dry run: nothing was changed."]
+    secrets = "id: /shop/new\ncmd: x\nenv: {DB_PASSWORD: hunter2, DATABASE_URL: 'postgres://u:hunter2@db/x'}"
+    assert "hunter2" not in (preview := day.deploy(secrets, "--dry-run")) and preview.count("***") == 2
     assert "would change without a restart" in day.deploy(idle + "labels: {a: b}", "--dry-run --no-restart")
     assert day.run("app deploy - --no-restart", idle.replace("1.10", "2"))[2].endswith("restart: leave out --no-restart\n")
     assert day.deploy(WEB, "--dry-run -q") == "/shop/web\n" and day.deploy(idle, "--wait -q") == ""

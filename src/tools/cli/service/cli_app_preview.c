@@ -66,11 +66,23 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change, 
     return "would change without a restart";
 }
 
-// Replaces the values of the variables at or below `path`, since a preview may end in a CI log.
+// Guesses by the variable's name, and by the login in a URL.
+static bool may_be_secret(const char *path, const char *value)
+{
+    static const char *const words[] = {"pass", "pwd",        "secret", "token", "key",
+                                        "auth", "credential", "salt",   "dsn"};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (strcasestr(path, words[i]) != NULL)
+            return true;
+    return strchr(value, '@') != NULL || strcasestr(value, "password") != NULL;
+}
+
+// Hides such variables at or below `path`, since a preview may end in a CI log.
 static void hide_variables(struct arena *arena, const char *path, struct json_tree *value)
 {
     if (value->type == JSON_TREE_TEXT &&
-        (strstr(path, "/env/") != NULL || strstr(path, "/environment/") != NULL))
+        (strstr(path, "/env/") != NULL || strstr(path, "/environment/") != NULL) &&
+        may_be_secret(path, value->text))
         value->text = "***";
     JSON_TREE_FOREACH (value, one)
         hide_variables(arena, arena_printf(arena, "%s/%s", path, one->key != NULL ? one->key : ""),
