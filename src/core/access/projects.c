@@ -81,8 +81,8 @@ static int check_creation(const struct access *a, const Meseta__Access__ProjectC
     if (former != NULL && !change->reuse)
         return error_set(err, -EEXIST,
                          "A deleted project was called '%s'. A new project of that name gets its "
-                         "logs, its limits, and whatever else it has left. Choose another name, or "
-                         "add --reuse",
+                         "volume backups, its logs, its limits, and whatever else it has left. "
+                         "Choose another name, or add --reuse",
                          name);
     if (former == NULL && a->tables[ACCESS_PROJECTS].count >= PROJECTS_MAX)
         return error_set(err, -EPERM, "A cluster has room for %d names of projects", PROJECTS_MAX);

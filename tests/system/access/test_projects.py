@@ -107,7 +107,8 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("bob", "app delete /shop/web --yes --wait")
     assert "the volume shop.data" in refusal(secure, "admin", "project delete shop")
     mesos("admin", "project delete shop --force")
-    assert "--reuse" in refusal(secure, "admin", "project create shop")
+    said = refusal(secure, "admin", "project create shop")
+    assert "--reuse" in said and "backups" in said, said
     mesos("admin", "project create shop --reuse")
     refusal(secure, "eve", "app list", **ci)
     assert "no volume" in refusal(secure, "bob", "volume info shop.data")
