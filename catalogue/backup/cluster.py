@@ -103,6 +103,12 @@ def read_id() -> str:
     return run(mesos("cluster-id"), 60).strip()
 
 
+def is_within_size(volume: Json) -> bool:
+    """False also if its node has not measured it in time."""
+    used = json.loads(run(mesos("volume", "info", "-o", "json", volume["id"]), 60)).get("used")
+    return used is not None and used <= volume["size"] << 20
+
+
 def list_volumes() -> list[Json]:
     """The named volumes, without their further copies."""
     rows = ask_service("/v2/volumes")["volumes"]

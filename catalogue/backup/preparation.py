@@ -7,9 +7,10 @@ import collections
 import os
 import subprocess
 import time
+from collections.abc import Callable
 
 import cluster
-from process import Failure, Json, TimeIsUp, start, wait
+from process import Failure, Json, log, start
 
 COMMAND_S = float(os.environ["COMMAND_MINUTES"]) * 60
 OWNER_S = float(os.environ["OWNER_MINUTES"]) * 60
@@ -20,6 +21,10 @@ class Postponed(Failure):
     """The command has not had its turn."""
 
 
+class Interrupted(Exception):
+    """A scheduled round makes way for a request. It stays due."""
+
+
 def is_stopped(app: Json) -> bool:
     """Whether it has no task, and has neither crashed nor is about to start."""
     exits = app.get("exitState", {})
@@ -28,25 +33,32 @@ def is_stopped(app: Json) -> bool:
     return not app["tasksRunning"] and (not app["instances"] or has_exited or has_succeeded)
 
 
-def run_command(app: Json) -> str | None:
+def run_command(app: Json, must_yield: Callable[[], bool]) -> str | None:
     """Returns how it has failed. Its output is the owner's, so it goes into no log."""
     if app["tasksRunning"] == 0:
         return f"{app['id']} has no running task for its {LABEL}"
     program = cluster.mesos("app", "exec", app["id"], "sh", "-c", app["labels"][LABEL])
+    hint = f"To see its output, run `mesos app exec {app['id']} sh -c 'COMMAND'` with the text of that label or of x-backup"
+    deadline = time.monotonic() + COMMAND_S
     try:
         with start(program, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-            try:
-                status = wait(process, COMMAND_S)
-            except TimeIsUp:
-                process.child.kill()  # the agent ends the command with its connection
-                return f"The {LABEL} of {app['id']} was killed after {COMMAND_S:.0f} seconds"
+            while (status := process.child.poll()) is None and time.monotonic() < deadline and not must_yield():
+                time.sleep(0.05)
+            process.child.kill()  # the agent ends the command with its connection
     except Failure as failure:
         return f"The {LABEL} of {app['id']} cannot be started ({failure})"
-    return f"The {LABEL} of {app['id']} has ended with status {status}" if status != 0 else None
+    if status is None and time.monotonic() < deadline:
+        log(f"The {LABEL} of {app['id']} makes way for a request, and runs again after it")
+        raise Interrupted
+    if status is None:
+        return f"The {LABEL} of {app['id']} was killed after {COMMAND_S:.0f} seconds. {hint}"
+    return f"The {LABEL} of {app['id']} has ended with status {status}. {hint}" if status != 0 else None
 
 
 class Commands:
-    def __init__(self) -> None:
+    def __init__(self, must_yield: Callable[[], bool]):
+        """Once `must_yield` returns true, a running command is killed, and `prepare` raises Interrupted."""
+        self.must_yield = must_yield
         self.apps: dict[str, list[Json]] = collections.defaultdict(list)  # by the name of a volume in their definitions
         self.outcomes: dict[str, str | None] = {}  # by the app's id
         self.spent: dict[str, float] = collections.defaultdict(float)  # seconds, by the owner
@@ -68,6 +80,6 @@ class Commands:
                     return Postponed(f"The {LABEL} of {app['id']} was not run, since those of {owner} have taken "
                                      f"{OWNER_S:.0f} seconds in this round (option owner_minutes)")
                 began = time.monotonic()
-                self.outcomes[app["id"]] = run_command(app)
+                self.outcomes[app["id"]] = run_command(app, self.must_yield)
                 self.spent[owner] += time.monotonic() - began
         return next((Failure(text) for app in self.find(volume) if (text := self.outcomes[app["id"]])), None)

@@ -5,6 +5,9 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
+import os
+import select
 import signal
 import socket
 import subprocess
@@ -23,6 +26,10 @@ class Failure(Exception):
 
 
 class TimeIsUp(Failure):
+    pass
+
+
+class TooLarge(Failure):
     pass
 
 
@@ -101,22 +108,40 @@ def run(program: Program, seconds: float) -> str:
         return output.read().decode()
 
 
-def pipe(source: Program, sink: Program, seconds: float) -> None:
+def relay(writer: Process, inlet: socket.socket, bytes_max: float) -> Iterator[None]:
+    """Copies the writer's output to the socket, up to its end. Yields after each step, and at least ten times a second."""
+    assert writer.child.stdout is not None
+    pending, count = b"", 0
+    with writer.child.stdout as output:
+        while True:
+            if pending and select.select([], [inlet], [], 0.1)[1]:
+                pending = pending[inlet.send(pending, socket.MSG_DONTWAIT):]
+            elif not pending and select.select([output], [], [], 0.1)[0]:
+                pending = os.read(output.fileno(), 1 << 16)
+                if not pending:
+                    return
+                count += len(pending)
+                if count > bytes_max:
+                    raise TooLarge(f"The copy exceeds {bytes_max} bytes")
+            yield
+
+
+def pipe(source: Program, sink: Program, seconds: float, bytes_max: float = math.inf) -> None:
     """Feeds the source's output to the sink, which reads an end of file only after the source has succeeded.
 
-    The two talk over a pair of sockets, and the sink holds both. So no process's death ends the stream, not even that of this one.
+    The sink reads from a pair of sockets, and holds both. So no process's death ends the stream, not even that of this one.
     Only the shutdown below does.
     """
     deadline = time.monotonic() + seconds
     inlet, outlet = socket.socketpair()
     with inlet, outlet, start(sink, stdin=outlet, stdout=subprocess.DEVNULL, pass_fds=[inlet.fileno()]) as reader, \
-            start(source, stdout=inlet) as writer:
-        while writer.child.poll() is None:
+            start(source, stdout=subprocess.PIPE) as writer:
+        for _ in relay(writer, inlet, bytes_max):
             if reader.child.poll() is not None:
                 reader.check()
             if time.monotonic() > deadline:
                 raise TimeIsUp("The copy has not finished in time (option copy_hours)")
-            time.sleep(0.05)
+        wait(writer, deadline - time.monotonic())
         writer.check()
         inlet.shutdown(socket.SHUT_WR)
         wait(reader, deadline - time.monotonic())

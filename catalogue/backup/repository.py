@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import datetime
 import json
+import math
 import os
 import re
 import shlex
@@ -14,7 +15,7 @@ import urllib.parse
 from collections.abc import Iterator
 
 import cluster
-from process import Failure, Json, Program, TimeIsUp, pipe, run
+from process import Failure, Json, Program, TimeIsUp, TooLarge, log, pipe, run
 
 PLACE = os.environ["REPOSITORY"]
 COPY_S = float(os.environ["COPY_HOURS"]) * 3600
@@ -27,6 +28,7 @@ class RepositoryFailure(Failure):
     """Its text is for admins, since it may name the repository's place. It never has the password of a URL."""
 
     def __init__(self, text: str):
+        text = text.replace("(SSH_FX_FAILURE)", "(SSH_FX_FAILURE, which most often means that the server's disk is full)")
         super().__init__(re.sub(r"(://[^/:\s]*:)\S*@", r"\1***@", text))
 
 
@@ -89,7 +91,8 @@ class Repository:
         lines = self.run(READ_S, "ls", "--json", "--no-lock", snapshot["id"]).splitlines()
         return sum(json.loads(line).get("size", 0) for line in lines)
 
-    def save(self, source: Program, cluster_id: str, volume: Json | None = None, is_prepared: bool = True) -> None:
+    def save(self, source: Program, cluster_id: str, volume: Json | None = None, is_prepared: bool = True,
+             bytes_max: float = math.inf) -> None:
         """Without `volume`, the source is the cluster's backup."""
         tags = ["meseta", "good" if is_prepared else "unprepared"]
         if volume is not None:
@@ -97,7 +100,22 @@ class Repository:
             tags += [f"{tag}={urllib.parse.quote(value)}" for tag, value in facts.items()]
         name = path_of(volume).lstrip("/")
         sink = self.restic("backup", "--quiet", "--stdin", "--stdin-filename=" + name, "--host=" + cluster_id, "--tag=" + ",".join(tags))
-        pipe(source, sink, COPY_S)
+        try:
+            pipe(source, sink, COPY_S, bytes_max)
+        except (RepositoryFailure, TooLarge):
+            self.remove_unreferenced()
+            raise
+
+    def remove_unreferenced(self) -> None:
+        """Frees the room that a failed save has taken. It repacks nothing, since that needs room. Its own failure is only logged."""
+        try:
+            self.probe(may_create=False)
+            self.remove_stale_locks()
+            with pruning:
+                self.run(COPY_S, "prune", "--quiet", "--max-repack-size=0")
+            log("Removed the data of a failed save")
+        except RepositoryFailure as failure:
+            log(f"The data of a failed save stays: {failure}")
 
     def load(self, snapshot: Json, sink: Program) -> None:
         with pruning:

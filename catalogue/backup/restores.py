@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 import cluster
@@ -28,7 +29,8 @@ def choose(found: list[Json], request: Json) -> Json:
     if "snapshot" in request:
         snapshots = [one for one in snapshots if one["id"] == request["snapshot"][:8]]
     if not snapshots:
-        raise NotFound(f"There is no such backup of '{name}'. `mesos volume backups` lists those that you may use")
+        hint = ". For one of a former owner, an admin adds --user=OWNER" if "user" in request else ""
+        raise NotFound(f"There is no such backup of '{name}'. `mesos volume backups` lists those that you may use{hint}")
     if len({one["user"] for one in snapshots}) > 1:
         raise Failure(f"Several owners have had a volume '{name}'. Choose by --user or --snapshot")
     good = [one for one in snapshots if not one["unprepared"] or "snapshot" in request]
@@ -73,5 +75,6 @@ def serve(request: Json) -> Json:
         failure = describe(error)
         log(f"A request to {request['action']} has failed: {failure}")
         if isinstance(failure, RepositoryFailure) and "user" in request:
-            return {"error": "The repository cannot be read, and nothing was changed. An admin finds the cause in the package's log"}
+            return {"error": "The repository cannot be read, and nothing was changed. An admin finds the cause with "
+                             f"`mesos app logs {os.environ['MARATHON_APP_ID']}`"}
         return {"error": str(failure), "notFound": isinstance(failure, NotFound)}

@@ -8,17 +8,26 @@ import time
 from collections.abc import Callable
 
 import cluster
-from preparation import Commands, Postponed
-from process import Failure, Json, describe, log
-from repository import Repository, RepositoryFailure, open_repository, path_of
+from preparation import Commands, Interrupted, Postponed
+from process import Failure, Json, Program, TooLarge, describe, log, pipe
+from repository import COPY_S, Repository, RepositoryFailure, open_repository, path_of
 
 INTERVAL_S = float(os.environ["HOURS"]) * 3600
 OVERDUE_S = 2 * INTERVAL_S
 RETRY_S = min(INTERVAL_S, 900)
 
 
-class Interrupted(Exception):
-    """A scheduled round makes way for a request. It stays due."""
+def copy_volume(repository: Repository, cluster_id: str, volume: Json, is_prepared: bool) -> None:
+    """Refuses an export of over twice the volume's size plus 10 MB. No disk enforces the size, but the owner's limits count it."""
+    mb_max = 2 * volume["size"] + 10
+    export = cluster.mesos("volume", "export", "--live", volume["id"], "-")
+    try:
+        if not cluster.is_within_size(volume):  # a dry run, since even a cut export may fill the repository
+            pipe(export, Program(["cat"], export.env), COPY_S, mb_max << 20)
+        repository.save(export, cluster_id, volume, is_prepared, mb_max << 20)
+    except TooLarge:
+        raise Failure(f"Its data exceeds {mb_max} MB, which is twice its size plus 10 MB. Remove files, or run "
+                      f"`mesos volume resize {volume['name']} SIZE`") from None
 
 
 class Rounds:
@@ -66,15 +75,19 @@ class Rounds:
                 raise Failure(f"It is {volume['state']} (node {volume['node']})")
             failure = commands.prepare(volume)
             if failure is None or not has_copy:
-                repository.save(cluster.mesos("volume", "export", "--live", volume["id"], "-"), cluster_id, volume, failure is None)
+                copy_volume(repository, cluster_id, volume, failure is None)
             if failure is not None:
-                raise type(failure)(f"{failure}. The files are saved without it, once in each interval")
+                raise type(failure)(f"{failure}. The files were copied anyway, but may be inconsistent, so a restore prefers the "
+                                    "last good backup")
             log("Saved " + volume["name"])
             self.saved_at = {**self.saved_at, path_of(volume): time.time()}
             self.clear(volume["name"])
+        except Interrupted:
+            raise
         except RepositoryFailure as error:
             log(error)
-            self.note("The repository has not taken it. The package's log has the cause", volume)
+            self.note("The repository has not taken it, most likely because it is full. An admin finds restic's error with "
+                      f"`mesos app logs {os.environ['MARATHON_APP_ID']}`", volume)
             repository.probe(may_create=False)  # ends the round if no other volume can be saved either
         except Exception as error:  # whatever one volume causes, the others are saved
             if not is_asked and self.may_defer(volume):
@@ -85,9 +98,9 @@ class Rounds:
 
     def save_volumes(self, repository: Repository, cluster_id: str, volumes: list[Json], is_asked: bool, copied: set[str]) -> None:
         """Volumes without a command come first, and the latest failure comes last. `copied` has the paths saved in this interval."""
-        commands = Commands()
+        commands = Commands(lambda: not is_asked and self.is_awaited())
         for volume in sorted(volumes, key=lambda one: (self.failed_at(one["name"]), bool(commands.find(one)))):
-            if not is_asked and self.is_awaited():
+            if commands.must_yield():
                 raise Interrupted
             self.save_volume(repository, cluster_id, volume, commands, path_of(volume) in copied, is_asked)
 

@@ -31,7 +31,7 @@ class World:
                      agent_flags={"resources": "cpus:8;mem:8192;disk:10000"})
         secure["m1"].start_agent()
         self.place = pathlib.Path(secure.cluster.path("repository"))
-        self.place.mkdir()
+        self.place.mkdir(exist_ok=True)
 
     def run(self, who, line, *more, **options):
         done = self.secure.run(who, "mesos", *line.split(), *more, timeout=120, **options)
@@ -312,8 +312,10 @@ def test_a_volume_whose_node_is_away_waits_until_it_is_overdue(secure):
 def test_a_new_leader_and_a_new_task_know_of_a_failed_command(secure):
     w = World(secure)
     w.install()
-    w.deploy("ann", "db", "false")
-    w.refusal("admin", "volume backup")
+    w.deploy("ann", "db", "echo hunter2 >&2; exit 3")
+    said = w.refusal("admin", "volume backup")
+    assert "`mesos app exec /db sh -c 'COMMAND'`" in said and "may be inconsistent" in said, said
+    assert "hunter2" not in said + w.do("admin", "app logs " + APP)
     w.do("admin", f"app scale {APP} 0 --wait")
     secure.service.kill()
     secure.service.start()
@@ -333,6 +335,31 @@ def test_a_volume_that_is_too_large_names_the_flag(secure):
         assert "--size" in said and "x-size" not in said, said
     w.do("ann", f"volume import new {path} --size=20M")
     assert "--size" not in w.refusal("ann", "volume create new --size=30M") + w.refusal("ann", "volume resize new 1G")
+
+
+@pytest.mark.root
+def test_one_volume_does_not_fill_the_repository_for_the_others(secure, request):
+    place = secure.cluster.path("repository")
+    os.mkdir(place)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", place], check=True)
+    request.addfinalizer(lambda: subprocess.run(["umount", "-l", place], check=True))
+    w = World(secure)
+    w.install()
+    w.deploy("ann", "big", "")
+    w.fill("bob", "notes", os.urandom(1 << 20).hex())
+    w.do("admin", "volume backup")
+    w.do("ann", "app exec big sh -c", "head -c 90M /dev/urandom >data/file")
+    said = w.refusal("admin", "volume backup big")
+    assert "exceeds 50 MB" in said and "mesos volume resize big" in said, said
+    assert "a failed save" not in w.do("admin", "app logs " + APP)  # nothing has reached the repository
+
+    w.do("ann", "volume resize big 100M")
+    said = w.refusal("admin", "volume backup big")
+    assert "is full" in said and f"`mesos app logs {APP}`" in said, said
+    assert not [path for path in (w.place / "data").rglob("*") if len(path.name) == 64 and path.stat().st_size > 10 << 20]
+    w.do("admin", "volume backup notes")
+    w.do("ann", "app exec big rm data/file")
+    w.do("admin", "volume backup")
 
 
 def test_credentials_are_read_as_a_shell_would():
@@ -397,13 +424,11 @@ def test_a_request_interrupts_a_scheduled_round(secure):
         w.deploy("ann", name, "touch data/began; until test -e data/go; do sleep 0.2; done")
     w.fill("bob", "notes", "x")
     w.install()
-    first = wait_for(lambda: next((name for name in names if w.run("ann", f"app exec {name} test -e data/began")[0] == 0), None), 60,
-                     "a command")
+    wait_for(lambda: any(w.run("ann", f"app exec {name} test -e data/began")[0] == 0 for name in names), 60, "a command")
     path = "/v2/backups/" + secure.request("admin", "POST", "/v2/backups", {"action": "save", "volume": "notes"},
                                            to=secure.service).json()["id"]
-    w.list("bob")  # the task has now seen both requests
-    w.do("ann", f"app exec {first} touch data/go")
     assert wait_for(lambda: secure.request("admin", "GET", path, to=secure.service).json().get("result"), 60, "the result")["snapshots"]
+    assert not secure.request("admin", "GET", "/v2/backups/task?report=true", to=secure.service).json()["report"]["problems"]
     for name in names:
         w.do("ann", f"app exec {name} touch data/go")
     wait_for(lambda: all(w.series().get(name) == [False] for name in names), 60, w.series)
@@ -425,6 +450,12 @@ def test_an_earlier_volume_of_the_name_is_told_apart(secure):
     assert "Warning" not in w.run("ann", "volume restore notes --yes --snapshot=" + last)[1]
     assert w.read("ann", "notes") == "precious"
 
+    w.do("ann", "volume remove notes --yes")
+    w.do("bob", "volume create notes --size=20 --node=a1")
+    assert "--user=" in w.refusal("admin", "volume restore notes --as=former --snapshot=" + last)
+    w.do("admin", "volume restore notes --as=former --user=ann --snapshot=" + last)
+    assert w.read("ann", "former") == "precious"
+
 
 def test_no_text_has_the_password_of_an_address(secure):
     w = World(secure)
@@ -438,13 +469,13 @@ def test_no_text_has_the_password_of_an_address(secure):
             assert "hunter2" not in str(w.problems()) + w.do("admin", "app logs --failed " + APP)
 
 
-@pytest.mark.parametrize("end", ["exit 1", "kill -9 $PPID"])
+@pytest.mark.parametrize("end", ["exit 1", "kill -9 $PPID", "head -c 2000000 /dev/zero"])
 def test_a_cut_export_becomes_no_snapshot(tmp_path, end):
-    """The source fails half-way, or the package's process is killed with it."""
+    """The source fails half-way, the package's process is killed with it, or it exceeds its limit."""
     env = {**os.environ, "RESTIC_PASSWORD": PASSWORD, "RESTIC_REPOSITORY": str(tmp_path), "RESTIC_CACHE_DIR": str(tmp_path / "cache")}
     subprocess.run(["restic", "init", "-q"], env=env, check=True)
     script = ("import os, sys; from process import *; env = dict(os.environ)\n"
-              "pipe(Program(['sh', '-c', sys.argv[1]], env), Program(['restic', 'backup', '--stdin'], env), 100)")
+              "pipe(Program(['sh', '-c', sys.argv[1]], env), Program(['restic', 'backup', '--stdin'], env), 100, 6000000)")
     task = subprocess.Popen([sys.executable, "-Bc", script, "head -c 5000000 /dev/urandom; " + end], env=env, start_new_session=True,
                             cwd=os.path.join(ROOT, "catalogue/backup"), stderr=subprocess.DEVNULL)
     assert task.wait(100) != 0
