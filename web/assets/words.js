@@ -70,6 +70,10 @@ export function said(text, depth = 0) {
  */
 export function troubleWords({ kind, subject, values, text, remedy, service }) {
   if (!Object.hasOwn(troubles, kind)) return [text, remedy];
-  const [what, help] = troubles[kind].map((words) => fill(words, (i) => (i === 0 ? subject : said(values[i - 1] ?? ''))));
+  // As in the server's texts, a command gets NAME for a value that would need quotes.
+  const [what, help] = troubles[kind].map((words) => words.split('`').map((part, at) => fill(part, (i) => {
+    const value = i === 0 ? subject : said(values[i - 1] ?? '');
+    return at % 2 === 0 || /^[\w/][\w/.:#-]*$/.test(value) ? value : 'NAME';
+  })).join('`'));
   return [service === undefined ? what : `${what} ${t('This is from the scheduler {0}.', service)}`, help];
 }

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -60,14 +61,24 @@ static const char *value_at(const char *place, const struct trouble *trouble)
     return value != NULL ? value : "";
 }
 
+// Whether a shell takes the value as it is, and a command takes it for an operand.
+static bool is_plain(const char *value)
+{
+    return strchr("#-", value[0]) == NULL && value[strspn(value, ASCII_ALNUM "_/.:#-")] == '\0';
+}
+
 void trouble_put_text(struct buf *out, const char *pattern, const struct trouble *trouble)
 {
+    bool is_command = false;
     terminate(out);
-    for (const char *at = pattern; *at != '\0'; at += is_place(at) ? PLACE_SIZE : 1)
-        if (is_place(at))
-            buf_puts(out, value_at(at, trouble));
+    for (const char *at = pattern; *at != '\0'; at += is_place(at) ? PLACE_SIZE : 1) {
+        is_command = is_command != (*at == '`');
+        const char *value = is_place(at) ? value_at(at, trouble) : NULL;
+        if (value != NULL)
+            buf_puts(out, is_command && !is_plain(value) ? "NAME" : value);
         else
             buf_putc(out, *at);
+    }
 }
 
 void trouble_put_statement(struct buf *out, const struct trouble *trouble)

@@ -16,7 +16,7 @@
 
 #define START_NS (15 * NS_PER_S)        // plus the delay: a new leader has all reports by then
 #define SAME_OUTAGE_NS (180 * NS_PER_S) // a dead node's last daemon has been missed by then
-#define DRAINED_NS (900 * NS_PER_S)     // a drained node may be down for so long, as for a reboot
+#define GRACE_NS (900 * NS_PER_S)       // for a drained node's reboot, or a backup's next attempt
 
 // The state must fit into one write to ZooKeeper. Beyond these sizes, changes wait.
 enum { RECORDS_SIZE_MAX = 300 * 1024, MESSAGES_SIZE_MAX = 64 * 1024, INCIDENTS_MAX = 20000 };
@@ -28,9 +28,10 @@ struct incident {
     // ms), `is_effect` (its cause's messages cover it), and `source` ("service" or "backup").
     const struct json_tree *record;
     size_t record_size;
+    bool was_effect; // a failed backup that had a cause, and has time for its next attempt
     int64_t changed; // monotonic: when it appeared, or went after its announcement; 0: neither
     int64_t seen;    // monotonic: the time of the last review that saw it
-    uint64_t round;  // of the last review that saw it, except during a drained node's grace period
+    uint64_t round;  // of the last review that saw it, except during its grace period
 };
 
 struct trouble_alerts {
@@ -95,21 +96,29 @@ static const char *make_outage_key(const struct review *r, const struct trouble_
                         (int)(e->id + e->own_id_size - key), key);
 }
 
+// Whether an app waits for the operator to resume the node of its volume.
+static bool awaits_resume(enum trouble_kind kind)
+{
+    return kind == TROUBLE_APP_DOWN_AGENT_CLOSED || kind == TROUBLE_APP_SHORT_AGENT_CLOSED;
+}
+
 static const char *make_key(const struct review *r, const struct trouble_entry *e)
 {
-    if (trouble_is_outage(e->facts.kind) || e->facts.is_package)
+    if (trouble_is_outage(e->facts.kind) || (e->facts.is_package && !awaits_resume(e->facts.kind)))
         return make_outage_key(r, e);
     return arena_printf(r->arena, "%.*s %s", (int)e->own_id_size, e->id,
                         e->node != NULL ? e->node : "");
 }
 
-// Whether the operator is told of the trouble. Users' work is told only as an effect, and a
-// package also when it is down.
+// Whether the operator is told of the trouble. Users' work is told only as an effect or if it
+// waits for a drained node, and a package also when it is down.
 static bool is_of_cluster(const struct trouble *trouble)
 {
     enum trouble_kind kind = trouble->kind;
     if (trouble_row(kind)->severity >= TROUBLE_IS_UNKNOWN || kind == TROUBLE_ALERT_FAILED)
         return false;
+    if (awaits_resume(kind) && trouble->service == NULL)
+        return true;
     if (trouble->is_package)
         return trouble_row(kind)->severity == TROUBLE_IS_CRITICAL;
     if (trouble->user != NULL)
@@ -157,20 +166,23 @@ static void see_trouble(void *ctx, struct trouble_entry *e)
         return;
     const char *key = make_key(r, e);
     one = map_get(&a->incidents, key);
-    if (e->cause != NULL && !is_outage) { // its cause's message covers it
+    bool is_retried = e->cause != NULL && e->facts.kind == TROUBLE_VOLUME_BACKUP_FAILED;
+    if (e->cause != NULL && !is_outage && !is_retried) { // its cause's message covers it
         if (one != NULL)
             remove_incident(a, key);
         return;
     }
     if (one == NULL && a->incidents.count >= INCIDENTS_MAX)
         return;
-    if (one == NULL) {
+    if (one == NULL)
         one = add_incident(a, key);
+    if (one->changed == 0 || is_retried)
         one->changed = r->now.mono;
-    }
     one->seen = r->now.mono;
-    bool is_planned = is_drained(r, e) && e->cause == NULL && e->worst != TROUBLE_IS_CRITICAL;
-    if (!is_planned || r->now.mono - one->changed >= DRAINED_NS)
+    one->was_effect |= is_retried;
+    bool has_grace = one->was_effect || awaits_resume(e->facts.kind) ||
+                     (is_drained(r, e) && e->cause == NULL && !e->is_urgent);
+    if (!has_grace || r->now.mono - one->changed >= GRACE_NS)
         one->round = a->round;
 }
 

@@ -3,6 +3,7 @@
 // Finds the node that each trouble concerns, and the trouble that causes it. An outage is a daemon
 // that does not answer. A node's first outage, in the order of `outages`, is the cause of its other
 // daemons' outages, and of the troubles that the node's loss explains. A cause has no cause itself.
+// On a node without an outage, a closed port is the cause of its volumes' failed backups.
 
 #include <string.h>
 
@@ -43,7 +44,7 @@ static void replace_text(char **place, const char *text)
 struct search {
     trouble_name_node_fn *name_node;
     void *ctx;
-    struct map causes; // node -> struct trouble_entry, its first outage
+    struct map causes; // node -> struct trouble_entry, its first outage, or else its closed port
 };
 
 static void find_node(void *ctx, struct trouble_entry *e)
@@ -54,6 +55,8 @@ static void find_node(void *ctx, struct trouble_entry *e)
                       trouble_is_of_part(trouble->kind, "machine") || follows_outage(trouble->kind);
     const char *port = strrchr(trouble->subject, ':');
     e->worst = trouble_row(trouble->kind)->severity;
+    e->is_urgent = e->worst == TROUBLE_IS_CRITICAL && trouble->kind != TROUBLE_APP_VOLUME_AWAY &&
+                   trouble->kind != TROUBLE_APP_DOWN_AGENT_CLOSED;
     if (trouble->node != NULL || !is_of_node) {
         replace_text(&e->node, trouble->node);
     } else if (port == NULL) {
@@ -83,13 +86,19 @@ static void find_cause(void *ctx, struct trouble_entry *e)
     if (kind == TROUBLE_SERVICE_NO_MARGIN)
         node = find_first_node(e->set, TROUBLE_SERVICE_DOWN);
     struct trouble_entry *cause = node != NULL ? map_get(&s->causes, node) : NULL;
+    if (cause != NULL && !trouble_is_outage(cause->facts.kind) &&
+        kind != TROUBLE_VOLUME_BACKUP_FAILED)
+        cause = NULL;
     // Two agents of one node are two troubles, and so are two masters.
     if (cause != NULL && trouble_is_outage(kind) &&
         trouble_is_of_part(kind, trouble_row(cause->facts.kind)->part))
         cause = NULL;
     replace_text(&e->cause, cause != NULL ? cause->id : NULL);
-    if (cause != NULL && !list_is_empty(&e->by_kind) && e->worst < cause->worst)
+    if (cause == NULL || list_is_empty(&e->by_kind))
+        return;
+    if (e->worst < cause->worst)
         cause->worst = e->worst;
+    cause->is_urgent |= e->is_urgent;
 }
 
 void troubles_find_causes(struct troubles *set, trouble_name_node_fn *name_node, void *ctx)
@@ -100,6 +109,9 @@ void troubles_find_causes(struct troubles *set, trouble_name_node_fn *name_node,
         LIST_FOREACH (&set->kinds[outages[i]].shown, struct trouble_entry, by_kind, e)
             if (e->facts.user == NULL && !map_has(&s.causes, e->node))
                 map_add_borrowed(&s.causes, e->node, e);
+    LIST_FOREACH (&set->kinds[TROUBLE_AGENT_PORT_CLOSED].shown, struct trouble_entry, by_kind, e)
+        if (!map_has(&s.causes, e->node))
+            map_add_borrowed(&s.causes, e->node, e);
     troubles_walk(set, find_cause, &s);
     map_free(&s.causes);
 }

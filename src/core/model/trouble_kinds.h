@@ -9,7 +9,7 @@
 // pages' translations depend on them.
 //
 // People paste a command without reading it, so it must not end or start work. A last resort goes
-// into the remedy, with its cost. A command in a remedy has no placeholders, which it cannot quote.
+// into the remedy, with its cost. There, a command gets NAME for a value that would need quotes.
 
 #pragma once
 
@@ -541,14 +541,14 @@
     K(APP_DOWN_AGENT_CLOSED, "app_down_agent_closed", CRITICAL, "app",                             \
       "{0} is down, with 0 of {2} instances ready, since a volume of it is on {3} ({4}), "      \
       "which is drained or deactivated.",                                                          \
-      "When the work on that machine is done, give its name to `mesos node "                       \
-      "resume`. It then takes all kinds of work again.",                                           \
+      "When the work on that machine is done, run `mesos node resume {3}`. The node then takes "   \
+      "all kinds of work again.",                                                                  \
       "mesos app info {0}")                                                                        \
     K(APP_SHORT_AGENT_CLOSED, "app_short_agent_closed", WARNING, "app",                            \
       "{0} has only {1} of {2} instances ready, since a volume of it is on {3} ({4}), "            \
       "which is drained or deactivated.",                                                          \
-      "When the work on that machine is done, give its name to `mesos node "                       \
-      "resume`. It then takes all kinds of work again.",                                           \
+      "When the work on that machine is done, run `mesos node resume {3}`. The node then takes "   \
+      "all kinds of work again.",                                                                  \
       "mesos app info {0}")                                                                        \
     K(APP_VOLUME_AWAY, "app_volume_away", CRITICAL, "app",                                         \
       "{0} is down, since its volume {1} is on {2}, which is not connected.",                      \

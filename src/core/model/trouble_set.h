@@ -23,6 +23,7 @@ struct trouble_entry {
     bool is_logged;        // its start is in the log, so its end will be
     // The worst severity of itself and its effects. troubles_find_causes() sets it.
     enum trouble_severity worst;
+    bool is_urgent; // it or an effect is critical, other than an app that waits for its volume
 };
 
 // The troubles of the daemon itself, or of one reporter.

@@ -184,6 +184,63 @@ static void a_closed_agent_with_a_volume_is_named(void **state)
     finish(&w);
 }
 
+static void begin_with_named_volume(struct world *w, void **state)
+{
+    begin(w, 1, state);
+    w->options.role = "eng";
+    restart(w);
+    put_app(w, "db",
+            "'cmd':'serve','container':{'volumes':[{'volume':'data','containerPath':'d',"
+            "'size':10}]}");
+    play(w, 10);
+    NAMES(w, "");
+}
+
+static void a_closed_node_with_a_named_volume_is_named(void **state)
+{
+    struct world w;
+    begin_with_named_volume(&w, state);
+    w.agents[0].is_deactivated = true;
+    world_end_task(&w, &w.tasks[0], TASK(KILLED));
+    play(&w, 40);
+    NAMES(&w, "app_down_agent_closed /db");
+    SAYS(&w, "node", "a0");
+    assert_non_null(strstr(json_tree_text(json_tree_get(list(&w), "troubles")->first, "remedy"),
+                           "`mesos node resume a0`"));
+    w.agents[0].is_deactivated = false;
+    play(&w, 10);
+    NAMES(&w, "");
+    finish(&w);
+}
+
+static void an_app_whose_named_volume_is_away_has_that_node(void **state)
+{
+    struct world w;
+    begin_with_named_volume(&w, state);
+    world_lose_agent(&w, 0);
+    play(&w, 40);
+    NAMES(&w, "app_volume_away /db");
+    SAYS(&w, "node", "a0");
+    finish(&w);
+}
+
+static void a_failed_backup_has_the_node_of_its_volume(void **state)
+{
+    struct world w;
+    begin_with_named_volume(&w, state);
+    put_app(&w, "backup", "'cmd':'serve','labels':{'MESOS_PACKAGE_BACKUPS':'1'}");
+    play(&w, 5);
+    const char *body = "{\"app\":\"/backup\",\"problems\":[{\"volume\":\"data\",\"text\":\"x\"}]}";
+    const struct marathon_request report = {"POST", "/v2/backups/task", .body = body,
+                                            .size = strlen(body), .rights = MARATHON_ADMIN};
+    marathon_answer_free(&w.answer);
+    marathon_request(w.core, &report, &w.answer, w.now); // the API's description omits this route
+    play(&w, 1);
+    NAMES(&w, "volume_backup_failed data");
+    SAYS(&w, "node", "a0");
+    finish(&w);
+}
+
 static void a_working_agent_with_a_volume_is_not_called_away(void **state)
 {
     struct world w;
@@ -680,6 +737,9 @@ int main(void)
         cmocka_unit_test(an_app_whose_agent_is_away_is_named),
         cmocka_unit_test(an_agent_that_the_master_does_not_know_is_named),
         cmocka_unit_test(a_closed_agent_with_a_volume_is_named),
+        cmocka_unit_test(a_closed_node_with_a_named_volume_is_named),
+        cmocka_unit_test(an_app_whose_named_volume_is_away_has_that_node),
+        cmocka_unit_test(a_failed_backup_has_the_node_of_its_volume),
         cmocka_unit_test(a_working_agent_with_a_volume_is_not_called_away),
         cmocka_unit_test(a_lost_volume_comes_before_the_last_crashes),
         cmocka_unit_test(a_reservation_that_was_given_up_is_no_cause),

@@ -385,6 +385,93 @@ static void a_critical_effect_ends_the_grace_period(void **state)
     expect_silence(1000);
 }
 
+static void raise_db(enum trouble_kind kind, bool is_package)
+{
+    const struct trouble trouble = {kind,          "/db",        .values = {"0", "1", "m3", "S3"},
+                                    .user = "ann", .node = "m3", .is_package = is_package};
+    troubles_raise(set, &trouble, now);
+}
+
+static void a_forgotten_drain_is_two_messages(void **state)
+{
+    (void)state;
+    for (int is_package = 0; is_package < 2; is_package++) {
+        map_put(&drained, "m3", &drained);
+        raise_db(TROUBLE_APP_DOWN_AGENT_CLOSED, is_package);
+        expect_silence(890);
+        pass(1000);
+        const struct json_tree *message = expect(1, 0);
+        assert_says(message, "Critical: /db is down");
+        assert_says(message, "`mesos node resume m3`");
+        map_remove(&drained, "m3");
+        troubles_clear(set, TROUBLE_APP_DOWN_AGENT_CLOSED, "/db");
+        pass(100);
+        expect(0, 1);
+    }
+}
+
+static void the_reboot_of_a_drained_node_with_a_volume_is_not_sent(void **state)
+{
+    (void)state;
+    for (int is_package = 0; is_package < 2; is_package++) {
+        map_put(&drained, "m3", &drained);
+        raise_db(TROUBLE_APP_DOWN_AGENT_CLOSED, is_package);
+        expect_silence(100);
+        raise_one(TROUBLE_AGENT_DISCONNECTED, "m3");
+        expect_silence(5);
+        troubles_clear(set, TROUBLE_APP_DOWN_AGENT_CLOSED, "/db");
+        raise_db(TROUBLE_APP_VOLUME_AWAY, is_package);
+        expect_silence(300);
+        troubles_clear(set, TROUBLE_AGENT_DISCONNECTED, "m3");
+        expect_silence(5);
+        troubles_clear(set, TROUBLE_APP_VOLUME_AWAY, "/db");
+        raise_db(TROUBLE_APP_DOWN_AGENT_CLOSED, is_package);
+        expect_silence(100);
+        map_remove(&drained, "m3");
+        expect_silence(5);
+        troubles_clear(set, TROUBLE_APP_DOWN_AGENT_CLOSED, "/db");
+        raise_db(TROUBLE_APP_DOWN_NOT_READY, is_package);
+        expect_silence(10);
+        troubles_clear(set, TROUBLE_APP_DOWN_NOT_READY, "/db");
+        expect_silence(1000);
+    }
+}
+
+static void a_drained_node_that_stays_off_is_sent_with_its_apps(void **state)
+{
+    (void)state;
+    map_put(&drained, "m3", &drained);
+    raise_one(TROUBLE_AGENT_UNREACHABLE, "m3");
+    raise_db(TROUBLE_APP_VOLUME_AWAY, false);
+    expect_silence(890);
+    pass(1000);
+    assert_says(expect(1, 0), "\n- /db is down");
+}
+
+static void raise_failed_backup(const char *volume, const char *node)
+{
+    troubles_raise(
+        set, &(struct trouble){TROUBLE_VOLUME_BACKUP_FAILED, volume, .user = "ann", .node = node},
+        now);
+}
+
+static void failed_backups_are_effects_of_a_closed_port(void **state)
+{
+    (void)state;
+    raise_one(TROUBLE_AGENT_PORT_CLOSED, "m3");
+    raise_failed_backup("db", "m3");
+    raise_failed_backup("notes", "m3");
+    raise_failed_backup("far", "m4");
+    pass(3600);
+    assert_says(expect(2, 0), "\n- The last backup of the volume notes");
+    troubles_clear(set, TROUBLE_AGENT_PORT_CLOSED, "m3");
+    pass(800);
+    expect(0, 1);
+    troubles_clear(set, TROUBLE_VOLUME_BACKUP_FAILED, "db"); // its next attempt has succeeded
+    pass(200);
+    assert_says(expect(1, 0), "Warning: The last backup of the volume notes");
+}
+
 static void a_command_of_the_system_has_its_place(void **state)
 {
     (void)state;
@@ -417,6 +504,10 @@ int main(void)
         CASE(short_troubles_that_are_far_apart_are_not_sent),
         CASE(a_drained_node_has_a_grace_period),
         CASE(a_critical_effect_ends_the_grace_period),
+        CASE(a_forgotten_drain_is_two_messages),
+        CASE(the_reboot_of_a_drained_node_with_a_volume_is_not_sent),
+        CASE(a_drained_node_that_stays_off_is_sent_with_its_apps),
+        CASE(failed_backups_are_effects_of_a_closed_port),
         CASE(a_command_of_the_system_has_its_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

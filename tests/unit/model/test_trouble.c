@@ -273,15 +273,22 @@ static void no_command_ends_or_starts_work(void **state)
                          trouble_row(kind)->command);
 }
 
-static void a_command_within_a_remedy_has_no_values(void **state)
+static void a_command_within_a_remedy_has_only_plain_values(void **state)
 {
+    static const char *const values[] = {"a;oops", "a oops", "$(oops)", "`oops`", "-oops", "#oops"};
     (void)state;
     for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
-        bool is_command = false;
-        for (const char *at = trouble_row(kind)->remedy; *at != '\0'; at++) {
-            is_command = is_command != (*at == '`');
-            if (is_command && *at == '{')
-                fail_msg("%s would print a value without quotes", trouble_row(kind)->name);
+        AUTO_FREE char *remedy = mem_strdup(trouble_row(kind)->remedy);
+        for (char *rest = remedy; strsep(&rest, "`") != NULL && rest != NULL;) {
+            const char *command = arena_printf(arena, "`%s`", strsep(&rest, "`"));
+            for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+                const char *v = values[i];
+                AUTO_BUF struct buf text = BUF_INIT;
+                trouble_put_text(&text, command,
+                                 &(struct trouble){kind, v, .values = {v, v, v, v}});
+                if (strstr(text.data, "oops") != NULL)
+                    fail_msg("%s prints %s", trouble_row(kind)->name, text.data);
+            }
         }
     }
 }
@@ -386,7 +393,7 @@ int main(void)
         CASE(a_value_that_is_not_whole_gives_no_command),
         CASE(a_list_of_the_master_names_no_service),
         CASE(no_command_ends_or_starts_work),
-        CASE(a_command_within_a_remedy_has_no_values),
+        CASE(a_command_within_a_remedy_has_only_plain_values),
         CASE(a_list_says_that_it_hides_a_trouble_of_the_service),
         CASE(a_disk_is_judged_by_space_and_files),
         CASE(a_certificate_is_judged_by_who_renews_it),

@@ -10,9 +10,11 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/agents/node_list.h"
 #include "marathon/apps/apps.h"
 #include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
+#include "marathon/volumes/volume.h"
 #include "proto/marathon_requests.shape.h"
 
 #define PACKAGE_LABEL "MESOS_PACKAGE_BACKUPS"
@@ -123,11 +125,13 @@ bool backups_find_troubles(struct findings *f)
         return true;
     JSON_TREE_FOREACH (json_tree_get(all->report, "problems"), one) {
         const char *volume = doc_filled(json_tree_text(one, "volume"));
+        const struct node *node = volume != NULL ? volumes_find_node(m, volume) : NULL;
         findings_raise(f, &(struct trouble){.kind = volume != NULL ? TROUBLE_VOLUME_BACKUP_FAILED
                                                                    : TROUBLE_REMOTE_BACKUP_FAILED,
                                             .subject = volume != NULL ? volume : all->app,
                                             .user = doc_filled(json_tree_text(one, "user")),
-                                            .values = {json_tree_text(one, "text")}});
+                                            .values = {json_tree_text(one, "text")},
+                                            .node = node != NULL ? node->name : NULL});
     }
     return true;
 }

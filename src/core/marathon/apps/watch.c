@@ -419,6 +419,13 @@ static const struct node *find_closed_agent(const struct app *app)
         if (node != NULL && node->is_closed && nodes_are_known(app->marathon))
             return node;
     }
+    for (size_t at = 0; at < app->current.spec.mount_count; at++) {
+        const struct node *node =
+            volumes_find_node(app->marathon, app->current.spec.mounts[at].name);
+        if (node != NULL && node->is_closed &&
+            !volumes_hinder_for_long(app->marathon, &app->current))
+            return node;
+    }
     return NULL;
 }
 
@@ -481,7 +488,8 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
     struct watch *watch = watch_of(app);
     int64_t waited_ns = follow_shortage(app, look);
     enum cause cause = find_cause(app, look, waited_ns);
-    const struct node *closed = look->away > 0 ? find_closed_agent(app) : NULL;
+    const struct node *closed =
+        cause == CAUSE_AWAY || cause == CAUSE_NO_ROOM ? find_closed_agent(app) : NULL;
     char ready[24], wanted[24];
     text_format(ready, sizeof(ready), "%zu", look->ready);
     text_format(wanted, sizeof(wanted), "%zu", look->wanted);
@@ -502,13 +510,14 @@ static void examine_shortage(struct findings *f, const struct app *app, const st
         trouble.values[2] = trouble.node;
         trouble.values[3] = find_awaited_agent(look->named_away);
     }
-    if (cause == CAUSE_AWAY && closed != NULL)
+    if (closed != NULL)
         trouble = (struct trouble){.kind = look->ready > 0 ? TROUBLE_APP_SHORT_AGENT_CLOSED
                                                            : TROUBLE_APP_DOWN_AGENT_CLOSED,
-                                   .values = {ready, wanted, closed->name, closed->id}};
+                                   .values = {ready, wanted, closed->name, closed->id},
+                                   .node = closed->name};
     const char *node, *away = volumes_find_away(app->marathon, &app->current, &node);
     if (away != NULL && look->ready == 0)
-        trouble = (struct trouble){TROUBLE_APP_VOLUME_AWAY, .values = {away, node}};
+        trouble = (struct trouble){TROUBLE_APP_VOLUME_AWAY, .values = {away, node}, .node = node};
     raise_about(f, app, trouble, waited_ns);
 }
 

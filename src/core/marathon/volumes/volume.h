@@ -60,6 +60,7 @@ const char *volumes_find_obstacle(const struct marathon *m, const struct version
 // Returns a volume of the version whose node is not connected, and that node's name; or NULL.
 const char *volumes_find_away(const struct marathon *m, const struct version *version,
                               const char **ret_node);
+const struct node *volumes_find_node(struct marathon *m, const char *volume); // or NULL
 bool volumes_hinder(const struct marathon *m, const struct version *version); // there is a reason
 // Whether that reason lasts until a person acts, or a move ends.
 bool volumes_hinder_for_long(const struct marathon *m, const struct version *version);

@@ -255,6 +255,13 @@ const char *volumes_find_away(const struct marathon *m, const struct version *ve
     return NULL;
 }
 
+const struct node *volumes_find_node(struct marathon *m, const char *volume)
+{
+    const struct volume *v = find(m, volume);
+    nodes_renew(m);
+    return v != NULL ? nodes_find(m, v->current->agent_id) : NULL;
+}
+
 bool volumes_hinder(const struct marathon *m, const struct version *version)
 {
     if (version->spec.mount_count == 0)

@@ -449,7 +449,8 @@ static void put_item(const struct report *report, const struct roll_call *roll, 
     status_put_line(cli,
                     arena_printf(cli->arena, "%-8s %7s ", trouble_severity_name(severity), age),
                     colours[severity], tell(cli, item));
-    for (size_t i = 0; i < count_items(report) && json_tree_is_true(item, "outage"); i++) {
+    bool may_cause = json_tree_is_true(item, "outage") || has(item, "kind", "agent_port_closed");
+    for (size_t i = 0; i < count_items(report) && may_cause; i++) {
         if (!has(items_of(report)[i], "cause", json_tree_text(item, "id")))
             continue;
         status_put_line(cli, "  effect", NULL, json_tree_text(items_of(report)[i], "text"));
