@@ -90,11 +90,11 @@ static int prepare_account(struct access *a, const Meseta__Access__NewInvitation
     if (text_starts_with(wish->name, ACCESS_GROUP_PREFIX))
         return error_set(err, -EINVAL, "An invitation is for one person, not for a group");
     if (former != NULL && rank_from_role(former->role) == RANK_NONE && !wish->reuse)
-        return error_set(
-            err, -EEXIST,
-            "A removed account was called '%s'. A new guest gets the apps, volumes and secrets "
-            "that a guest of that name has left. Choose another name, or add --reuse",
-            wish->name);
+        return error_set(err, -EEXIST,
+                         "A removed account was called '%s'. A new guest gets the apps, volumes, "
+                         "backups and secrets "
+                         "that a guest of that name has left. Choose another name, or add --reuse",
+                         wish->name);
     if (access_find_person(a, wish->name, &former, NULL) < 0)
         account.user = arena_printf(a->scratch, GUEST_PREFIX "%s", wish->name);
     else if (wish->role == NULL)

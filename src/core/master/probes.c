@@ -328,11 +328,13 @@ void master_probes_judge(const struct agent *a)
         const char *device = size > PROBE_SMALL_SIZE ? p->device : "";
         raise_trouble(a, (struct trouble){TROUBLE_MTU_TOO_LARGE, .values = {number, device}});
     }
-    for (size_t i = 0; i < p->path_count; i++)
+    for (size_t i = 0; i < p->path_count; i++) {
+        const struct agent *sender = p->paths[i].sender->agent;
         if (has_failed(&p->paths[i]) && find_culprit(p, &p->paths[i]) == NULL) {
-            const char *sender = master_node_name(p->paths[i].sender->agent);
-            raise_trouble(a, (struct trouble){TROUBLE_PRIVATE_PATH_BROKEN, .values = {sender},
+            raise_trouble(a, (struct trouble){TROUBLE_PRIVATE_PATH_BROKEN,
+                                              .values = {master_node_name(sender)},
                                               .wait_ns = PATH_WAIT_NS});
             return;
         }
+    }
 }
