@@ -272,7 +272,7 @@ const struct route marathon_routes[] = {
                  BODY(backup_request, "{\"action\":\"list\"}"), .errors = "409 422 429"},
                 {"getBackupRequest", "GET", "/v2/backups/{requestId}",
                  "Shows the result, once there is one. Ask at least every 30 seconds.",
-                 ANSWER(backup_progress), .errors = "409"})},
+                 ANSWER(backup_progress), QUERY(backup_query), .errors = "409"})},
 
     {"/v1/jobs", "Jobs, their schedules and runs.", AS_JOBS, .section = "jobs",
      OPERATIONS(
