@@ -498,6 +498,7 @@ volumes: {data: {}}"""
     team.run("stop", "lost", "--wait")
     team.lab.mesos("ann", "volume", "remove", "ann.lost_data", "--yes")
     team.node.agent.restart()
-    harness.wait_for(lambda: team.lab.run("ann", "mesos", "volume", "import", "ann.lost_data", "lost.tar").returncode == 0, 60, "a node")
+    again = "ann", "mesos", "volume", "import", "ann.lost_data", "lost.tar", "--size=16M"  # earlier cases have left volumes
+    harness.wait_for(lambda: team.lab.run(*again).returncode == 0, 60, lambda: team.lab.run(*again).stderr)
     team.run("start", "lost", "--wait")
     team.run("delete", "lost", "--yes", "--wait")
