@@ -477,7 +477,7 @@ static unsigned long long digest_login(const char *name, const char *secret)
     return strtoull(strchr(digest, '\0') - LOGIN_DIGEST_SIZE, NULL, 16);
 }
 
-char *login_digests(const struct login *login, struct arena *arena)
+char *login_digests(const struct login *login, bool with_plain, struct arena *arena)
 {
     unsigned long long names = 0, hashes = 0, plain = 0;
     MAP_FOREACH (&login->by_name, entry) {
@@ -487,7 +487,7 @@ char *login_digests(const struct login *login, struct arena *arena)
         names ^= digest_login(user->name, "");
         *(user->is_hashed ? &hashes : &plain) ^= digest_login(user->name, user->secret);
     }
-    return arena_printf(arena, "%016llx%016llx%016llx", names, hashes, plain);
+    return arena_printf(arena, "%016llx%016llx%016llx", names, hashes, with_plain ? plain : 0);
 }
 
 // Accepts a client that logged in earlier by other means, such as CRAM-MD5.

@@ -29,9 +29,9 @@ const char *login_secret(const struct login *login, const char *principal, bool 
 // Visits the names of the file, except for disabled ones.
 void login_walk(const struct login *login, void (*visit)(void *ctx, const char *name), void *ctx);
 enum { LOGIN_DIGEST_SIZE = 16 }; // digits
-// Joins three digests: of the enabled logins' names, hashed secrets and plain secrets. No client
-// may get them, since they allow guessing.
-char *login_digests(const struct login *login, struct arena *arena);
+// Joins three digests: of the enabled logins' names, hashed secrets and plain secrets. The third
+// has no salt and allows guessing, so it is 0 without `with_plain`.
+char *login_digests(const struct login *login, bool with_plain, struct arena *arena);
 // A parsed file of credentials; any thread may read one. A zeroed struct is an empty file.
 struct login_file {
     struct arena *arena;

@@ -25,13 +25,24 @@ static void on_answered(void *ctx, const struct error *err)
         troubles_drop_source(s->all->set, s->address);
 }
 
+// Includes plain passwords only among replicas that authenticate each other. Otherwise anybody
+// could become a candidate and get their digest, or test guesses at a standby.
+static const char *digest_logins(const struct standbys *all, struct arena *arena)
+{
+    struct member *member = replica_member(all->replica);
+    bool is_closed =
+        member != NULL && (membership_roster() != NULL ||
+                           member_links_authorization(member_links_of(member)) != NULL);
+    return login_digests(all->router->login, is_closed, arena);
+}
+
 static void ask(struct standby *s, const struct address *address)
 {
     const struct standbys *all = s->all;
     struct member *member = replica_member(all->replica);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct http_header headers[] = {
-        {STANDBY_LOGINS_HEADER, login_digests(all->router->login, arena)},
+        {STANDBY_LOGINS_HEADER, digest_logins(all, arena)},
         {"Authorization",
          member != NULL ? member_links_authorization(member_links_of(member)) : NULL}};
     const struct http_call_options options = {.method = "GET",
@@ -131,14 +142,12 @@ void standbys_remember(struct map *known, const struct map *present)
     }
 }
 
-// Compares at most once a second, since anybody may ask a standby in ZooKeeper.
-const char *standbys_compare_logins(struct standbys *all, struct http_request *r)
+const char *standbys_compare_logins(const struct standbys *all, struct http_request *r)
 {
     const char *theirs = http_get_header(r, STANDBY_LOGINS_HEADER);
-    if (theirs == NULL || env_now(all->env).mono - all->compared_at < NS_PER_S)
+    if (theirs == NULL)
         return "";
-    all->compared_at = env_now(all->env).mono;
-    const char *own = login_digests(all->router->login, http_arena(r));
+    const char *own = digest_logins(all, http_arena(r));
     if (strncmp(own, theirs, LOGIN_DIGEST_SIZE) == 0 &&
         strncmp(own, theirs, (size_t)2 * LOGIN_DIGEST_SIZE) != 0)
         return "hashes";

@@ -49,7 +49,6 @@ struct standbys {
     void *ctx;
     struct map by_address; // -> struct standby
     uint64_t round;
-    int64_t compared_at; // monotonic: when this daemon last compared its logins, as a standby
 };
 
 // Keeps the standby for this round, asks it if that is due, and raises its problems.
@@ -61,7 +60,7 @@ void standbys_free(struct standbys *all);
 void standbys_remember(struct map *known, const struct map *present);
 
 // Returns "differ", "hashes" or "", for a standby's response. So no digest reaches a client.
-const char *standbys_compare_logins(struct standbys *all, struct http_request *r);
+const char *standbys_compare_logins(const struct standbys *all, struct http_request *r);
 void standby_take_logins(struct standby *s, const char *result, const char *flag); // on the leader
 // Tells a new master its `differing`, for ?standby=ADDRESS. Returns false for other requests.
 bool standbys_tell_differing(const struct standbys *all, struct http_request *r);

@@ -214,7 +214,6 @@ void fellows_examine(struct fellows *f)
 {
     struct replica *replica = f->server->replica;
     AUTO_BUF struct buf lack = BUF_INIT;
-    f->standbys.replica = replica;
     f->standbys.allows_silence = hides_report(f->server); // an earlier release refuses to respond
     f->standbys.speaks_plainly = strcmp(server_scheme(f->server), "http") == 0; // like our port
     if (replica_member(replica) != NULL)
@@ -235,6 +234,7 @@ struct fellows *fellows_new(struct marathon_server *server, struct troubles *set
     *f = (struct fellows){.server = server, .set = set, .name = name};
     f->standbys = (struct standbys){
         .env = server->env, .set = set, .timeout_ns = ANSWER_NS, .read = read_answer, .ctx = f};
+    f->standbys.replica = server->replica;
     f->standbys.router = server->router;
     f->standbys.differing_kind = TROUBLE_SERVICE_SETTINGS_DIFFER;
     f->standbys.silent_kind = TROUBLE_SERVICE_STANDBY_UNREPORTED;

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The leader names a standby whose logins differ (docs/reference/replication.md)."""
 
+import hashlib
 import json
 import pathlib
 import signal
 import subprocess
-import time
 
 import pytest
 
@@ -84,7 +84,7 @@ def test_a_standby_in_zookeeper_tells_nobody_a_digest(cluster):
         flags = {"zk": zk.url(), "quorum": 1, "registry": "replicated_log"}
         leader = cluster.start_master(credentials=write(cluster, "a", "ann hush"), **flags)
         wait_for(lambda: leader.metrics()["master/elected"] == 1, 20, "a leader")
-        standby = cluster.start_master(credentials=write(cluster, "b", "ann other"), **flags)
+        standby = cluster.start_master(credentials=write(cluster, "b", "ann hush\nbob other"), **flags)
         await_differences(leader, ("master_settings_differ", standby.address, ["--credentials"]))
         before = standby.get("/troubles/own").json()
         change(standby, "credentials", "ann hush")
@@ -93,10 +93,16 @@ def test_a_standby_in_zookeeper_tells_nobody_a_digest(cluster):
         assert set(after) <= {"version", "now_ms", "report", "cluster", "settings", "logins"}
         assert (before["settings"], before["logins"]) == (after["settings"], "")
 
-        began = time.monotonic()
-        answers = [standby.get("/troubles/own", headers={"Meseta-Logins": text}) for text in ["x", "0" * 48, "0" * 999] * 10]
-        assert {one.status for one in answers} == {200}
-        assert sum(one.json()["logins"] != "" for one in answers) <= 1 + time.monotonic() - began
+        def compare(digests):
+            return standby.get("/troubles/own", headers={"Meseta-Logins": digests}).json()["logins"]
+
+        def guess(password):
+            name, secret = (hashlib.sha256(b"ann\n" + one).hexdigest()[-16:] for one in (b"", password))
+            return compare(name + "0" * 16 + (secret if password else "0" * 16))
+
+        assert compare("x") == compare("0" * 48) == compare("0" * 999) == "differ"
+        assert guess(b"") == "", "the digests of the names and the hashes are all that it compares"
+        assert guess(b"hush") == guess(b"wrong") == "differ"
 
         first, second = (Marathon(cluster, None, name, zk.url(), work_dir=None, zk=zk.url("/marathon"),
                                   http_users=write(cluster, name + "-users", "ann hush\n%s secret" % name)) for name in ("x", "y"))
