@@ -113,7 +113,7 @@ restore_together() {
         return 0
     fi
     stop "All members are ready for the restore"
-    set_aside
+    set_aside "data/aside-$wish"
     if [ "$(count "$wish (offered|lacking) (aside|blank)")" -eq 3 ] && is_first "offered [a-z]+"; then
         take_restored
         launch
@@ -123,6 +123,8 @@ restore_together() {
 follow_restore() {
     if [ "$(count "$wish done data")" -gt 0 ]; then
         ! has_data || note_restored
+    elif [ "$(count "$wish abandoned data")" -gt 0 ]; then
+        take_back
     elif [ "$stage" = wanted ] && { has_data || [ "$(count '.*')" -eq 3 ]; }; then # else a silent member may know that it is done
         if has_data || is_restore_new; then
             prepare_restore

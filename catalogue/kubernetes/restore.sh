@@ -22,7 +22,7 @@ refuse_repetition() {
 }
 
 # Gives the restore up once its time is over, since the present data may have changed much by then. A member that has put its data
-# aside goes on.
+# aside goes on, unless another member has given up.
 deadline=$(($(date -d "$MARATHON_APP_VERSION" +%s) + RESTORE_SECONDS))
 expire_restore() {
     case $stage in none | done | abandoned) return 0 ;; esac
@@ -37,13 +37,24 @@ expire_restore() {
     echo "The restore has not begun within restore_seconds, and is abandoned. etcd keeps its data" >&2
 }
 
-# The backups go along, so that later ones do not push them out.
+# set_aside [FILE]. The backups go along, so that later ones do not push them out. FILE gets the name of the new directory.
 set_aside() {
     has_data || return 0
     former=$(mktemp -d "data/former-$(date -u +%Y%m%d-%H%M%S)-XXX")
+    [ $# -eq 0 ] || { echo "$former" >"$1" && sync data "$1"; }
     [ ! -e data/backups ] || mv data/backups "$former"
     mv data/etcd "$former"
     echo "The data so far are kept in $former" >&2
+}
+
+# Takes back the data that this member has put aside for the restore. Another member has abandoned it, so no cluster was founded.
+take_back() {
+    ! has_data && former=$(cat "data/aside-$wish" 2>/dev/null) && [ -d "$former/etcd" ] || return 0
+    [ ! -e "$former/backups" ] || [ -e data/backups ] || mv "$former/backups" data
+    rm -rf data/etcd # what a start that never got to its log has left
+    mv "$former/etcd" data
+    rmdir "$former" 2>/dev/null || true
+    echo "Another member has abandoned the restore. etcd takes its data back" >&2
 }
 
 refuse_restore() {
@@ -97,7 +108,7 @@ prepare_restore() {
 }
 
 note_restored() {
-    rm -rf data/restored restore-abandoned
+    rm -rf data/restored restore-abandoned data/aside-*
     echo "$wish" >>data/restores
     sync data data/restores
     stage='done'

@@ -261,6 +261,27 @@ def test_a_restore_that_cannot_begin_in_time_is_abandoned(world):
     world.kubernetes.uninstall()
 
 
+def test_members_take_their_data_back_if_the_third_abandons_the_restore(world):
+    """Only the member on a fails to put its data aside, as if its node had failed at that moment."""
+    for _ in range(2):
+        world.add_machine()
+    world.install("--set=servers=3")
+    world.put("first")
+    backup = world.back_up()
+    world.put("second")
+    members = pathlib.Path(world.catalogue, "kubernetes/members.sh")
+    step = '    set_aside "data/aside-$wish"'
+    assert step in members.read_text(encoding="utf-8")
+    members.write_text(members.read_text(encoding="utf-8").replace(step, f'    [ "$HOST" != {world.a} ] || return 0\n{step}'), "utf-8")
+    world.package("update", "--no-wait", "--set=restore=" + backup, "--set=restore_seconds=150")
+    others = [host for host in world.agents if host != world.a]
+    wait_slowly(lambda: all(list(world.volume(host).glob("former-*/etcd")) for host in others), 150, "two members' data aside")
+    wait_slowly(lambda: (world.volume(world.a) / "restores-abandoned").exists(), 180, "the end of the time")
+    world.await_value("second")
+    world.await_problems("package_restore_abandoned")
+    world.kubernetes.uninstall()
+
+
 def test_one_member_is_restored_once(world):
     world.install()
     its_ports_are_closed(world, world.a, "127.0.0.1")
