@@ -51,17 +51,22 @@ def test_a_job_of_sbatch(cluster, pages):
     assert slurm.shell(page.text("#output .file-command code")) == "<b id=injected>época one two</b>\n"
     assert page.text("#injected") is None and not os.path.exists(here + "/hit")
 
+    os.utime(here + "/err", (0, 0))
+    press(page, "Show the end of err")
+    page.wait_text("is older than the job", OUTPUT)
+    assert "careful" not in page.text("#output")
+
     slurm.shell("sbatch -Q -H -N3 --ntasks-per-node=2 --wrap=hostname")
-    page.run("location.hash = '#/runs/4'")
-    page.wait_text("slurm-4.out", OUTPUT)
+    page.run("location.hash = '#/runs/5'")
+    page.wait_text("slurm-5.out", OUTPUT)
     assert facts(page, "main >")["Nodes"] == "3" and "\nhostname" in page.text("#command")
     assert facts(page, "main >")["Each node"].startswith("2 CPU") and "It has not started" in page.text("#output")
 
     here = slurm.shell("pwd; sbatch -Q -W -a 4,7 --wrap=true").strip()
-    page.run("location.hash = '#/runs/5'")
+    page.run("location.hash = '#/runs/6'")
     page.click("#elements button[aria-label='Output of 7']")
-    page.wait_text(here + "/slurm-5_7.out", OUTPUT)
-    assert os.path.exists(here + "/slurm-5_7.out")
+    page.wait_text(here + "/slurm-6_7.out", OUTPUT)
+    assert os.path.exists(here + "/slurm-6_7.out")
 
     number = slurm.shell("srun printenv SLURM_JOB_ID").strip()
     page.run(f"location.hash = '#/runs/{number}'")

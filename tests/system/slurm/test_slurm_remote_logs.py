@@ -35,6 +35,8 @@ def test_logs_fetch_a_file_that_only_the_node_has(cluster):
     assert "in a file on n2, which this machine lacks" in error and "fetches" not in error
     assert slurm.shell(error.partition("gets it with: ")[2].splitlines()[0]).endswith("result\n")
     assert slurm.shell(f"mesos job logs {array}_2 2>/dev/null") == "result\n"
+    said = slurm.shell(f"srun -Q -w n2 truncate -s 101MB '/dev/shm/my 1'; mesos job logs {array}_1 | wc -c")
+    assert "has over 100 MB" in said and "gets it with: srun" in said and said.endswith("\n0\n")
     for change in "touch -d 2001-01-01 '/dev/shm/my 2'", "chown nobody '/dev/shm/my 2'; touch '/dev/shm/my 2'", "rm '/dev/shm/my 2'":
         said = slurm.shell(f'srun -Q -w n2 sh -c "{change}"; mesos job logs {array}_2; echo $?')
         assert "n2 no longer has the job's file /dev/shm/my 2" in said and said.endswith("\n1\n"), change

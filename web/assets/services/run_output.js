@@ -21,6 +21,7 @@ import { idOf } from './run_words.js';
 const EVERY_MS = 3000;
 const TAIL_BYTES = 32 * 1024;
 const PATIENCE_MS = 20000;
+const CLOCKS_APART_S = 300; // as in `mesos job logs`
 const LAUNCH_FAILURE = 53; // A job of sbatch that could not start reports this signal, and its sandbox has the reason.
 const MARK = 'meseta-output'; // What the shell shows before this line is its prompt, and the echo of the command.
 
@@ -43,9 +44,13 @@ async function readInContainer(task, path) {
 /** @type {(run: Run, element: Element, path: string) => Promise<number>} the number of the job that prints the end of the file */
 async function submitReader(run, element, path) {
   const placement = { constraints: [{ attribute: 'hostname', operator: 'IS', value: element.hosts?.[0] }] };
-  const task = { cmd: `exec tail -c${TAIL_BYTES} -- ${quoted(path)}`, cpus: 0.01, mem: 32, user: run.user, maxCompletionTime: 60, placement };
-  const { partition } = run; // The default partition may lack that node.
-  return (await call('POST', '/v1/runs', { name: `output-of-${idOf(run, element.index)}`, run: task, partition })).number;
+  const [file, since] = [quoted(path), Math.floor(Number(element.started) / 1000) - CLOCKS_APART_S];
+  const refusal = quoted(t('The file is missing, belongs to another user, or is older than the job.'));
+  const cmd = `test -f ${file} -a -O ${file} && test $(stat -Lc %Y ${file}) -ge ${since} && exec tail -c${TAIL_BYTES} ${file}
+    echo ${refusal}; exit 3`;
+  const task = { cmd, cpus: 0.01, mem: 32, user: run.user, maxCompletionTime: 60, placement };
+  const { partition, account } = run; // These are known to admit the user on that node.
+  return (await call('POST', '/v1/runs', { name: `output-of-${idOf(run, element.index)}`, run: task, partition, account })).number;
 }
 
 /** @param {{number: number}} props */

@@ -690,6 +690,7 @@ export default {
   '{0} at {1}': '{0} em {1}',
   '{0} before this': '{0} antes disto',
   '{0} could not read the file.': '{0} não conseguiu ler o arquivo.',
+  'The file is missing, belongs to another user, or is older than the job.': 'O arquivo não existe, é de outro usuário ou é mais antigo que o job.',
   '{0} days': '{0} dias',
   '{0} default': '{0} valor padrão',
   '{0} defaults': '{0} valores padrão',

@@ -15,7 +15,9 @@
 #include "cli/service/cli_app.h"
 #include "cli/service/cli_runs.h"
 
-enum { SIGNAL_BASE = 128, START_PATIENCE_S = 15, NO_FILE = 3 };
+enum { SIGNAL_BASE = 128, START_PATIENCE_S = 15, NO_FILE = 3, TOO_LARGE = 4 };
+
+#define COPY_MB_MAX "100" // The copy stays on the agent's disk with the job's sandbox.
 
 int cli_run_print_from_container(struct cli *cli, const struct json_tree *element,
                                  const struct cli_lines *lines)
@@ -41,10 +43,11 @@ int cli_run_print_from_container(struct cli *cli, const struct json_tree *elemen
 static const char *make_job(struct cli *cli, const struct json_tree *run,
                             const struct json_tree *element, const char *node, const char *path)
 {
-    // It tests the file as open_output() does, and exits with NO_FILE.
+    // It tests the file as open_output() does, and exits with NO_FILE or TOO_LARGE.
     static const char script[] =
         "test -f \"$0\" && test -O \"$0\" && "
-        "test $(stat -Lc %Y \"$0\") -ge $1 || exit 3; exec cat \"$0\" >copy";
+        "test $(stat -Lc %Y \"$0\") -ge $1 || exit 3; "
+        "test $(stat -Lc %s \"$0\") -le " COPY_MB_MAX "000000 || exit 4; exec cat \"$0\" >copy";
     static const char form[] =
         "{\"name\":\"job-logs\",\"run\":{\"cpus\":0.01,\"mem\":32,\"maxCompletionTime\":60,"
         "\"args\":[\"sh\",\"-c\"],\"placement\":{\"constraints\":"
@@ -111,6 +114,8 @@ int cli_run_print_by_job(struct cli *cli, const struct json_tree *run,
                          "%s no longer has the job's file %s. It is missing, is another user's, or "
                          "is older than the job",
                          node, lines->file);
+    if (json_tree_integer(end, "exitCode") == TOO_LARGE)
+        fputs("The file has over " COPY_MB_MAX " MB, so it is not fetched\n", stderr);
     if (strcmp(json_tree_text(end, "state"), "COMPLETED") != 0)
         return 1;
     const Mesos__V1__Task *task =
