@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """--audit_log: who asked what of which object, and what allowed or refused it."""
 
+import contextlib
+import http.client
 import json
 import os
 import signal
 
-from harness import make_task, wait_for
+from group import CALM, Services
+from harness import PATIENCE, make_task, wait_for
 from test_authorization import ANY, HALF, NONE, OPS, only, some
 from test_security import write, write_credentials
 
@@ -91,6 +94,11 @@ def test_the_service_records_changes_and_refusals(secure):
     assert line.pop("from").startswith("127.0.0.1:") and line.pop("time").endswith("Z")
     assert line == {"allowed": True, "principal": "ann", "method": "POST", "path": "/v2/apps", "status": 201,
                     "object": "/v2/apps/ann/shop/web"}
+    assert ask("ann", "PUT", "/v2/apps?force=true", [{**app, "mem": 40}, {**app, "id": "/ann/shop/db"}]) == 200
+    assert sorted(wait_line(path, method="PUT", path="/v2/apps")["object"].split()) == ["/ann/shop/db", "/ann/shop/web"]
+    assert ask("ann", "POST", "/v2/tasks/delete", {"ids": ["gone-%d" % n for n in range(900)]}) == 200
+    ids = wait_line(path, path="/v2/tasks/delete")["object"]
+    assert ids.startswith("gone-0 gone-1 ") and ids.endswith(" ...") and len(ids) < 4200
     assert ask("bob", "DELETE", "/v2/groups/ann/shop") == 403
     wait_line(path, principal="bob", method="DELETE", path="/v2/groups/ann/shop", allowed=False, status=403)
     assert ask("ann", "DELETE", "/v2/groups/ann/shop?force=true") == 200
@@ -107,6 +115,23 @@ def test_the_service_records_changes_and_refusals(secure):
     assert wait_line(path, principal="master:m1", allowed=True)["path"].startswith("/v1/queue/")
     assert [line for line in read(path) if line["method"] == "GET" and line["allowed"]] == []
     assert "hunter2" not in json.dumps(read(path)) and "force" not in json.dumps(read(path))
+
+
+def test_a_standby_records_what_it_forwards_and_a_leader_its_shells(cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[]")
+    paths = (cluster.path("%d.audit" % n) for n in range(2))
+    services = Services(cluster, master, 2, lambda: {"audit_log": next(paths)}, election_timeout=CALM)
+    leader = services.wait_whole()
+    [standby] = services.others(leader)
+    standby.change("POST", "/v2/apps", {"id": "/idle", "cmd": "sleep 1000", "cpus": 0.1, "mem": 64, "portDefinitions": []}, 201)
+    lines = [wait_line(one.flags["audit_log"], method="POST", path="/v2/apps", status=201) for one in (leader, standby)]
+    assert lines[0]["from"] != lines[1]["from"]
+
+    task = leader.tasks("/idle")[0]["id"]
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", leader.port, timeout=30 * PATIENCE)) as output:
+        output.request("POST", "/shell?task=" + task)
+        assert output.getresponse().status == 200
+    wait_line(leader.flags["audit_log"], path="/shell", status=200, object=task)
 
 
 def test_looks_if_asked_for(cluster):

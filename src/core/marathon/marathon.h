@@ -269,6 +269,7 @@ struct marathon_answer {
     bool is_text;        // the body is plain text
     char deployment[40]; // for the header Marathon-Deployment-Id; "": none
     char *location;      // the path for the header Location, from mem_alloc; NULL: none
+    struct buf changed;  // the ids of the changed apps or tasks, for the audit log
     char *warning;       // the value for the header Warning, from mem_alloc; NULL: none
     const char *allow;   // for the header Allow; NULL: none
     unsigned code;       // of a refusal, from base/codes.h; 0: none

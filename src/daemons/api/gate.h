@@ -121,9 +121,9 @@ void api_forbid(struct http_request *r, enum action action);
 // ---- the audit log, which also gets all decisions of the functions above ----
 // Audits an act that no ACL covers, such as a framework killing a task. `refused`: why, or NULL.
 void api_audit(struct http_request *r, const char *object, const char *refused);
-// For decisions that a core makes by the same ACLs.
 // Audits the response to a change, or a refusal. Call it before responding. The texts may be NULL.
 void api_audit_response(struct http_request *r, int status, const char *object, const char *about);
+// For decisions that a core makes by the same ACLs.
 bool api_router_is_audited(const struct api_router *router);
 void api_audit_decision(const struct api_router *router, const struct acls_decision *decision);
 

@@ -75,6 +75,13 @@ static void on_data(void *ctx, struct http_call *call, const void *data, size_t 
     buf_append(&((struct forward *)ctx)->body, data, size);
 }
 
+// Audits the request here too, since the leader sees only this standby's address.
+static void relay_response(struct forward *f)
+{
+    http_audit(f->server, f->request, f->status, NULL);
+    http_respond_buf(f->request, f->status, f->type, &f->body, f->headers, f->header_count);
+}
+
 static void on_end(void *ctx, struct http_call *call, const struct error *err)
 {
     (void)call;
@@ -85,7 +92,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
         http_respond_error(f->server, f->request, 502,
                            "The leading service's answer is too large to be handed on: ask it");
     else
-        http_respond_buf(f->request, f->status, f->type, &f->body, f->headers, f->header_count);
+        relay_response(f);
     f->request = NULL;
     env_at_turn_end(f->server->env, &f->end);
 }

@@ -83,11 +83,10 @@ size_t http_put_headers(struct marathon_server *server, struct http_request *r,
     return count;
 }
 
-// `created` is the path of what the request has made, or NULL.
-static void audit_response(struct marathon_server *server, struct http_request *r, int status,
-                           const char *created)
+void http_audit(struct marathon_server *server, struct http_request *r, int status,
+                const char *object)
 {
-    api_audit_response(r, status, created,
+    api_audit_response(r, status, object,
                        ranks_is_of_job(server, r) ? http_get_header(r, JOB_HEADER) : NULL);
 }
 
@@ -96,7 +95,7 @@ static void respond(struct marathon_server *server, struct http_request *r, int 
 {
     struct http_header headers[HTTP_OWN_HEADERS_MAX];
     size_t count = http_put_headers(server, r, headers);
-    audit_response(server, r, status, NULL);
+    http_audit(server, r, status, NULL);
     http_respond_buf(r, status, body->size > 0 ? type : NULL, body, headers, count);
 }
 
@@ -137,7 +136,8 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
         marathon_confirm_run(server->core, answer->run, true, env_now(server->env));
     const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
     bool has_type = answer->body.size > 0 || (answer->is_text && answer->status == 200);
-    audit_response(server, held->request, answer->status, answer->location);
+    http_audit(server, held->request, answer->status,
+               answer->location != NULL ? answer->location : answer->changed.data);
     http_respond_buf(held->request, answer->status, has_type ? type : NULL, &answer->body, headers,
                      count);
     free_answer(held);

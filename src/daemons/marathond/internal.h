@@ -161,6 +161,9 @@ enum { HTTP_OWN_HEADERS_MAX = 16 };
 // Writes the headers that each answer of the API has, and returns their number.
 size_t http_put_headers(struct marathon_server *server, struct http_request *r,
                         struct http_header headers[HTTP_OWN_HEADERS_MAX]);
+// Audits a change or a refusal. Call it before responding. `object` may be NULL.
+void http_audit(struct marathon_server *server, struct http_request *r, int status,
+                const char *object);
 void http_respond_error(struct marathon_server *server, struct http_request *r, int status,
                         const char *message);
 

@@ -190,6 +190,7 @@ static void on_session_head(void *ctx, struct http_call *call, int status)
         return;
     const struct http_header headers[] = {
         {"Cache-Control", "no-store"}, {"X-Content-Type-Options", "nosniff"}, {"Shell-Id", s->id}};
+    http_audit(s->server, s->request, status, http_query(s->request, "task"));
     s->stream = http_respond_stream(TAKE_PTR(s->request), "application/octet-stream", headers,
                                     ARRAY_COUNT(headers), on_close, s);
     http_stream_on_drained(s->stream, on_drained);

@@ -510,6 +510,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     if (d->step_count == 0)
         marathon_keep(m, &stored_newest, "");
     snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
+    for (size_t i = 0; i < d->changed_count; i++)
+        answer_name_changed(answer, d->changed[i].id);
     deployment_answer(d, answer);
     deployment_start(m, d, false);
     if (d->step_count == 0)

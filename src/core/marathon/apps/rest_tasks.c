@@ -311,6 +311,7 @@ static void end_given(struct rest_call *c)
     struct map seen = MAP_INIT;
     JSON_TREE_FOREACH (ids, one) {
         struct instance *i = find_task(c->marathon, one->text);
+        answer_name_changed(c->answer, one->text);
         if (i != NULL && !i->is_stopping && map_put(&seen, i->id, i) == NULL)
             selection.instances[selection.count++] = i;
         else if (i == NULL)

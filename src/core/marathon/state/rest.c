@@ -15,11 +15,23 @@
 void marathon_answer_free(struct marathon_answer *answer)
 {
     buf_free(&answer->body);
+    buf_free(&answer->changed);
     mem_free(answer->location);
     mem_free(answer->warning);
     mem_free(answer->warning_codes);
     mem_free(answer->secrets_owner);
     *answer = (struct marathon_answer){0};
+}
+
+void answer_name_changed(struct marathon_answer *answer, const char *id)
+{
+    enum { CHANGED_SIZE_MAX = 4096 };
+    struct buf *ids = &answer->changed;
+    if (ids->size >= CHANGED_SIZE_MAX)
+        return;
+    buf_printf(ids, "%s%s", ids->size > 0 ? " " : "", id);
+    if (ids->size >= CHANGED_SIZE_MAX)
+        buf_puts(ids, " ...");
 }
 
 void answer_open(struct marathon_answer *answer, int status, struct json_writer *w)

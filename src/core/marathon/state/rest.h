@@ -35,6 +35,7 @@ bool rest_read_id(struct rest_call *c, const char *path); // sets c->id; false: 
 struct json_tree *rest_body(struct rest_call *c);         // NULL: it has answered 400
 
 // ---- the answer ----
+void answer_name_changed(struct marathon_answer *answer, const char *id); // for the audit log
 // Starts the answer anew, and opens the object that is its body.
 void answer_open(struct marathon_answer *answer, int status, struct json_writer *w);
 void answer_invalid(struct marathon_answer *answer, const char *text); // 422, for the path "/"
