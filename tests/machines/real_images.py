@@ -78,6 +78,8 @@ SHOP = """<?php
 $db = pg_connect("host=db user=postgres password=" . trim(file_get_contents("/run/secrets/db_password")));
 if ($_SERVER["REQUEST_URI"] == "/health")
     exit(pg_query($db, "create sequence if not exists visits") ? "well" : throw new Exception());
+if (($_SERVER["HTTP_USER_AGENT"] ?? "") == "meseta")
+    exit("The request for readiness is no visit.");
 echo "Shop ", getenv("VERSION"), ", visit ", pg_fetch_result(pg_query($db, "select nextval('visits')"), 0), "\\n";
 """
 
