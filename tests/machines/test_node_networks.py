@@ -53,8 +53,9 @@ def test_broken_networks_are_named_and_fixed(lab):
     m1, m2, m3, n4 = machines.values()
     for machine in machines.values():
         machine.install(*PACKAGES)
-    m1.check(f"dnsmasq -C /dev/null --no-resolv --bind-interfaces --listen-address={m1.address} --pid-file=/run/outside.pid")
-    m2.write("/etc/resolv.conf", f"nameserver {m1.address}\n")
+    for machine, user, answers in (m1, m2, "--address=/#/"), (m2, m1, ""):  # The second refuses all queries, so it never counts.
+        machine.check(f"dnsmasq -C /dev/null --no-resolv {answers} --bind-interfaces --listen-address={machine.address} -x /run/outside.pid")
+        user.write("/etc/resolv.conf", f"nameserver {machine.address}\n")
     output = m1.check("mesos cluster init")
     assert "probe   passed   containers reach their agent, DNS" in output
     token = re.search(r"meseta\d+-\S+", output)[0]
@@ -97,7 +98,8 @@ def test_broken_networks_are_named_and_fixed(lab):
     # ufw without the agent's port, and a name server that has gone
     m3.check(f"""ufw allow {",".join(str(port) for port in TCP_PORTS if port != 5051)}/tcp
         ufw delete allow {",".join(map(str, TCP_PORTS))}/tcp""")
-    m1.check("kill -STOP $(cat /run/outside.pid)")
+    for machine in m1, m2:
+        machine.check("kill -STOP $(cat /run/outside.pid)")
     problems = {one["kind"]: one for one in wait_faults(m1, "agent_port_closed m3", "bridge_fails m2")}
     assert "name servers" in problems["bridge_fails"]["text"]
     m1.check("kill -CONT $(cat /run/outside.pid)")

@@ -27,30 +27,34 @@ enum { TRIES = 3, TRY_MS = 1000, PAUSE_MS = 200, TARGETS_MAX = 2, TEXT_SIZE_MAX 
 
 typedef int attempt_fn(const struct sockaddr_in *address);
 
-// Any answer counts, even an error.
+// Returns the response's RCODE, or a negative errno.
 static int ask(const struct sockaddr_in *address, const char *query, size_t size)
 {
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    char answer;
+    unsigned char answer[4] = {0};
     if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ||
         send(fd, query, size, 0) < 0)
         return -errno;
     (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TRY_MS);
-    return recv(fd, &answer, 1, MSG_DONTWAIT) < 0 ? -errno : 0;
+    return recv(fd, answer, sizeof(answer), MSG_DONTWAIT) < 0 ? -errno : answer[3] & 0xf;
 }
 
-// Asks for version.bind, which dnsmasq answers without any other name server.
+// Asks for version.bind, which dnsmasq answers without any other name server. Even an error counts.
 static int ask_dns(const struct sockaddr_in *address)
 {
     static const char query[] = "id\0\0\0\1\0\0\0\0\0\0\7version\4bind\0\0\20\0\3";
-    return ask(address, query, sizeof(query) - 1);
+    int r = ask(address, query, sizeof(query) - 1);
+    return r < 0 ? r : 0;
 }
 
-// Asks for the root's name servers, which dnsmasq does not cache.
+// Asks for the root's name servers, which dnsmasq does not cache. Its own errors, such as REFUSED
+// while it has no server, do not count.
 static int ask_name_servers(const struct sockaddr_in *address)
 {
     static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\0\0\2\0\1";
-    return ask(address, query, sizeof(query) - 1);
+    enum { NOERROR = 0, NXDOMAIN = 3 };
+    int r = ask(address, query, sizeof(query) - 1);
+    return r == NOERROR || r == NXDOMAIN ? 0 : -EIO;
 }
 
 static bool reaches(const char *ns, attempt_fn *attempt, const struct sockaddr_in *address)
