@@ -83,8 +83,10 @@ static int parse_token(const char *token, const char *default_role, struct arena
     char *head = strtok_r(copy, ":", &rest);
     char *text = head != NULL ? strtok_r(NULL, ":", &rest) : NULL;
     if (text == NULL || strtok_r(NULL, ":", &rest) != NULL) {
-        return error_set(err, -EINVAL, "Bad value for resources, missing or extra ':' in %s",
-                         token);
+        return error_set(
+            err, -EINVAL,
+            "Bad value for resources, missing or extra ':' in %s. The form is 'cpus:4;mem:8192'",
+            token);
     }
     char *name = NULL;
     const char *role = default_role;

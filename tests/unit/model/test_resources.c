@@ -62,6 +62,8 @@ static void test_parse(void **state)
     }
 }
 
+#define FORM ". The form is 'cpus:4;mem:8192'"
+
 static void test_nearly_standard_names(void **state)
 {
     (void)state;
@@ -84,11 +86,11 @@ static void test_parse_errors(void **state)
         const char *text;
         const char *error;
     } rows[] = {
-        {"cpus", "Bad value for resources, missing or extra ':' in cpus"},
-        {"cpus:1:2", "Bad value for resources, missing or extra ':' in cpus:1:2"},
+        {"cpus", "Bad value for resources, missing or extra ':' in cpus" FORM},
+        {"cpus:1:2", "Bad value for resources, missing or extra ':' in cpus:1:2" FORM},
         {"cpus(a:1", "Bad value for resources, mismatched parentheses in cpus(a:1"},
         {"cpus)a(:1", "Bad value for resources, mismatched parentheses in cpus)a(:1"},
-        {"cpus: ", "Bad value for resources, missing or extra ':' in cpus:"},
+        {"cpus: ", "Bad value for resources, missing or extra ':' in cpus:" FORM},
         {"cpus:abc",
          "Bad type for resource cpus value abc type TEXT: expected a number, [ranges] or "
          "a {set}"},
@@ -116,7 +118,7 @@ static void test_parse_errors(void **state)
                       "megabytes, without a unit"},
         {"set:x{a}", "Failed to parse resource set value x{a} error Unexpected '{' found"},
         {"set:{a,a}", "Invalid set resource: duplicated elements"},
-        {":1", "Bad value for resources, missing or extra ':' in :1"},
+        {":1", "Bad value for resources, missing or extra ':' in :1" FORM},
         {"(a):1", "Empty resource name"},
         {"cpus(-a):1", "Role component '-a' is invalid because it starts with a dash"},
         {"cpus:1;cpus:[1-2]",
