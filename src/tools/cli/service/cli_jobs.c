@@ -433,6 +433,8 @@ static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct err
     const char *why = is_running(run) ? "" : cli_run_text(cli, run, "message");
     if (!*ret_is_over)
         cli_progress(cli, "%s%s%s", state_of(run), why[0] != '\0' ? ": " : "", why);
+    else if (!has_failed)
+        cli_progress(cli, "completed");
     if (!has_failed)
         return 0;
     AUTO_BUF struct buf lines = BUF_INIT;
