@@ -15,7 +15,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/base64.h"
 #include "base/fd.h"
 #include "base/host.h"
 #include "base/mem.h"
@@ -309,20 +308,6 @@ struct target {
     struct words spec;
 };
 
-static struct words read_spec(struct arena *arena, const struct json_tree *run)
-{
-    const struct json_tree *env =
-        json_tree_get(json_tree_get(json_tree_get(run, "definition"), "run"), "env");
-    AUTO_BUF struct buf text = BUF_INIT;
-    const char *part;
-    for (int i = 0;
-         (part = json_tree_text(env, arena_printf(arena, SLURM_SPEC "%d", i)))[0] != '\0'; i++)
-        buf_puts(&text, part);
-    AUTO_FREE char *data = mem_alloc(text.size + 3);
-    ssize_t size = text.size > 0 ? base64_decode(text.data, text.size, data) : 0;
-    return words_unpack(arena, data, size > 0 ? (size_t)size : 0);
-}
-
 // Finds the job and its key, which the service shows only to those who may change the job.
 static int find_target(struct slurm *s, const char *text, struct target *t, struct error *err)
 {
@@ -352,7 +337,7 @@ static int find_target(struct slurm *s, const char *text, struct target *t, stru
         return error_set(err, -EAGAIN, "Job is pending execution");
     if (strcmp(json_tree_text(element, "state"), "RUNNING") != 0)
         return error_set(err, -ESRCH, "Job/step already completing or completed");
-    t->spec = read_spec(s->arena, run);
+    t->spec = slurm_read_spec(s->arena, run);
     if (words_get(&t->spec, "key") == NULL)
         return error_set(err, -EINVAL, "Only the jobs of sbatch, salloc and srun have steps");
     t->number = json_tree_integer(element, "number");

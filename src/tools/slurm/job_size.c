@@ -311,18 +311,24 @@ static bool may_fit_after_maintenance(const struct fitting *f)
 enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slurm_node *nodes,
                               size_t count, struct slurm_size *size)
 {
+    const struct slurm_size asked = *size;
     struct slurm_size later = *size;
     const struct fitting present = {needs, nodes, nodes + count, size, .takes_absent = false};
     const struct fitting all = {needs, nodes, nodes + count, &later, .takes_absent = true};
     if (fit(&present)) {
         // A job that could never start beside the headroom may take it.
-        enum slurm_fit found = fit_beside_apps(&present, later, true);
-        return found != SLURM_FITS_WITHOUT_APPS ? found : fit_beside_apps(&present, later, false);
+        enum slurm_fit found = fit_beside_apps(&present, asked, true);
+        return found != SLURM_FITS_WITHOUT_APPS ? found : fit_beside_apps(&present, asked, false);
     }
     if (fit(&all)) {
         *size = later;
         return SLURM_FITS_LATER;
     }
+    // Too few nodes have one size, so give them one size as if apps held the rest.
+    if (needs->is_exclusive && asked.nodes > 1 &&
+        (fit_beside_apps(&present, asked, true) == SLURM_FITS_BESIDE_APPS ||
+         fit_beside_apps(&present, asked, false) == SLURM_FITS_BESIDE_APPS))
+        return SLURM_FITS_UNLIKE_NODES;
     if (count_fitting(&present) == 0)
         *size = later;
     return may_fit_after_maintenance(&present) ? SLURM_FITS_LATER : SLURM_MISFITS;

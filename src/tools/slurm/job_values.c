@@ -539,6 +539,8 @@ const char *slurm_job_value(const void *ctx, int what)
         return preemption_value(job, what);
     case JOB_WORK_DIR:
         return either(slurm_label(run, "chdir"), json_tree_text(run, "workDir"));
+    case JOB_SUBMIT_LINE:
+        return job->submit_line != NULL ? job->submit_line : "";
     case JOB_STDOUT:
     case JOB_STDERR:
         return path_of(job, what == JOB_STDOUT ? "stdout" : "stderr");

@@ -17,7 +17,7 @@ slurm_deps = [slurm_container_dep, command_dep, mpirun_dep]
 slurm_lib = static_library('meseta-slurm',
   files('filters.c', 'job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
     'srun.c', 'srun_tasks.c', 'submit.c'),
-  files('callback.c', 'foreign_lines.c', 'job_needs.c', 'job_size.c', 'salloc.c', 'srun_command.c', 'srun_mpi.c', 'srun_room.c', 'submit_trial.c'),
+  files('callback.c', 'foreign_lines.c', 'job_needs.c', 'job_script.c', 'job_size.c', 'salloc.c', 'srun_command.c', 'srun_mpi.c', 'srun_room.c', 'submit_trial.c'),
   files('cluster.c', 'container_options.c', 'pmi_server.c', 'sacct_json.c', 'submit_mail.c', 'submit_options.c'),
   files('job_values.c', 'sacctmgr.c', 'scontrol_partition.c', 'scontrol_reservation.c', 'scontrol_update.c', 'seff.c', 'settings.c', 'sprio.c', 'sshare.c', 'sstat.c', 'tables.c'),
   include_directories: inc, dependencies: slurm_deps)

@@ -3,6 +3,7 @@
 // sacct: the jobs of a period, whether they have ended or not.
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -100,7 +101,7 @@ const struct slurm_field slurm_accounting_fields[] = {
     FIELD("Start", 19, JOB_STARTED),
     FIELD("State", 10, JOB_STATE_BY),
     FIELD("Submit", 19, JOB_SUBMITTED),
-    FIELD("SubmitLine", 20, JOB_NOT_KEPT),
+    FIELD("SubmitLine", 20, JOB_SUBMIT_LINE),
     FIELD("Suspended", 10, JOB_NOT_KEPT),
     FIELD("SystemComment", 15, JOB_PREEMPTED_FOR),
     FIELD("SystemCPU", 10, JOB_NOT_KEPT),
@@ -133,8 +134,11 @@ const struct slurm_field slurm_accounting_fields[] = {
 };
 
 struct listing {
+    struct slurm *s;
     struct slurm_table table;
     bool has_steps;
+    int64_t fetched_run; // whose command line is in `submit_line`
+    const char *submit_line;
 };
 
 static bool has_column(const struct listing *l, enum slurm_what what)
@@ -147,9 +151,15 @@ static bool has_column(const struct listing *l, enum slurm_what what)
 
 static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 {
-    (void)err;
     struct listing *l = ctx;
+    if (has_column(l, JOB_SUBMIT_LINE) && l->fetched_run != job->number) {
+        int r = slurm_get_from_spec(l->s, job->number, "line", &l->submit_line, err);
+        if (r != 0)
+            return r;
+        l->fetched_run = job->number;
+    }
     struct slurm_job own = *job, step = *job;
+    own.submit_line = l->submit_line;
     step.is_step = true;
     // With only raw numbers, the line with an array's number reads as the whole array. Snakemake
     // takes its end for that of all elements.
@@ -161,6 +171,19 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     if (l->has_steps && job->started != 0)
         slurm_table_print(&l->table, slurm_job_value, &step);
     return 0;
+}
+
+static int print_script(void *ctx, const struct slurm_job *job, struct error *err)
+{
+    const char *script;
+    int r = slurm_get_from_spec(ctx, job->number, "script", &script, err);
+    if (r == 0)
+        cli_print(
+            "Batch Script for %" PRId64 "\n"
+            "--------------------------------------------------------------------------------\n"
+            "%s\n",
+            job->number, script != NULL ? script : "NONE\n");
+    return r;
 }
 
 static int read_time(const struct slurm *s, const char *name, int64_t *time, struct error *err)
@@ -210,11 +233,15 @@ static int run(struct slurm *s, struct error *err)
         return error_set(err, -EINVAL, "Unknown argument: %s", o->words.items[0]);
     if (slurm_has(o, "helpformat"))
         return slurm_print_fields(slurm_accounting_fields);
-    struct listing l = {.has_steps = !slurm_has(o, "allocations")};
+    if (slurm_has(o, "batch-script") && !slurm_has(o, "jobs"))
+        return error_set(err, -EINVAL, "--batch-script needs --jobs");
+    struct listing l = {.s = s, .has_steps = !slurm_has(o, "allocations")};
     struct slurm_query query;
     int r = slurm_table_open(s, choose_format(s), slurm_accounting_fields, &l.table, err);
     if (r == 0)
         r = make_query(s, &query, err);
+    if (r == 0 && slurm_has(o, "batch-script"))
+        return slurm_walk_runs(s, &query, print_script, s, err);
     if (r == 0 && slurm_has(o, "json"))
         return slurm_print_accounting_json(s, &query, err);
     if (r == 0)
@@ -229,6 +256,8 @@ static const struct slurm_option options[] = {
     {"allclusters", 'L', SLURM_SWITCH, .help = "all clusters; there is one"},
     {"allocations", 'X', SLURM_SWITCH, .help = "no lines for the step \"batch\""},
     {"allusers", 'a', SLURM_SWITCH, .help = "the jobs of all users"},
+    {"batch-script", 'B', SLURM_SWITCH, .help = "print the scripts of your jobs in --jobs",
+     .yields = true},
     {"brief", 'b', SLURM_SWITCH, .help = "the columns " FORMAT_BRIEF},
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"delimiter", 0, SLURM_VALUE, .help = "what --parsable puts between columns"},

@@ -434,6 +434,14 @@ static int run(struct slurm *s, struct error *err)
             err, -EINVAL,
             "A job cannot be suspended. `scancel --full -s STOP` and `-s CONT` pause it, "
             "but it keeps its resources, and its time runs on");
+    if (strcmp(verb, "write") == 0 && words->count >= 3 && words->count <= 4 &&
+        slurm_is(words->items[1], "batch_script"))
+        return slurm_write_script(s, words->items[2], words->items[3], err);
+    if (strcmp(verb, "top") == 0)
+        return error_set(
+            err, -EINVAL,
+            "top is not supported. An admin puts a job first with `scontrol update "
+            "JobId=JOB Nice=-100`. To reorder your own jobs, give the others Nice=100");
     if (strcmp(verb, "ping") == 0) {
         int r = slurm_ask(s, "/v1/runs?id=0", NULL, NULL, err);
         cli_print("Slurmctld(primary) at " SLURM_CLUSTER " is %s\n", r == 0 ? "UP" : "DOWN");
@@ -464,5 +472,6 @@ const struct slurm_command slurm_scontrol = {
     "  update JobId=JOB KEY=VALUE ...; a wrong key gets the list of keys\n"
     "  create | update ReservationName=NAME StartTime=TIME Duration=SPAN Nodes=NODES Users=LIST\n"
     "  create | update PartitionName=NAME Nodes=NODES MaxTime=SPAN ...\n"
-    "  delete ReservationName=NAME | PartitionName=NAME\n  ping",
+    "  delete ReservationName=NAME | PartitionName=NAME\n"
+    "  write batch_script JOB [FILE | -]\n  ping",
     options, .if_away = "slurm_load_jobs error", .run = run};

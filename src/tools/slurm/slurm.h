@@ -91,6 +91,7 @@ struct slurm_job {
     const char *state;
     int64_t started, ended;           // 0: not yet
     const char *indices;              // if it stands for several pending elements, or NULL
+    const char *submit_line;          // NULL: not fetched, or unknown
     bool is_step;                     // it stands for its step "batch"
     char unit;                        // of its query
     struct slurm_measure cpu, memory; // seconds; megabytes
@@ -134,6 +135,16 @@ int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
 int slurm_get_run(struct slurm *s, int64_t number, struct json_tree **ret_run, struct error *err);
 // Checks that the jobs in `after` exist. An element's own number becomes its run and its index.
 int slurm_resolve_conditions(struct slurm *s, struct json_tree *definition, struct error *err);
+
+// ---- a submitted job's spec (job_script.c) ----
+
+struct words slurm_read_spec(struct arena *arena,
+                             const struct json_tree *run); // with its definition
+// The value is NULL if the spec lacks it, or if the caller may not read the spec.
+int slurm_get_from_spec(struct slurm *s, int64_t number, const char *name, const char **ret_value,
+                        struct error *err);
+// `scontrol write batch_script`. `path` is "-" for standard output, or NULL for slurm-JOB.sh.
+int slurm_write_script(struct slurm *s, const char *job, const char *path, struct error *err);
 
 // ---- what the commands can show of a job (job_values.c) ----
 
@@ -206,6 +217,7 @@ enum slurm_what {
     JOB_PREEMPTED_AT,
     JOB_PREEMPTED_FOR,
     JOB_WORK_DIR,
+    JOB_SUBMIT_LINE,
     JOB_STDOUT,
     JOB_STDERR,
     JOB_PARTITION,

@@ -302,6 +302,9 @@ static int fit_to_agents(struct job *job, struct error *err)
                   "warning: apps hold a part of the cluster, so the job takes %" PRId64
                   " CPUs on each node",
                   job->size.cpus);
+    if (fit == SLURM_FITS_UNLIKE_NODES)
+        slurm_say(job->s, "warning: the nodes differ, so the job takes %" PRId64 " CPUs on each",
+                  job->size.cpus);
     if (fit == SLURM_FITS_WITHOUT_APPS) {
         slurm_say(job->s, "warning: the job waits, since apps leave it too few nodes of that size. "
                           "`mesos node list` shows what is in use");
@@ -618,6 +621,18 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     return 0;
 }
 
+// The line may hold secrets, so it is in the spec and not in a label, which others can read.
+static void put_command_line(const struct slurm *s, struct words *spec)
+{
+    enum { LINE_SIZE_MAX = 4096 };
+    AUTO_BUF struct buf line = BUF_INIT;
+    buf_puts(&line, s->options.command);
+    for (const char *const *arg = s->args; *arg != NULL; arg++)
+        buf_printf(&line, " %s", *arg);
+    words_addf(spec, "line=%.*s%s", LINE_SIZE_MAX, line.data,
+               line.size > LINE_SIZE_MAX ? "..." : "");
+}
+
 static bool may_have_name(const char *pattern)
 {
     const char *percent = pattern != NULL ? strchr(pattern, '%') : NULL;
@@ -769,6 +784,7 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     if (r != 0)
         return r;
     words_addf(spec, "ports=%s", slurm_launch_ports(s));
+    put_command_line(s, spec);
     put_variables(&job, name, here);
     put_run(&job, name, spec);
     put_place_in_queue(&job);

@@ -56,6 +56,7 @@ int slurm_size_make(struct arena *arena, const struct slurm_needs *needs,
 enum slurm_fit {
     SLURM_FITS,
     SLURM_FITS_BESIDE_APPS,  // with a size that follows from what apps leave
+    SLURM_FITS_UNLIKE_NODES, // an exclusive job, with the CPUs of its smallest node
     SLURM_FITS_WITHOUT_APPS, // apps keep it off too many nodes
     SLURM_FITS_LATER,        // only with nodes that are down or closed
     SLURM_MISFITS,           // too few nodes are large enough

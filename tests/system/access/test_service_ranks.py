@@ -197,6 +197,7 @@ def test_events_and_shells(secure):
 COMMANDS = [
     *[(words, PEOPLE) for words in ("mesos app list", "mesos app info /c{n}", "mesos job list", "mesos job info c{n}",
                                     "mesos job runs c{n}", "mesos job wait {done}", "squeue", "sacct -a", "sinfo",
+                                    "sacct -B -j {script}", "sacct -j {script} -o SubmitLine%99",
                                     "scontrol show job {run}", "scontrol show partition", "scontrol show reservation", "sprio",
                                     "sacctmgr list account", "sshare", "seff {done}")],
     ("mesos package describe tiny --catalogue={folder}", ANYBODY),  # it asks nobody
@@ -223,6 +224,7 @@ COMMANDS = [
     *[("mesos job %s {run}" % verb, OWNER) for verb in ("signal CONT", "hold", "release", "requeue", "cancel")],
     ("sstat -j {measured}", OWNER),
     ("scontrol update JobId={measured} Comment=x", OWNER),
+    ("scontrol write batch_script {script} -", OWNER),
     ("scontrol requeuehold {done}", OWNER),
     ("scancel {done}", OWNER),
     ("mesos job submit --cpus=0.01 -- true", MEMBERS),
@@ -283,7 +285,8 @@ def prepare_commands(secure, n):
     wait_for(lambda: all(secure.service.get("/v1/runs/%d" % one)["state"] == state for one, state in states.items()), 30, "the runs")
     wait_for(lambda: any("/steps%d" % n in one["affectedApps"] and "pause" in one["currentActions"][0]
                          for one in secure.service.get("/v2/deployments")), 30, "the pause")
-    return {"n": n, "folder": folder, "run": run, "measured": measured, "done": done,
+    script = secure.run("bob", "sbatch", "--parsable", "--hold", "--wrap=echo HUSH").stdout.strip()
+    return {"n": n, "script": script, "folder": folder, "run": run, "measured": measured, "done": done,
             "host": secure.service.get("/v1/queue/nodes")["nodes"][0]["host"]}
 
 

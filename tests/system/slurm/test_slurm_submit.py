@@ -151,6 +151,29 @@ def test_an_exclusive_job_takes_the_size_of_its_reservation(slurm):
         scontrol delete ReservationName=own; cat out""") == "g2 own 4\n"
 
 
+def test_an_exclusive_job_runs_on_nodes_of_different_sizes(cluster):
+    slurm = SlurmCluster(cluster, 2)
+    cluster.start_agent(slurm.master, hostname="small", resources="cpus:1;mem:4096;disk:1024")
+    assert lines(slurm.shell("""await 'sinfo -h -n small | grep idle'
+        sbatch -Q -N3 --exclusive --wrap='touch began; sleep 1000'; await '[ -e began ]'; squeue -h -o '%D %c'
+        other=$(submit --wrap=true); await 'squeue -h -j $other -o %r | grep -v None'; squeue -h -j $other -o %T""")) == [
+            "sbatch: warning: the nodes differ, so the job takes 1 CPUs on each", "3 1", "PENDING"]
+
+
+def test_an_ended_job_gives_its_script_and_its_command_line_back(slurm):
+    script = "#!/bin/sh\necho '100% é' $1\n"
+    number = slurm.shell("""printf %s "$SCRIPT" >t.sh; sbatch --parsable -W -a 1,2 t.sh 0.01; rm t.sh""", SCRIPT=script).strip()
+    assert slurm.shell(f"scontrol write batch_script {number} -") == script
+    assert slurm.shell(f"scontrol write batch_script {number}_2; cat slurm-{number}.sh") == (
+        f"batch script for job {number} written to slurm-{number}.sh\n{script}")
+    assert slurm.shell(f"sacct -B -j {number}") == f"Batch Script for {number}\n{'-' * 80}\n{script}\n"
+    assert slurm.shell(f"sacct -n -P -X -j {number} -o SubmitLine") == "sbatch --parsable -W -a 1,2 t.sh 0.01\n" * 2
+    for command, words in (("sacct -B", "needs --jobs"), ("scontrol write batch_script 999999", "Invalid job id"),
+                           (f"scontrol write batch_script {number} /none/x", "No such file"), ("scontrol top 1", "Nice=-100")):
+        said = slurm.shell(command + "; echo $?")
+        assert words in said and said.endswith("\n1\n"), command
+
+
 def test_a_lost_agent_decides_neither_a_size_nor_a_refusal(cluster):
     slurm = SlurmCluster(cluster, 2, agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
     big = cluster.start_agent(slurm.master, hostname="big", resources="cpus:8;mem:65536;disk:1024")
