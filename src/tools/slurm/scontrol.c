@@ -430,10 +430,10 @@ static int run(struct slurm *s, struct error *err)
     if (slurm_is(verb, "update") || slurm_is(verb, "create") || slurm_is(verb, "delete"))
         return edit(s, verb, err);
     if (strcmp(verb, "suspend") == 0 || strcmp(verb, "resume") == 0)
-        return error_set(
-            err, -EINVAL,
-            "A job cannot be suspended. `scancel --full -s STOP` and `-s CONT` pause it, "
-            "but it keeps its resources, and its time runs on");
+        return error_set(err, -EINVAL,
+                         "A job cannot be suspended. `scancel --full -s STOP` pauses it until "
+                         "`scancel --full -s CONT`, "
+                         "but it keeps its resources, and its time runs on");
     if (strcmp(verb, "write") == 0 && words->count >= 3 && words->count <= 4 &&
         slurm_is(words->items[1], "batch_script"))
         return slurm_write_script(s, words->items[2], words->items[3], err);
