@@ -54,7 +54,7 @@ def test_broken_networks_are_named_and_fixed(lab):
     for machine in machines.values():
         machine.install(*PACKAGES)
     for machine, user, answers in (m1, m2, "--address=/#/"), (m2, m1, ""):  # The second refuses all queries, so it never counts.
-        machine.check(f"dnsmasq -C /dev/null --no-resolv {answers} --bind-interfaces --listen-address={machine.address} -x /run/outside.pid")
+        machine.check(f"dnsmasq -C /dev/null --no-resolv {answers} --bind-interfaces -a {machine.address} -x /run/outside.pid")
         user.write("/etc/resolv.conf", f"nameserver {machine.address}\n")
     output = m1.check("mesos cluster init")
     assert "probe   passed   containers reach their agent, DNS" in output

@@ -105,6 +105,8 @@ def test_offers_show_what_the_acls_hide(cluster):
     cluster.start_agent(master, hostname="n1", resources="cpus:1;cpus(lab):2;mem:512")
     service = Marathon(cluster, master, mesos_role="lab").launch()
     wait_for(service.serves, what="mesos-marathon to serve")
+    # The master's first list replaces what earlier offers have shown.
+    wait_for(lambda: service.get("/v1/queue/nodes")["complete"], what="the master's list")
     number = service.ask("POST", "/v1/runs", {"run": {"cmd": "sleep 100", "cpus": 3, "mem": 32}}).json()["number"]
     wait_for(lambda: service.get("/v1/runs/%d" % number)["state"] == "RUNNING", 30, "the run")
     brief = get(master.address, "/slaves?brief=true&without_framework=" + service.get("/v2/info")["frameworkId"]).json()
