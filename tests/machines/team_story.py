@@ -84,7 +84,8 @@ class Story:
         self.reader.turn_to(PAGE)
         step = self.reader.steps[0]
         step.commands = step.commands.replace("--set email", team_cluster.ACME_OPTIONS + " --set email")
-        assert "acme_url" in step.commands
+        assert "acme_url" in step.commands and "instances=3" in step.commands
+        step.commands = step.commands.replace("instances=3", "instances=%d" % len(self.lab.machines))
         self.reader.follow("Once, as an admin")
 
     def deploy(self):
