@@ -23,12 +23,15 @@ LIST_PROCESSES = r"""for pid in $(pgrep -f '^(busybox )?httpd |^/coredns|^%s/(et
         echo $pid $(cat /proc/$pid/comm /proc/$pid/cgroup) $(for limit in cpu/cpu.cfs_quota_us memory/memory.limit_in_bytes; do
             cat /sys/fs/cgroup/${limit%%/*}$(grep :${limit%%/*}: /proc/$pid/cgroup | cut -d: -f3)/${limit#*/}; done)
     done""" % BINARIES
-LIST_LEFTOVERS = r"""{ iptables-save; ip6tables-save; ip route; ip address; } | grep -E 'KUBE|CNI|kube|10\.244\.' || true
+# The agent's probe keeps its chain and its address on mesos-bridge.
+LIST_LEFTOVERS = r"""probe=$(iptables-save | sed -n 's/.*id: ..probe-.* -j CNI-/CNI-/p')
+    { iptables-save; ip6tables-save; ip route; ip address; } | grep -E 'KUBE|CNI|kube|10\.244\.' | grep -vF "${probe:-no probe}" || true
     grep -H 1 /proc/sys/net/ipv4/conf/all/route_localnet || true
     grep -E 'kubelet|kubernetes|/run/containerd' /proc/1/mounts || true
     pgrep -af '^\S*(/kube|/etcd|/coredns|containerd-shim|mesos-executor)|^(busybox )?httpd ' || true
     find /sys/fs/cgroup -mindepth 3 -type d -path '/sys/fs/cgroup/*/mesos/*' -prune -print -o -name 'kube*' -prune -print
-    find /var/lib/mesos/volumes /var/lib/{meseta-kubernetes,kubelet,cni} /var/log/{pods,containers} ! -type d 2>/dev/null || true"""
+    find /var/lib/mesos/volumes /var/lib/{meseta-kubernetes,kubelet,cni} /var/log/{pods,containers} ! -type d 2>/dev/null |
+        grep -v /networks/mesos-bridge/ || true"""
 STIR_CONTROLLERS = "systemd-run -q --wait -p CPUQuota=50% true; systemctl daemon-reload; systemctl daemon-reexec"
 
 
