@@ -30,17 +30,22 @@ struct words slurm_read_spec(struct arena *arena, const struct json_tree *run)
 int slurm_get_from_spec(struct slurm *s, int64_t number, const char *name, const char **ret_value,
                         struct error *err)
 {
+    // Frees the answer at once, since sacct may ask for thousands of specs.
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct arena *outer = s->cli.arena;
     struct json_tree *answer;
-    int r =
-        slurm_ask(s, arena_printf(s->cli.arena, "/v1/runs?id=%" PRId64 "&embed=definition", number),
-                  NULL, &answer, err);
+    *ret_value = NULL;
+    s->cli.arena = arena;
+    int r = slurm_ask(s, arena_printf(arena, "/v1/runs?id=%" PRId64 "&embed=definition", number),
+                      NULL, &answer, err);
+    s->cli.arena = outer;
     if (r != 0)
         return r;
     const struct json_tree *run = json_tree_get(answer, "runs")->first;
     if (run == NULL)
-        return error_set(err, -ENOENT, "Invalid job id specified");
-    struct words spec = slurm_read_spec(s->cli.arena, run);
-    *ret_value = arena_strdup(s->arena, words_get(&spec, name)); // it outlives the page of a walk
+        return error_set(err, -ESRCH, "Invalid job id specified");
+    struct words spec = slurm_read_spec(arena, run);
+    *ret_value = arena_strdup(s->arena, words_get(&spec, name));
     return 0;
 }
 

@@ -268,6 +268,21 @@ static int64_t find_common_cpus(const struct fitting *f)
     return size.cpus - 1;
 }
 
+// Fits an exclusive job to nodes that differ in CPUs, by limiting all nodes to ever fewer CPUs.
+// `nodes` is the array that `f` refers to.
+static bool fit_common_cpus(const struct fitting *f, struct slurm_node *nodes)
+{
+    const struct slurm_size asked = *f->size;
+    for (int64_t most = find_common_cpus(f); most >= asked.cpus; most--) {
+        for (struct slurm_node *node = nodes; node < f->end; node++)
+            node->cpus = node->cpus < most ? node->cpus : most;
+        if (fit(f))
+            return true;
+        *f->size = asked;
+    }
+    return false;
+}
+
 // Fits the job again if apps keep it off too many nodes. `asked` is its size by the options alone.
 static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size asked,
                                       bool leaves_headroom)
@@ -284,11 +299,8 @@ static enum slurm_fit fit_beside_apps(const struct fitting *f, struct slurm_size
         return SLURM_FITS;
     spread(&beside);
     // An exclusive job needs nodes of one size, and apps leave each node another.
-    int64_t most =
-        f->needs->is_exclusive && asked.nodes > 1 ? find_common_cpus(&beside) : INT64_MAX;
-    for (size_t i = 0; i < count; i++)
-        rests[i].cpus = rests[i].cpus < most ? rests[i].cpus : most;
-    if (!fit(&beside))
+    bool needs_one_size = f->needs->is_exclusive && asked.nodes > 1;
+    if (!(needs_one_size ? fit_common_cpus(&beside, rests) : fit(&beside)))
         return SLURM_FITS_WITHOUT_APPS;
     *f->size = asked;
     return SLURM_FITS_BESIDE_APPS;
@@ -325,7 +337,7 @@ enum slurm_fit slurm_size_fit(const struct slurm_needs *needs, const struct slur
         return SLURM_FITS_LATER;
     }
     // Too few nodes have one size, so give them one size as if apps held the rest.
-    if (needs->is_exclusive && asked.nodes > 1 &&
+    if (needs->is_exclusive && size->nodes > 1 &&
         (fit_beside_apps(&present, asked, true) == SLURM_FITS_BESIDE_APPS ||
          fit_beside_apps(&present, asked, false) == SLURM_FITS_BESIDE_APPS))
         return SLURM_FITS_UNLIKE_NODES;

@@ -137,7 +137,7 @@ struct listing {
     struct slurm *s;
     struct slurm_table table;
     bool has_steps;
-    int64_t fetched_run; // whose command line is in `submit_line`
+    int64_t fetched_run; // whose spec was read last
     const char *submit_line;
 };
 
@@ -154,7 +154,7 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     struct listing *l = ctx;
     if (has_column(l, JOB_SUBMIT_LINE) && l->fetched_run != job->number) {
         int r = slurm_get_from_spec(l->s, job->number, "line", &l->submit_line, err);
-        if (r != 0)
+        if (r != 0 && r != -ESRCH) // the job may have been purged since it was listed
             return r;
         l->fetched_run = job->number;
     }
@@ -175,8 +175,12 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 
 static int print_script(void *ctx, const struct slurm_job *job, struct error *err)
 {
+    struct listing *l = ctx;
+    if (l->fetched_run == job->number) // an array's tasks have one script
+        return 0;
+    l->fetched_run = job->number;
     const char *script;
-    int r = slurm_get_from_spec(ctx, job->number, "script", &script, err);
+    int r = slurm_get_from_spec(l->s, job->number, "script", &script, err);
     if (r == 0)
         cli_print(
             "Batch Script for %" PRId64 "\n"
@@ -241,7 +245,7 @@ static int run(struct slurm *s, struct error *err)
     if (r == 0)
         r = make_query(s, &query, err);
     if (r == 0 && slurm_has(o, "batch-script"))
-        return slurm_walk_runs(s, &query, print_script, s, err);
+        return slurm_walk(s, &query, print_script, &l, err);
     if (r == 0 && slurm_has(o, "json"))
         return slurm_print_accounting_json(s, &query, err);
     if (r == 0)

@@ -141,6 +141,7 @@ int slurm_resolve_conditions(struct slurm *s, struct json_tree *definition, stru
 struct words slurm_read_spec(struct arena *arena,
                              const struct json_tree *run); // with its definition
 // The value is NULL if the spec lacks it, or if the caller may not read the spec.
+// Returns -ESRCH if the job does not exist.
 int slurm_get_from_spec(struct slurm *s, int64_t number, const char *name, const char **ret_value,
                         struct error *err);
 // `scontrol write batch_script`. `path` is "-" for standard output, or NULL for slurm-JOB.sh.

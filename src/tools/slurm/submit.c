@@ -19,6 +19,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cli/cli_membership.h"
 #include "cli/cli_parts.h"
 #include "cli/service/cli_runs.h"
@@ -579,6 +580,22 @@ static void put_variables(struct job *job, const char *name, const char *here)
     slurm_put_task_variables(job->s, n, v);
 }
 
+// Appends the command line to the packed spec, if there is room. The line may hold secrets, so it
+// is in the spec and not in a label, which others can read.
+static void pack_command_line(const struct slurm *s, struct buf *packed)
+{
+    enum { LINE_SIZE_MAX = 4096 };
+    AUTO_BUF struct buf line = BUF_INIT;
+    buf_puts(&line, s->options.command);
+    for (const char *const *arg = s->args; *arg != NULL; arg++)
+        buf_printf(&line, " %s", *arg);
+    size_t size = line.size > LINE_SIZE_MAX ? utf8_whole_size(line.data, LINE_SIZE_MAX) : line.size;
+    const char *word =
+        arena_printf(s->arena, "line=%.*s%s", (int)size, line.data, size < line.size ? "..." : "");
+    if (packed->size + strlen(word) < SPEC_SIZE_MAX)
+        buf_append(packed, word, strlen(word) + 1);
+}
+
 static int put_spec(struct job *job, struct words *spec, struct error *err)
 {
     struct arena *arena = job->s->arena;
@@ -604,6 +621,7 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
         return error_set(err, -E2BIG,
                          "The script and the variables have %zu bytes; the limit is %d",
                          packed.size, SPEC_SIZE_MAX);
+    pack_command_line(job->s, &packed);
     base64_encode(packed.data, packed.size, &text);
     struct json_tree *env = add_member(job, job->run, "env", JSON_TREE_OBJECT);
     for (size_t at = 0; at < text.size; at += SLURM_SPEC_PART_SIZE)
@@ -619,18 +637,6 @@ static int put_spec(struct job *job, struct words *spec, struct error *err)
     }
     set_text(job, env, "TZ", words_get(&job->s->environment, "TZ"));
     return 0;
-}
-
-// The line may hold secrets, so it is in the spec and not in a label, which others can read.
-static void put_command_line(const struct slurm *s, struct words *spec)
-{
-    enum { LINE_SIZE_MAX = 4096 };
-    AUTO_BUF struct buf line = BUF_INIT;
-    buf_puts(&line, s->options.command);
-    for (const char *const *arg = s->args; *arg != NULL; arg++)
-        buf_printf(&line, " %s", *arg);
-    words_addf(spec, "line=%.*s%s", LINE_SIZE_MAX, line.data,
-               line.size > LINE_SIZE_MAX ? "..." : "");
 }
 
 static bool may_have_name(const char *pattern)
@@ -784,7 +790,6 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     if (r != 0)
         return r;
     words_addf(spec, "ports=%s", slurm_launch_ports(s));
-    put_command_line(s, spec);
     put_variables(&job, name, here);
     put_run(&job, name, spec);
     put_place_in_queue(&job);

@@ -4,6 +4,7 @@
 import os
 import pty
 import pwd
+import re
 import select
 import shutil
 import signal
@@ -160,6 +161,16 @@ def test_an_exclusive_job_runs_on_nodes_of_different_sizes(cluster):
             "sbatch: warning: the nodes differ, so the job takes 1 CPUs on each", "3 1", "PENDING"]
 
 
+@pytest.mark.parametrize("options, further", [("-n4", []), ("-N2", ["cpus:8;gpus:1;mem:4096;disk:1024"])])
+def test_an_exclusive_job_finds_two_nodes_of_different_sizes(cluster, options, further):
+    slurm = SlurmCluster(cluster, 0)
+    for i, resources in enumerate(["cpus:2;mem:4096;disk:1024", "cpus:3;mem:4096;disk:1024", *further]):
+        cluster.start_agent(slurm.master, hostname=f"m{i}", resources=resources)
+    assert lines(slurm.shell(f"""await '[ $(sinfo -h -N -t idle | wc -l) = {2 + len(further)} ]'
+        sbatch -Q {options} --exclusive --wrap='touch began; sleep 1000'; await '[ -e began ]'; squeue -h -o '%D %c'""")) == [
+            "sbatch: warning: the nodes differ, so the job takes 2 CPUs on each", "2 2"]
+
+
 def test_an_ended_job_gives_its_script_and_its_command_line_back(slurm):
     script = "#!/bin/sh\necho '100% é' $1\n"
     number = slurm.shell("""printf %s "$SCRIPT" >t.sh; sbatch --parsable -W -a 1,2 t.sh 0.01; rm t.sh""", SCRIPT=script).strip()
@@ -168,10 +179,21 @@ def test_an_ended_job_gives_its_script_and_its_command_line_back(slurm):
         f"batch script for job {number} written to slurm-{number}.sh\n{script}")
     assert slurm.shell(f"sacct -B -j {number}") == f"Batch Script for {number}\n{'-' * 80}\n{script}\n"
     assert slurm.shell(f"sacct -n -P -X -j {number} -o SubmitLine") == "sbatch --parsable -W -a 1,2 t.sh 0.01\n" * 2
+    assert slurm.shell(f"sacct -B -j {number}_7") == ""
+    cut = slurm.shell("sacct -n -P -X -o SubmitLine -j $(sbatch --parsable -H --wrap=$WRAP)", WRAP="x" + "é" * 3000)
+    assert cut.endswith("éé...\n")
     for command, words in (("sacct -B", "needs --jobs"), ("scontrol write batch_script 999999", "Invalid job id"),
                            (f"scontrol write batch_script {number} /none/x", "No such file"), ("scontrol top 1", "Nice=-100")):
         said = slurm.shell(command + "; echo $?")
         assert words in said and said.endswith("\n1\n"), command
+
+
+def test_the_command_line_does_not_count_for_the_size_limit(slurm):
+    def submit(size, comment):
+        return slurm.shell(f"""{{ echo '#!/bin/sh'; head -c {size} /dev/zero | tr '\\0' '#'; }} >big.sh
+            sbatch --hold --comment={comment} big.sh || true""")
+    size, limit = map(int, re.search(r"have (\d+) bytes; the limit is (\d+)", submit(600000, "x")).groups())
+    assert submit(600000 - (size - limit), "x" * 200).startswith("Submitted batch job")
 
 
 def test_a_lost_agent_decides_neither_a_size_nor_a_refusal(cluster):
