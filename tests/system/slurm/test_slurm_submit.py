@@ -180,7 +180,7 @@ def test_an_ended_job_gives_its_script_and_its_command_line_back(slurm):
     assert slurm.shell(f"sacct -B -j {number}") == f"Batch Script for {number}\n{'-' * 80}\n{script}\n"
     assert slurm.shell(f"sacct -n -P -X -j {number} -o SubmitLine") == "sbatch --parsable -W -a 1,2 t.sh 0.01\n" * 2
     assert slurm.shell(f"sacct -B -j {number}_7") == ""
-    cut = slurm.shell("sacct -n -P -X -o SubmitLine -j $(sbatch --parsable -H --wrap=$WRAP)", WRAP="x" + "é" * 3000)
+    cut = slurm.shell("sacct -n -P -X -o SubmitLine -j $(sbatch --parsable -W --wrap=$WRAP)", WRAP="#" + "é" * 3000)
     assert cut.endswith("éé...\n")
     for command, words in (("sacct -B", "needs --jobs"), ("scontrol write batch_script 999999", "Invalid job id"),
                            (f"scontrol write batch_script {number} /none/x", "No such file"), ("scontrol top 1", "Nice=-100")):
@@ -191,7 +191,7 @@ def test_an_ended_job_gives_its_script_and_its_command_line_back(slurm):
 def test_the_command_line_does_not_count_for_the_size_limit(slurm):
     def submit(size, comment):
         return slurm.shell(f"""{{ echo '#!/bin/sh'; head -c {size} /dev/zero | tr '\\0' '#'; }} >big.sh
-            sbatch --hold --comment={comment} big.sh || true""")
+            sbatch --wait --comment={comment} big.sh || true""")
     size, limit = map(int, re.search(r"have (\d+) bytes; the limit is (\d+)", submit(600000, "x")).groups())
     assert submit(600000 - (size - limit), "x" * 200).startswith("Submitted batch job")
 
