@@ -33,8 +33,10 @@ static struct slurm_options parse(const char *command, const char *line)
 // Returns "NODESxTASKS CPUS MEMORY GPUS", or the error. `down` and `closed` name nodes.
 static const char *size_of(const char *line, const char *down, const char *closed)
 {
-    static const char *const verdicts[] = {
-        [SLURM_FITS] = "", [SLURM_FITS_LATER] = "later ", [SLURM_MISFITS] = "waits "};
+    static const char *const verdicts[] = {[SLURM_FITS] = "",
+                                           [SLURM_FITS_UNLIKE_NODES] = "unlike ",
+                                           [SLURM_FITS_LATER] = "later ",
+                                           [SLURM_MISFITS] = "waits "};
     struct slurm_node nodes[] = {
         {.name = "c1", .cpus = 4, .memory = 8192},
         {.name = "c2", .cpus = 4, .memory = 3000},
@@ -83,7 +85,8 @@ static void test_sizes(void **state)
         {"--exclusive -N2", "2x2 4 3000 0 not big,g1,g2"},
         {"--exclusive --gpus=1 --mem=0", "1x1 8 16384 4"},
         {"--exclusive --gpus=1 --mem-per-gpu=1G", "1x1 8 4096 4"},
-        {"--exclusive -N3", "waits 3x3 16 16384 0"},
+        {"--exclusive -N3", "unlike 3x3 4 3000 0 not g1,g2"},
+        {"--exclusive -N4", "waits 4x4 16 16384 0"},
         {"--mem-per-gpu=1G", "--mem-per-gpu needs GPUs, as by --gpus=1"},
         {"--mem=1 --mem-per-gpu=1", "--mem and --mem-per-gpu are mutually exclusive"},
         {"-c1 --cpus-per-gpu=1", "--cpus-per-task and --cpus-per-gpu are mutually exclusive"},
