@@ -359,7 +359,7 @@ def test_a_script_without_a_step_decides_how_it_ends_after_sigterm(slurm):
 
 def test_a_job_says_that_its_caller_was_gone(slurm):
     assert slurm.shell("""srun -Q -H -J orphan true & await 'squeue -h -n orphan | grep PD'; id=$(squeue -h -n orphan -o %i)
-        { kill -9 $!; wait; } 2>/dev/null; scontrol release $id; ended $id; states $id
+        p=$!; disown; kill -9 $p; await '[ ! -e /proc/$p ]'; scontrol release $id; ended $id; states $id
         $MESOS job runs $id | grep -c 'srun or salloc is gone'""", MESOS=MESOS) == "FAILED|0:53\n1\n"
 
 
