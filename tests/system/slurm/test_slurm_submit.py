@@ -337,7 +337,7 @@ def test_an_allocation_ends_with_salloc_and_salloc_hears_of_its_end(slurm):
         salloc -Q sh -c 'echo $SLURM_JOB_ID > id; srun sh -c "touch up; exec sleep 1000" 2>/dev/null &
             until [ -e up ]; do sleep 0.1; done'; ended $(cat id); states $(cat id); rm id
         salloc -Q sh -c 'echo $SLURM_JOB_ID $$ > id; exec sleep 1000' & await '[ -s id ]'; read id pid < id; rm id
-        { kill -9 $!; wait; } 2>/dev/null; ended $id; kill $pid
+        p=$!; disown; kill -9 $p; ended $id; kill $pid
         salloc -Q -K sh -c 'echo $SLURM_JOB_ID > id; exec sleep 1000' 2>said & await '[ -s id ]'
         scancel $(cat id); wait $!; echo $?; sed 's/[0-9]* has/N has/' said
         salloc -Q nothing; salloc -I -H true 2>&1 | grep -o 'nodes are busy'""")) == [
