@@ -19,8 +19,8 @@ import urllib.request
 
 # The name below assets/vendor: its package, and its file in that package.
 MODULES = {
-    "preact.js": ("preact", "dist/preact.module.js"),
-    "hooks.js": ("preact", "hooks/dist/hooks.module.js"),
+    "preact.js": ("preact", "dist/preact.mjs"),
+    "hooks.js": ("preact", "hooks/dist/hooks.mjs"),
     "htm.js": ("htm", "dist/htm.module.js"),
 }
 PATHS = {"preact": "./preact.js"}

@@ -286,7 +286,7 @@ function Text({ reader, agent, path, at }) {
     clearTimeout(timer.current);
     timer.current = setTimeout(() => setQuery({ at: reader.follows ? '' : anchor.current?.byte }), 300);
   };
-  useEffect(() => () => clearTimeout(timer.current), []);
+  useLayoutEffect(() => () => clearTimeout(timer.current), []); // or it would change the next page's address
   const wrap = (value) => {
     localStorage.setItem(WRAP, value ? 'yes' : 'no');
     setWraps(value);

@@ -211,7 +211,7 @@ function SearchField({ choice, label }) {
     sent.current = choice.search;
     setText(choice.search);
   }, [choice.search]);
-  useEffect(() => () => clearTimeout(timer.current), []);
+  useLayoutEffect(() => () => clearTimeout(timer.current), []); // or it would change the next page's address
   const type = (event) => {
     const { value } = event.target;
     setText(value);

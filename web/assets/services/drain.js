@@ -2,7 +2,7 @@
 //
 // The first half of a drain: the apps move off an agent, by the rules of src/tools/cli/cli_drain.c.
 // ../parts/drain.js sends the browser here, and has the master kill the other tasks when it returns.
-import { html, useEffect, useRef, useState } from '../lib.js';
+import { html, useLayoutEffect, useRef, useState } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { said, t } from '../words.js';
@@ -62,7 +62,7 @@ export default function Drain({ params: { agent }, query: { token, grace } }) {
   const [{ isMoving, error }, setState] = useState({});
   const box = useRef(null);
   const [controller] = useState(() => new AbortController());
-  useEffect(() => () => controller.abort(), []);
+  useLayoutEffect(() => () => controller.abort(), []);
   const path = `/v2/drains/${seg(agent)}`;
   const start = async () => {
     setState({ isMoving: true });
