@@ -121,7 +121,7 @@ export function Shares() {
 // ---- nodes and reservations ----
 
 /**
- * @param {keyof RESOURCES} name
+ * @param {keyof typeof RESOURCES} name
  * @param {'phone' | 'narrow'} [hide]
  * @returns {Columns<Node>[0]}
  */
