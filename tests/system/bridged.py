@@ -6,12 +6,21 @@ import json
 import os
 import queue
 import subprocess
-import sys
 import threading
 
-from harness import PATIENCE, Scheduler
+import pytest
+
+from harness import PATIENCE, PYMESOS_PYTHON, ROOT, Scheduler
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+def find_old_node():
+    """mesos-framework expects one record in each `data` event, but Node.js 26 joins the chunks that arrive together."""
+    node = os.path.join(ROOT, "build-old-node/bin/node")
+    if not os.path.exists(node):
+        pytest.skip("needs `make build-old-node/.ready`")
+    return node
 
 
 class Process:
@@ -96,11 +105,11 @@ class BridgedScheduler(Scheduler):
 
 class PymesosScheduler(BridgedScheduler):
     def command(self):
-        return [sys.executable, os.path.join(HERE, "pymesos_client.py"), self.address, json.dumps(self.framework),
+        return [PYMESOS_PYTHON, os.path.join(HERE, "pymesos_client.py"), self.address, json.dumps(self.framework),
                 *(self.login or "").split(":", 1)]
 
 
 class NodeScheduler(BridgedScheduler):
     def command(self):
-        return ["node", os.path.join(HERE, "node", "client.js"), *self.address.split(":"), self.directory,
+        return [find_old_node(), os.path.join(HERE, "node", "client.js"), *self.address.split(":"), self.directory,
                 json.dumps(self.framework), *([self.login] if self.login else [])]

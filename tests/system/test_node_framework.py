@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 
+from bridged import find_old_node
 from harness import wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -16,7 +17,7 @@ def test_mesos_framework(cluster, master):
     host, port = master.address.split(":")
     logs = cluster.path("logs")
     os.makedirs(logs)
-    process = cluster.popen(["node", os.path.join(NODE, "framework.js"), host, port, logs], stdout=subprocess.PIPE,
+    process = cluster.popen([find_old_node(), os.path.join(NODE, "framework.js"), host, port, logs], stdout=subprocess.PIPE,
                             stderr=subprocess.STDOUT, text=True, cwd=logs)
     output = process.communicate(timeout=40)[0]
     assert process.returncode == 0, output
