@@ -20,7 +20,7 @@ def build(tmp_path_factory, name):
     """That takes a minute once; Go keeps the parts for later."""
     compiler = shutil.which("go", path=os.environ["PATH"] + ":/usr/local/go/bin")
     assert compiler and os.path.isdir(LIBRARIES + "/src/github.com/mesos/mesos-go"), \
-        "The packages golang-go and golang-github-mesos-mesos-go-dev are missing; ./dev test-all installs them."
+        "This needs Go 1.27, and the package golang-github-mesos-mesos-go-dev, which ./dev test-all installs."
     program = str(tmp_path_factory.mktemp("go") / name)
     result = subprocess.run(
         [compiler, "build", "-gcflags=all=-N -l", "-ldflags=-s -w", "-o", program,

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build go1.27
+
 // A framework and an operator on mesos-go: client MASTER:PORT protobuf|json
 //
 // It launches two tasks. Once "short" has ended and "long" is running, it asks about "long" (RECONCILE), kills it, looks at

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:build go1.27
+
 // A framework and its executor on mesos-go's drivers for the old wire: drivers MASTER:PORT
 //
 // It launches two tasks on one executor, which is this program again. "echo" sends its data back as a message and ends. Then "long"
