@@ -10,6 +10,7 @@ import shutil
 import signal
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -254,6 +255,11 @@ class Lab:
     def share(self, folder, target, is_writable=False):
         """Machines that start from now on have this folder of the host at `target`, as they would from a file server."""
         self.shares.append(f"{'rw' if is_writable else 'ro'} {target} {folder}\n")
+
+    def share_python(self) -> None:
+        """Machines that start from now on can run environments of the tests' Python. Their own `python3` stays Debian's."""
+        if sys.base_prefix != "/usr":
+            self.share(sys.base_prefix, sys.base_prefix)
 
     def boot(self, name, release=None, cgroups=2, has_clone=False, for_kubelet=False, has_cpuset=False, is_bare=False):
         """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE.

@@ -5,6 +5,7 @@ driver, JupyterLab, and a colleague who needs the GPUs."""
 import json
 import os
 import re
+import sys
 
 import disks
 import pages
@@ -30,10 +31,10 @@ os.rename("checkpoint.json", "model.json")
 
 def make_jupyter():
     def make(entry):
-        disks.run("/usr/bin/python3", "-m", "venv", "--without-pip", entry + "/venv")
-        disks.run(os.path.join(disks.ROOT, ".venv/bin/python"), "-m", "pip", "--python", entry + "/venv/bin/python", "install", "--quiet",
+        disks.run(sys.executable, "-m", "venv", "--without-pip", entry + "/venv")
+        disks.run(sys.executable, "-m", "pip", "--python", entry + "/venv/bin/python", "install", "--quiet",
                   "--no-compile", "--constraint", VERSIONS, "jupyterlab")
-    return cache.keep("jupyterlab", disks.read(VERSIONS), make) + "/venv"
+    return cache.keep("jupyterlab", [disks.read(VERSIONS), os.path.realpath(sys.executable)], make) + "/venv"
 
 
 def add_gpus(node, folder):
@@ -60,6 +61,7 @@ def check_notebook(laptop, node):
 def test_a_researcher_works_from_her_laptop(lab, tmp_path):
     assert sum(step.commands.count("\n") for step in pages.read_steps(PAGE)) <= 8
     jupyter = make_jupyter()
+    lab.share_python()
     m1, m2, m3, laptop = machines = [lab.boot(name) for name in ("m1", "m2", "m3", "laptop")]
     for machine in machines:
         machine.install("/srv/meseta/meseta-slurm_*.deb")

@@ -26,6 +26,7 @@ def share_files(lab, folder):
     if pytorch:
         lab.share(pytorch, PYTORCH)
     lab.share(training_programs.make_nextflow(), NEXTFLOW)
+    lab.share_python()
     lab.share(training_programs.make_clients(folder / "clients"), CLIENTS)
     lab.share(training_programs.PINNED_CLIENTS + "/lib", CLIENTS + "/lib")
     for owner, name in enumerate(["ann", "bob"], 1000):

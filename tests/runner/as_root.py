@@ -34,6 +34,8 @@ class Scratch:
                    follower: Follower | None = None) -> int:
         directory = f"{self.path}/{next(self.numbers)}"
         environment = {**ENVIRONMENT, **read_settings(), "PYTHONDONTWRITEBYTECODE": "", **environment}  # sudo would drop them
+        if SUDO:  # Its own PATH lacks the user's Go, Java and Node.js.
+            environment["PATH"] = os.environ["PATH"] + ":/usr/local/sbin:/usr/sbin:/sbin"
         command = [".venv/bin/python", "-X", f"pycache_prefix={self.path}/pyc", *arguments]
         if self.can_mount and not is_on_disk:
             command = ["sh", "-c", IN_MEMORY, "sh", *command]

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What must be installed, fetched or built before a row can run.
 
-A need's name is also a group of Debian packages in the script `dev`. The group may be empty.
+A need's name is also a group of Debian packages and other tools in the script `dev`. The group may be empty.
 """
 
 import dataclasses
@@ -29,7 +29,7 @@ class Need:
 
 
 NEEDS = {
-    "python": Need(10, ".venv/.ready"),
+    "python": Need(15, ".venv/.ready .venv-pymesos/.ready"),
     "build": Need(430, "all"),
     "linters": Need(20, ".venv/.linters tests/lint/node_modules/.ready", after=("python",)),
     "asan": Need(280, "sanitized"),
@@ -52,6 +52,7 @@ NEEDS = {
     "lego": Need(90, "build-lego/.ready", after=("go",)),
     "node": Need(5, "tests/system/node/node_modules/.ready"),
     "official": Need(10, ".venv/.official", after=("python",)),
+    "old-node": Need(10, "build-old-node/.ready"),
     "openapi": Need(20, ".venv-openapi/.ready"),
     "other-linux": Need(5, "build-other-linux/.ready"),
     "slurm-clients": Need(40, ".venv-slurm/.ready"),
@@ -59,8 +60,9 @@ NEEDS = {
     "spark": Need(30, ".venv/.spark", after=("python",)),
     "web": Need(20, "tests/web/node_modules/.ready"),
     "deb": Need(10),
+    "releases": Need(0),
     "package": Need(60, after=("deb", "docs")),
-    **{f"release{number}": Need(cpu, call=f"released.build('{number}')", after=("deb",))
+    **{f"release{number}": Need(cpu, call=f"released.build('{number}')", after=("deb", "releases"))
        for number, cpu in enumerate([30, 55, 70, 100, 160], 1)},
     "machines": Need(90, call="disks.make_disk_with_libraries(disks.read_own_release())", after=("build", "deb")),
     "other-debian": Need(180, call="[disks.make_disk_with_libraries(release) for release in disks.RELEASES]", after=("machines",)),

@@ -72,7 +72,7 @@ class Run:
     def perform(self) -> None:
         (OUT / "times").write_text("")
         if subprocess.run([ROOT / "dev", "packages", *needs.list_all(self.jobs)], check=False).returncode != 0:
-            raise ValueError("The tests cannot run without these packages.")
+            raise SystemExit(1)  # It has said what is missing.
         has_files = any(row.file for row in self.jobs)
         if has_files:
             self.scratch = Scratch()

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -63,7 +64,7 @@ def run_sanitized(job: Job) -> None:
 
 def run_checks(job: Job, names: str) -> None:
     follower = Follower(job.log.with_suffix(".json"), lambda check: job.check(check["name"], not check["found"], "\n".join(check["found"])))
-    status = job.run(["/usr/bin/python3", "-B", "tests/lint/checks.py", "--results", str(follower.path), *names.split()], None, follower)
+    status = job.run([sys.executable, "-B", "tests/lint/checks.py", "--results", str(follower.path), *names.split()], None, follower)
     if status != 0 and not job.failed:
         job.fail(f"checks.py: exit status {status}")
 

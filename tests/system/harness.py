@@ -27,6 +27,7 @@ import leftovers
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 BIN = os.path.join(BUILD, "bin")
+PYMESOS_PYTHON = os.path.join(ROOT, ".venv-pymesos", "bin", "python")  # Debian's: tests/pymesos.txt says why
 # Sanitizer builds and busy machines are slow: every patience is multiplied by this. Soak tests make any machine busy.
 PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) or os.environ.get("MESETA_SOAK") else "1"))
 # The environment of a daemon that must end while a disk holds one of its threads.

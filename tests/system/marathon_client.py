@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's python3-marathon, unmodified: marathon_client.py ADDRESS
+"""PyPI's marathon, unmodified: marathon_client.py ADDRESS
 
 Run by Debian's own Python, since the tests' has newer libraries than the client knows.
 """

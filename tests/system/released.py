@@ -78,9 +78,7 @@ def make_package(release):
     """Returns the directory in the cache that has the Debian packages of a release."""
     def make(entry):
         unpack(RELEASES[release], os.path.join(entry, "source"))
-        # The build asks for npm, which need not be installed.
-        run("sh", "-ec", MAKE_PACKAGE, "sh", entry,
-            env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"], "CCACHE_DISABLE": "1", "BUILD_DEB": ""})
+        run("sh", "-ec", MAKE_PACKAGE, "sh", entry, env={**os.environ, "CCACHE_DISABLE": "1", "BUILD_DEB": ""})
     return cache.keep("release-" + RELEASES[release][:8], MAKE_PACKAGE, make)
 
 

@@ -6,14 +6,13 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
 import pytest
 
 import harness
 import zookeeper
-from harness import BIN, PATIENCE, find_port, get, make_task, post, wait_for, wait_for_text
+from harness import BIN, PATIENCE, PYMESOS_PYTHON, find_port, get, make_task, post, wait_for, wait_for_text
 from lib.election import start_master
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
@@ -611,7 +610,7 @@ def test_pymesos_goes_with_the_leader(cluster, zk):
     leader = wait_leader(masters)
     agent = start_agent(cluster, zk, leader)
     scratch = cluster.path("scratch", "late")
-    process = cluster.popen([sys.executable, os.path.join(os.path.dirname(__file__), "tutorial_framework.py"), zk.url(),
+    process = cluster.popen([PYMESOS_PYTHON, os.path.join(os.path.dirname(__file__), "tutorial_framework.py"), zk.url(),
                              scratch], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     lines = []
     for line in process.stdout:

@@ -7,6 +7,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -333,12 +334,9 @@ def test_the_address_of_the_masters_pages(cluster, master, given, url, warning):
 
 
 def test_python_client(marathon):
-    """Debian's python3-marathon (marathon_client.py)."""
-    python = "/usr/bin/python3"
-    if subprocess.run([python, "-c", "import marathon"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("Debian's python3-marathon is not installed")
+    """PyPI's marathon (marathon_client.py)."""
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "marathon_client.py")
-    result = subprocess.run([python, script, marathon.address], capture_output=True, text=True, timeout=100, check=False)
+    result = subprocess.run([sys.executable, script, marathon.address], capture_output=True, text=True, timeout=100, check=False)
     assert result.stdout == "done\n", result.stderr
 
 

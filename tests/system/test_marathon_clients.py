@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs made for Marathon find what they insist on (marathon_clients.py); marathon-deploy of PyPI does its job."""
 
-import importlib.util
 import json
-import os
 import re
-import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -81,19 +79,13 @@ def test_dcos(marathon):
 
 
 def test_marathon_deploy(cluster, marathon):
-    """PyPI's marathon-deploy, on Debian's python3-marathon."""
-    python, found = "/usr/bin/python3", importlib.util.find_spec("marathon_deploy")
-    if found is None or subprocess.run([python, "-c", "import marathon"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("marathon-deploy or python3-marathon is not installed")
-    # Alone, so that Debian's Python finds no newer libraries beside it.
-    shutil.copytree(found.submodule_search_locations[0], cluster.path("lib", "marathon_deploy"))
+    """PyPI's marathon-deploy."""
     with open(cluster.path("app.json"), "w", encoding="utf-8") as file:
         json.dump({"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "instances": 1}, file)
 
     def deploy(*words):
-        done = subprocess.run([python, "-m", "marathon_deploy.deploytool", "--marathon", "http://" + marathon.address, *words],
-                              env={**os.environ, "PYTHONPATH": cluster.path("lib")}, capture_output=True, text=True, timeout=100,
-                              cwd=cluster.directory, stdin=subprocess.DEVNULL, check=False)
+        done = subprocess.run([sys.executable, "-m", "marathon_deploy.deploytool", "--marathon", "http://" + marathon.address, *words],
+                              capture_output=True, text=True, timeout=100, cwd=cluster.directory, stdin=subprocess.DEVNULL, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 

@@ -16,7 +16,6 @@ from group import Services
 from harness import BIN, PATIENCE, ROOT, find_port, request, wait_for
 from marathon_service import Marathon
 
-pytest.importorskip("dns", reason="needs Debian's package python3-dnspython")
 import dns.exception
 import dns.flags
 import dns.message

@@ -28,7 +28,7 @@ def test_the_page_has_only_flags_that_exist():
 
 
 def test_clients_have_the_versions_that_are_tried():
-    packages = read("tests", "requirements.txt") + read("tests", "clients.txt") + read("tests", "dcos.txt")
+    packages = "".join(read("tests", name + ".txt") for name in ("requirements", "pymesos", "toil", "clients", "dcos"))
     packages += read("tests", "system", "fetch-official")
     installed = dict(re.findall(r"([\w-]+)==([\w.]+)", packages))
     installed.update(json.loads(read("tests", "system", "node", "package.json"))["dependencies"])

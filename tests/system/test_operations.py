@@ -6,7 +6,6 @@ import json
 import os
 import random
 import subprocess
-import sys
 import time
 import urllib.parse
 import uuid
@@ -16,7 +15,7 @@ import pytest
 import leftovers
 import pods
 import survivor
-from harness import scalar, wait_for
+from harness import PYMESOS_PYTHON, scalar, wait_for
 from lib.operations import FRAMEWORK, ROLE, create, launch, operation, reserve, reserved, run, task_on, volume
 
 RESOURCES = "cpus:4;mem:1024;disk:1000;ports:[31000-31009]"
@@ -252,7 +251,7 @@ def test_hierarchy_and_refinement(cluster, master):
 
 def test_pymesos(cluster, master, agent):
     """The same by an unmodified client library."""
-    process = cluster.popen([sys.executable, os.path.join(os.path.dirname(__file__), "volume_framework.py"),
+    process = cluster.popen([PYMESOS_PYTHON, os.path.join(os.path.dirname(__file__), "volume_framework.py"),
                              master.address], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     output = process.communicate(timeout=90)[0]
     assert process.returncode == 0, output

@@ -10,7 +10,6 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import time
 
 import pytest
@@ -19,7 +18,7 @@ import books
 import harness
 import netns
 import zookeeper
-from harness import BIN, BUILD, PATIENCE, make_task, wait_for
+from harness import BIN, BUILD, PATIENCE, PYMESOS_PYTHON, make_task, wait_for
 
 pytestmark = [pytest.mark.root,
               pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java"),
@@ -288,7 +287,7 @@ def test_frameworks_on_pymesos_and_on_the_c_library_go_through_failovers(world):
     # The task whose directory is not there fails after a while, and is launched again.
     scratch = cluster.path("late")
     tutorial = cluster.popen(
-        [sys.executable, os.path.join(os.path.dirname(__file__), "tutorial_framework.py"), world.zk.url(),
+        [PYMESOS_PYTHON, os.path.join(os.path.dirname(__file__), "tutorial_framework.py"), world.zk.url(),
          "$(sleep 1; echo %s)" % scratch], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def active():

@@ -464,7 +464,7 @@ def test_a_persistent_volume_in_a_pod(cluster, master):
 
 def test_pymesos(cluster, master, agent):
     """The same by an unmodified client library."""
-    process = cluster.popen([sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "pod_framework.py"),
+    process = cluster.popen([harness.PYMESOS_PYTHON, os.path.join(os.path.dirname(os.path.abspath(__file__)), "pod_framework.py"),
                              master.address], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     output = process.communicate(timeout=90)[0]
     assert process.returncode == 0, output

@@ -5,7 +5,6 @@ import json
 import os
 import re
 import subprocess
-import sys
 
 import pytest
 
@@ -19,13 +18,13 @@ WORKFLOW = os.path.join(os.path.dirname(os.path.abspath(__file__)), "toil_workfl
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 def test_toil_runs_a_workflow(cluster):
     """In a network of its own, since toil asks the agents at port 5051 for logs, whatever port they have."""
-    programs = os.path.dirname(sys.executable)
+    programs = os.path.dirname(harness.PYMESOS_PYTHON)
     with netns.Network():
         master = cluster.start_master(port=5050)
         cluster.start_agent(master, port=5051, resources="cpus:2;mem:2048;disk:2048",
                             executor_environment_variables=json.dumps({"PATH": programs + ":/usr/bin:/bin"}))
         result = subprocess.run(
-            [sys.executable, WORKFLOW, "file:" + cluster.path("jobs"), "--batchSystem=mesos",
+            [harness.PYMESOS_PYTHON, WORKFLOW, "file:" + cluster.path("jobs"), "--batchSystem=mesos",
              "--mesosEndpoint=" + master.address, "--workDir=" + cluster.directory,
              "--coordinationDir=" + cluster.directory, "--retryCount=0"],
             env={**os.environ, "HOME": cluster.directory, "PATH": programs + ":" + os.environ["PATH"]},

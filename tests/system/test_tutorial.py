@@ -4,9 +4,8 @@
 import os
 import re
 import subprocess
-import sys
 
-from harness import wait_for
+from harness import PYMESOS_PYTHON, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -14,7 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 def run_tutorial(cluster, master, timeout=60):
     scratch = cluster.path("scratch")
     os.makedirs(scratch)
-    process = cluster.popen([sys.executable, os.path.join(HERE, "tutorial_framework.py"), master.address, scratch],
+    process = cluster.popen([PYMESOS_PYTHON, os.path.join(HERE, "tutorial_framework.py"), master.address, scratch],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     output = process.communicate(timeout=timeout)[0]
     return process.returncode, output, scratch
@@ -41,7 +40,7 @@ def test_tutorial(cluster, master, agent):
 def test_failed_task_is_run_again(cluster, master, agent):
     """The directory's parent is missing at first, so the mkdir fails, is queued again, and then succeeds."""
     scratch = cluster.path("scratch", "late")
-    process = cluster.popen([sys.executable, os.path.join(HERE, "tutorial_framework.py"), master.address, scratch],
+    process = cluster.popen([PYMESOS_PYTHON, os.path.join(HERE, "tutorial_framework.py"), master.address, scratch],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     lines = []
     for line in process.stdout:

@@ -19,7 +19,6 @@ from harness import wait_for
 from lib.node_faults import other_boot
 from secure import Machine
 
-pytest.importorskip("dns", reason="needs Debian's package python3-dnspython")
 import dns.exception
 import dns.message
 import dns.query

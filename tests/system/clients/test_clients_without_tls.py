@@ -2,9 +2,8 @@
 """A client without TLS at the port of a secure master learns where to go instead."""
 
 import subprocess
-import sys
 
-from harness import PATIENCE
+from harness import PYMESOS_PYTHON, PATIENCE
 
 FRAMEWORK = """import sys, pymesos
 pymesos.MesosSchedulerDriver(pymesos.Scheduler(), {"name": "plain", "user": "ann"}, sys.argv[1]).run()"""
@@ -12,6 +11,6 @@ pymesos.MesosSchedulerDriver(pymesos.Scheduler(), {"name": "plain", "user": "ann
 
 def test_pymesos_shows_the_refusal_with_the_local_port(secure):
     secure.start(agents=0, people=())
-    result = subprocess.run([sys.executable, "-c", FRAMEWORK, secure.leader.address], capture_output=True, text=True, timeout=30 * PATIENCE,
+    result = subprocess.run([PYMESOS_PYTHON, "-c", FRAMEWORK, secure.leader.address], capture_output=True, text=True, timeout=30 * PATIENCE,
                             check=False)
     assert "426" in result.stderr and "localhost:5049" in result.stderr, result.stderr

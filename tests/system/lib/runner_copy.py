@@ -36,8 +36,8 @@ class Project:
             self.write(path, text)
         (place / "dev").chmod(0o755)
         (place / ".venv").symlink_to(sys.prefix)
-        subprocess.run(["cp", "-R", "--parents", ".ci/run", "tests/run", "tests/runner", "tests/system/lib/cache.py", place], cwd=ROOT,
-                       check=True)
+        subprocess.run(["cp", "-R", "--parents", ".ci/run", ".python-version", "tests/find-tool", "tests/run", "tests/run.py",
+                        "tests/runner", "tests/system/lib/cache.py", place], cwd=ROOT, check=True)
 
     def write(self, path, text):
         (self.place / path).parent.mkdir(parents=True, exist_ok=True)

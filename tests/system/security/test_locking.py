@@ -84,7 +84,6 @@ def list_agents(ask):
 
 
 def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
-    pytest.importorskip("pymesos")
     pids = secure.home("ann")
     cluster.programs = released.build("3")
     masters = Masters(cluster, election_timeout=CALM, prefix=secure.prefix)

@@ -162,12 +162,9 @@ class TestOneMaster:
             assert any(b"deployment_success" in line for line in lines)
 
     def test_marathons_python_client(self, door):
-        """Debian's python3-marathon refuses an answer with a member that it does not know."""
-        python = "/usr/bin/python3"
-        if subprocess.run([python, "-c", "import marathon"], capture_output=True, check=False).returncode != 0:
-            pytest.skip("Debian's python3-marathon is not installed")
+        """PyPI's marathon refuses an answer with a member that it does not know."""
         script = "import sys, marathon; print(marathon.MarathonClient(sys.argv[1]).get_info().marathon_config.features)"
-        done = subprocess.run([python, "-c", script, "http://" + door.service_address], capture_output=True, text=True,
+        done = subprocess.run([sys.executable, "-c", script, "http://" + door.service_address], capture_output=True, text=True,
                               timeout=60 * PATIENCE, check=False)
         assert "secure_cluster" in done.stdout, done.stderr
 
@@ -187,11 +184,10 @@ class TestOneMaster:
 
 
 def test_old_frameworks_go_through_a_failover(secure):
-    pytest.importorskip("pymesos")
     secure.start(masters=3, agents=0, people=["bob"])
     door, log = secure["m2"].door, secure.cluster.path("tutorial.log")
     with open(log, "w", encoding="utf-8") as output:
-        tutorial = secure.popen("bob", sys.executable, "-B", TUTORIAL_FRAMEWORK, door.address,
+        tutorial = secure.popen("bob", harness.PYMESOS_PYTHON, "-B", TUTORIAL_FRAMEWORK, door.address,
                                 secure.home("bob"), stdout=output, stderr=output)
     wait_for(lambda: "Registered" in read(log), 20, lambda: read(log))
     secure.leader.kill()
