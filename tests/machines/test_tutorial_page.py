@@ -2,6 +2,8 @@
 """The two tutorials, and the steps of the guides that were written for Apache Mesos, on bare machines."""
 
 import os
+import platform
+import sys
 
 import pytest
 
@@ -42,8 +44,11 @@ def test_the_secure_cluster(lab, tmp_path):
 
 
 def test_the_framework_in_a_secure_cluster(lab):
-    """The tutorial by hand says which port pymesos needs there."""
+    """The tutorial by hand says which port pymesos needs there. Its recipe works where `python3` is the newest Python."""
+    lab.share_python()
     machine = lab.boot("m1")
+    machine.check(f"ln -s {os.path.realpath(sys.executable)} /usr/local/bin/python3")
+    assert machine.check("python3 -V").split() == ["Python", platform.python_version()]
     machine.install()
     machine.check("mesos cluster init")
     reader = pages.Reader(lab, BY_HAND)
@@ -88,7 +93,7 @@ def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
         curl -sf $master/ | grep -i '<title>'
         mesos-execute --master=$master --name=cluster-test --command='echo Hello'
         sudo apt-get -y install python3-venv python3-http-parser
-        python3 -m venv --system-site-packages venv
+        /usr/bin/python3 -m venv --system-site-packages venv
         venv/bin/pip install pymesos addict
         venv/bin/python tutorial_framework.py $master "$(mktemp -d)"
         """, user="ann")
