@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import datetime
 import json
 import math
@@ -21,6 +22,7 @@ PLACE = os.environ["REPOSITORY"]
 COPY_S = float(os.environ["COPY_HOURS"]) * 3600
 CREDENTIAL = r"""(?:export +)?(\w+)=("[^"\0]*"|'[^'\0]*'|[^\0]*?)(?:\s+#.*)?"""
 PROBE_S, READ_S = 25, 600
+MFD_CLOEXEC = 1
 pruning = threading.Lock()  # a prune moves the data that a restore reads
 
 
@@ -143,7 +145,11 @@ def read_credentials() -> dict[str, str]:
 @contextlib.contextmanager
 def memory_file(content: bytes) -> Iterator[str]:
     """Yields a path that only root can open. The content is on no disk, and ends with this process."""
-    with open(os.memfd_create("secret"), "wb") as file:
+    # Some builds of Python, such as conda-forge's, lack os.memfd_create.
+    descriptor = ctypes.CDLL(None, use_errno=True).memfd_create(b"secret", MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    with open(descriptor, "wb") as file:
         os.fchmod(file.fileno(), 0o600)
         file.write(content)
         file.flush()

@@ -2,6 +2,7 @@
 """Machines as users have them: Debian with systemd, apt, ssh and ordinary users, on one bridge. See README.md."""
 
 import contextlib
+import ctypes
 import fcntl
 import os
 import pathlib
@@ -71,7 +72,9 @@ class Machine:
         self.groups = [os.path.join(parent, "%s-%s" % (os.path.basename(lab.place), name)) for parent in find_cgroup_parents(trees)]
         self.process = self.pid = None
         self.is_up = False
-        self.disk = os.memfd_create(name)  # it goes with the test, however that ends
+        # It goes with the test, however that ends. Some builds of Python lack os.memfd_create; 1 is MFD_CLOEXEC.
+        self.disk = ctypes.CDLL(None).memfd_create(name.encode(), 1)
+        assert self.disk >= 0, "memfd_create has failed"
         self.disk_path = "/proc/%d/fd/%d" % (os.getpid(), self.disk)
         disks.copy_disk(disk, self.disk_path)
         self.write("/etc/hostname", name + "\n")

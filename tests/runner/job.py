@@ -2,6 +2,7 @@
 """A job runs one row or makes one need, on a thread. It has a log, runs commands, and counts results."""
 
 import contextlib
+import ctypes
 import json
 import os
 import select
@@ -22,12 +23,21 @@ ERASE = "\r\033[K" if sys.stdout.isatty() else ""
 ENVIRONMENT = {"CCACHE_NOHASHDIR": "1", "CCACHE_DEPEND": "1",
                "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1:detect_stack_use_after_return=1",
                "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1"}
+SYS_PIDFD_OPEN = 434  # on x86-64 and arm64
 stopping = threading.Event()
 
 
 def say(text: str) -> None:
     with contextlib.suppress(OSError):  # The terminal may be gone.
         print(ERASE + text + "\n", end="", flush=True)
+
+
+def open_process(pid: int) -> int:
+    """Returns a descriptor that is readable once the process has ended. conda-forge's Python lacks os.pidfd_open."""
+    descriptor = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 class Follower:
@@ -90,7 +100,7 @@ class Job:
 
     def watch(self, pid: int, follower: Follower | None) -> None:
         """Waits for a command. At a stop or the timeout it gets SIGINT, so that tests end their clusters, and SIGKILL a minute later."""
-        descriptor, deadline, number = os.pidfd_open(pid), time.monotonic() + self.timeout, signal.SIGINT
+        descriptor, deadline, number = open_process(pid), time.monotonic() + self.timeout, signal.SIGINT
         has_ended = False
         while not has_ended:
             has_ended = bool(select.select([descriptor], [], [], 0.5)[0])

@@ -28,6 +28,10 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 BIN = os.path.join(BUILD, "bin")
 PYMESOS_PYTHON = os.path.join(ROOT, ".venv-pymesos", "bin", "python")  # Debian's: tests/pymesos.txt says why
+BOTH_PYTHONS = ["/usr/bin/python3", os.path.join(ROOT, ".venv", "bin", "python3")]
+# With these flags of an agent, `python3` is the tests' Python for its tasks.
+NEWEST_PYTHON = {"executor_environment_variables": json.dumps(
+    {"PATH": ROOT + "/.venv/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"})}
 # Sanitizer builds and busy machines are slow: every patience is multiplied by this. Soak tests make any machine busy.
 PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) or os.environ.get("MESETA_SOAK") else "1"))
 # The environment of a daemon that must end while a disk holds one of its threads.

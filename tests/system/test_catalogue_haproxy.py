@@ -14,7 +14,7 @@ import threading
 import pytest
 
 import cli
-from harness import PATIENCE, open_connection, request, wait_for
+from harness import NEWEST_PYTHON, PATIENCE, open_connection, request, wait_for
 from lib.ingress import make_certificate
 from marathon_service import Marathon
 
@@ -54,7 +54,7 @@ class World:
     def __init__(self, cluster, master):
         self.cluster, self.master = cluster, master
         self.ip = "127.77.%d.%d" % (os.getpid() >> 8 & 255, os.getpid() & 255)
-        cluster.start_agent(master, ip=self.ip, hostname=self.ip, resources="cpus:4;mem:2048;disk:1024;ports:[29100-29199]")
+        cluster.start_agent(master, ip=self.ip, hostname=self.ip, resources="cpus:4;mem:2048;disk:1024;ports:[29100-29199]", **NEWEST_PYTHON)
         self.marathon = Marathon(cluster, master, http_credentials=LOGIN).start()
 
     def install(self, *options):

@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from harness import BIN, ROOT, find_port, wait_for
+from harness import BIN, BOTH_PYTHONS, NEWEST_PYTHON, ROOT, find_port, wait_for
 from lib.node_volumes import make_tar
 
 pytestmark = pytest.mark.skipif(shutil.which("restic") is None, reason="needs restic")
@@ -29,7 +29,7 @@ class World:
         self.secure = secure
         secure.start(services=True, master_flags={"allocation_interval": "50ms"}, service_flags={"mesos_role": "services"},
                      agent_flags={"resources": "cpus:8;mem:8192;disk:10000"})
-        secure["m1"].start_agent()
+        secure["m1"].start_agent(**NEWEST_PYTHON)
         self.place = pathlib.Path(secure.cluster.path("repository"))
         self.place.mkdir(exist_ok=True)
 
@@ -368,6 +368,15 @@ def test_credentials_are_read_as_a_shell_would():
     env = {"REPOSITORY": "/r", "COPY_HOURS": "1", "MEMBERSHIP": "/m"}
     printed = subprocess.check_output([sys.executable, "-B", "-c", script], cwd=os.path.join(ROOT, "catalogue/backup"), env=env, text=True)
     assert printed.strip() == str({"A": "a#b", "B": "c # d=="})
+
+
+@pytest.mark.parametrize("python", BOTH_PYTHONS, ids=["debian", "newest"])
+def test_a_secret_is_in_memory_and_for_root_alone(python: str) -> None:
+    script = ("import os, repository\nwith repository.memory_file(b'word') as path:\n"
+              "    print(os.readlink(path), oct(os.stat(path).st_mode), open(path).read(), os.get_inheritable(int(path.split('/')[-1])))")
+    env = {"REPOSITORY": "/r", "COPY_HOURS": "1", "MEMBERSHIP": "/m"}
+    printed = subprocess.check_output([python, "-Bc", script], cwd=os.path.join(ROOT, "catalogue/backup"), env=env, text=True)
+    assert printed == "/memfd:secret (deleted) 0o100600 word False\n"
 
 
 def test_an_error_of_mesos_is_passed_on_without_its_name():

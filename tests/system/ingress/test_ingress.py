@@ -21,7 +21,7 @@ import time
 import pytest
 
 import netns
-from harness import PATIENCE, ROOT, wait_for
+from harness import NEWEST_PYTHON, PATIENCE, ROOT, wait_for
 from imaged import find_programs
 from lib import private_networks
 from lib.ingress import Pebble, make_certificate
@@ -60,7 +60,7 @@ class Site:
             secure.join("agent", name=f"edge{number}", address=edge.ip).start_agent(
                 prefix=secure.prefix + edge.prefix, ip=edge.ip, hostname=f"edge{number}", node_features="images,bridge", launcher="linux",
                 resources="cpus:4;mem:8192", docker_registry=images, docker_store_dir=self.path(f"store{number}"),
-                launcher_dir=find_programs(secure.cluster), isolation="cgroups/cpu,cgroups/mem")
+                launcher_dir=find_programs(secure.cluster), isolation="cgroups/cpu,cgroups/mem", **(NEWEST_PYTHON if number == 1 else {}))
         pathlib.Path(secure.home("ann"), ".curlrc").write_text(f'cacert {self.pebble.root}\nconnect-to "::{self.edges[0].ip}:"\n')
 
     def make_trusted(self, file, *names):

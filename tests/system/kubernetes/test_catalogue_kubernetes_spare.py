@@ -153,6 +153,7 @@ def the_gauge_only_reads(world):
     assert {line.split()[-1] for line in rights if not line.startswith(("selfsubject", " "))} == {"[list]"}
     assert not any(line.startswith("secrets") for line in rights)
     [pid] = find_processes(r"\S*python3 -B gauge.py", world.agents[world.a])
+    assert os.path.samefile(f"/proc/{pid}/exe", harness.BOTH_PYTHONS[0 if isinstance(world, SecureWorld) else 1])
     assert [name for name in os.listdir(f"/proc/{pid}/cwd/keys") if name.endswith(".key")] == ["gauge.key"]
 
 

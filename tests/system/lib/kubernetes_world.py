@@ -34,7 +34,8 @@ class World:
         self.machines[machine.ip] = machine
         self.agents[machine.ip] = kubernetes_service.start_agent(
             self.cluster, self.master, machine, self.images, cgroups_root="%s-%d" % (self.cluster.cgroups_root, len(self.agents)),
-            work_dir=os.path.join(self.disk, "agent-%d" % len(self.agents)), resources="cpus:6;mem:10000;disk:4096;ports:[31000-32000]")
+            work_dir=os.path.join(self.disk, "agent-%d" % len(self.agents)), resources="cpus:6;mem:10000;disk:4096;ports:[31000-32000]",
+            **harness.NEWEST_PYTHON)
         return machine.ip
 
     def on(self, host, *words):
