@@ -3,9 +3,14 @@ project('meseta', 'c',
   version: '0.6.0',
   license: 'Apache-2.0',
   meson_version: '>= 1.0',
-  default_options: ['c_std=gnu17', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
-add_project_arguments('-D_GNU_SOURCE', '-Wno-pedantic', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',
+cc = meson.get_compiler('c')
+if cc.version().version_compare(cc.get_id() == 'gcc' ? '< 16' : '< 22')
+  error('Meseta needs GCC 16 or clang 22, and this directory is set up for @0@ @1@. Remove it, and run \'./dev all\'.'.format(cc.get_id(), cc.version()))
+endif
+# Debian 12's Meson has no value of c_std for C23.
+add_project_arguments('-std=gnu23', '-D_GNU_SOURCE', '-Wno-pedantic', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wvla', '-Wwrite-strings', '-Wundef', '-fno-strict-aliasing', '-DPROTOBUF_C__NO_DEPRECATED', language: 'c')
 if get_option('steps')
   add_project_arguments('-include', meson.current_source_dir() / 'tests' / 'sim' / 'steps.h', language: 'c')
@@ -22,10 +27,9 @@ endif
 # Where the libraries' packages are unpacked, in a cross build.
 root = meson.get_external_property('root', '')
 
-cc = meson.get_compiler('c')
 if get_option('b_sanitize') != 'none'
-  # protobuf-c calls the function that initialises one type of message through a pointer for all of them. Newer
-  # versions of clang count that as undefined in C, too.
+  # protobuf-c calls the function that initialises one type of message through a pointer for all of them.
+  # clang counts that as undefined.
   add_project_arguments(cc.get_supported_arguments('-fno-sanitize=function'), language: 'c')
 endif
 protobuf_c_dep = dependency('libprotobuf-c')

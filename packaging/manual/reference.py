@@ -72,7 +72,8 @@ def ask(prefix: Path, program: str, *arguments: str) -> str:
 def read_rows(path: str, pattern: str, use: str = "") -> list[list[str]]:
     """Returns the rows of a table in C, with the file's own macros expanded. `use` is appended to the file."""
     source = re.sub(r"^#(include|pragma) .*", "", (ROOT / "src" / path).read_text("utf-8"), flags=re.M) + use
-    expanded = subprocess.check_output(["cc", "-E", "-P", "-"], input=source, encoding="utf-8")
+    compiler = subprocess.check_output([ROOT / "packaging/find-compiler"], encoding="utf-8").split()
+    expanded = subprocess.check_output([*compiler, "-E", "-P", "-"], input=source, encoding="utf-8")
     rows = re.findall(pattern, re.sub(r'(?<!\\)"\s+"', "", expanded))
     if not rows:
         sys.exit(f"src/{path} no longer has the table that {__file__} reads.")

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -100,7 +101,7 @@ void *arena_calloc(struct arena *arena, size_t count, size_t item_size)
 {
     size_t size;
 
-    CHECK(!__builtin_mul_overflow(count, item_size, &size));
+    CHECK(!ckd_mul(&size, count, item_size));
     return arena_zalloc(arena, size);
 }
 

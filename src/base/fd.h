@@ -27,16 +27,17 @@ void fd_fill_standard(int flags);
 // The whole file, NUL-terminated; the caller frees with mem_free. -EFBIG beyond `limit` bytes.
 int file_read(const char *path, size_t limit, char **ret_data, size_t *ret_size, struct error *err);
 // Writes a new or existing file in place (for cgroup files and pid files).
-int file_write(const char *path, const void *data, size_t size, struct error *err);
+[[nodiscard]] int file_write(const char *path, const void *data, size_t size, struct error *err);
 // Writes a temporary file, syncs it and renames it, so readers see either the old or the new
 // content.
-int file_replace(const char *path, const void *data, size_t size, mode_t mode, struct error *err);
+[[nodiscard]] int file_replace(const char *path, const void *data, size_t size, mode_t mode,
+                               struct error *err);
 // mkdir -p; directories that exist are fine.
 int path_make_directories(const char *path, mode_t mode, struct error *err);
 // The same with mode 0755, except that the last directory gets 0700, even if it exists already.
 int path_make_private_directory(const char *path, struct error *err);
 // Like rename(), but also moves a directory that lacks write permission. Returns 0 or -errno.
-int path_move(const char *from, const char *to);
+[[nodiscard]] int path_move(const char *from, const char *to);
 // rm -rf without following symbolic links; a path that is not there is fine.
 int path_remove_tree(const char *path, struct error *err);
 

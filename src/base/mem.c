@@ -3,6 +3,7 @@
 #include "base/mem.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +29,7 @@ void *mem_calloc(size_t count, size_t item_size)
 {
     size_t size;
 
-    CHECK(!__builtin_mul_overflow(count, item_size, &size));
+    CHECK(!ckd_mul(&size, count, item_size));
     void *p = calloc(1, size != 0 ? size : 1);
     CHECK(p != NULL);
     return p;
@@ -45,7 +46,7 @@ void *mem_realloc_array(void *p, size_t count, size_t item_size)
 {
     size_t size;
 
-    CHECK(!__builtin_mul_overflow(count, item_size, &size));
+    CHECK(!ckd_mul(&size, count, item_size));
     return mem_realloc(p, size);
 }
 

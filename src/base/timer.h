@@ -6,6 +6,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,15 +24,15 @@ static inline int64_t time_listened(struct instant now)
     return now.mono - now.behind;
 }
 
-#define NS_PER_US INT64_C(1000)
-#define NS_PER_MS INT64_C(1000000)
-#define NS_PER_S INT64_C(1000000000)
+constexpr int64_t NS_PER_US = 1000;
+constexpr int64_t NS_PER_MS = 1000000;
+constexpr int64_t NS_PER_S = 1000000000;
 
 // Saturating addition, for times that come from input. INT64_MAX is a deadline that never comes.
 static inline int64_t time_add(int64_t a, int64_t b)
 {
     int64_t sum;
-    return !__builtin_add_overflow(a, b, &sum) ? sum : b > 0 ? INT64_MAX : INT64_MIN;
+    return !ckd_add(&sum, a, b) ? sum : b > 0 ? INT64_MAX : INT64_MIN;
 }
 
 // Converts with saturation; NaN gives 0.
@@ -43,9 +44,7 @@ static inline int64_t time_from_ns(double ns)
 static inline int64_t time_from_s(int64_t seconds)
 {
     int64_t ns;
-    return !__builtin_mul_overflow(seconds, NS_PER_S, &ns) ? ns
-           : seconds > 0                                   ? INT64_MAX
-                                                           : INT64_MIN;
+    return !ckd_mul(&ns, seconds, NS_PER_S) ? ns : seconds > 0 ? INT64_MAX : INT64_MIN;
 }
 
 struct timer {

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 
 #include "base/arena.h"
@@ -103,7 +104,7 @@ static inline size_t wire_build_cost(size_t size)
 // Charges an allocation to the budget. If that is used up, sets -EFBIG and returns false.
 static inline bool wire_build_charge(struct wire_build *b, size_t size)
 {
-    if (!__builtin_sub_overflow(b->budget, wire_build_cost(size), &b->budget))
+    if (!ckd_sub(&b->budget, b->budget, wire_build_cost(size)))
         return true;
     b->budget = 0;
     error_set(b->err, -EFBIG, "the message would take too much memory");

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,10 +74,8 @@ static bool take_integer(const struct json_slice *s, bool *ret_negative, uint64_
     uint64_t value = 0;
     for (; p < end; p++) {
         unsigned digit = (unsigned)(*p - '0');
-        if (digit > 9 || __builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, digit, &value)) {
+        if (digit > 9 || ckd_mul(&value, value, 10) || ckd_add(&value, value, digit))
             return false;
-        }
     }
     *ret_value = value;
     return true;

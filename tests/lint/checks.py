@@ -152,9 +152,9 @@ def check_sentences():
 
 
 def check_format():
-    """clang-format 19 leaves every file as it is."""
-    output = run(["clang-format-19", "--dry-run", "--Werror"] + list(find_sources()))
-    return [output, "To fix a file: clang-format-19 -i FILE"] if output else []
+    """clang-format 22 leaves every file as it is."""
+    output = run(["clang-format-22", "--dry-run", "--Werror"] + list(find_sources()))
+    return [output, "To fix a file: clang-format-22 -i FILE"] if output else []
 
 
 def check_heads():

@@ -19,7 +19,7 @@ from pathlib import Path
 from lib import cache
 
 # The analyzer follows a function for a tenth of its default, which takes a sixth of the time.
-COMMAND = ["clang-tidy", "--quiet", *("--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000"))]
+COMMAND = ["clang-tidy-22", "--quiet", *("--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000"))]
 BATCH = 10  # One process checks this many files, since its start costs a third of a file's check.
 KEYS_MAX = 50_000
 

@@ -8,6 +8,9 @@
 // a role's assured amount grows.
 
 #include "allocator/state.h"
+
+#include <stdckdint.h>
+
 #include "base/check.h"
 #include "base/mem.h"
 #include "model/value.h"
@@ -15,7 +18,7 @@
 static int64_t add(int64_t x, int64_t y)
 {
     int64_t sum;
-    return __builtin_add_overflow(x, y, &sum) ? INT64_MAX : sum;
+    return ckd_add(&sum, x, y) ? INT64_MAX : sum;
 }
 
 static int64_t limit_of(const struct alloc_quota *quota, size_t number)

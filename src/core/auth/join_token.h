@@ -14,7 +14,11 @@
 #define JOIN_TOKEN_PREFIX "meseta1-"
 
 // These numbers are stored in tokens.
-enum member_kind { MEMBER_KIND_MASTER = 0, MEMBER_KIND_AGENT = 1, MEMBER_KIND_PERSON = 2 };
+enum member_kind : uint8_t {
+    MEMBER_KIND_MASTER = 0,
+    MEMBER_KIND_AGENT = 1,
+    MEMBER_KIND_PERSON = 2
+};
 enum { MEMBER_KIND_COUNT = 3 };
 
 // The kinds' names, as in a certificate's OU. Each is also a subdirectory of a membership.

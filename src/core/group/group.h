@@ -71,7 +71,7 @@ struct group_tuning {
 };
 
 // What the members are. The numbers are in messages and on disks.
-enum group_kind { GROUP_OF_ANY, GROUP_OF_MASTERS, GROUP_OF_SERVICES };
+enum group_kind : uint32_t { GROUP_OF_ANY, GROUP_OF_MASTERS, GROUP_OF_SERVICES };
 
 struct group_options {
     enum group_kind kind; // members of another kind are refused
@@ -164,7 +164,7 @@ enum group_role {
 
 // Why a member that answers is of no use. With the four from GROUP_SUPERSEDED on, it stands aside
 // until an operator decides. The numbers are in messages and on disks.
-enum group_trouble {
+enum group_trouble : uint32_t {
     GROUP_SOUND,
     GROUP_SUPERSEDED, // a recovery has replaced its group
     GROUP_SECOND,     // it has founded a group alone, though another one counts it as a voter

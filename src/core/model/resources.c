@@ -7,6 +7,7 @@
 
 #include "model/resources.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -145,7 +146,7 @@ static inline void entry_add(struct resource_entry *entry, const struct resource
     if (entry->kind->plain) {
         entry->scalar = scalar_add(entry->scalar, other->scalar);
     } else if (resource_kind_is_indivisible(entry->kind)) {
-        CHECK(!__builtin_add_overflow(entry->count, other->count, &entry->count));
+        CHECK(!ckd_add(&entry->count, entry->count, other->count));
     } else if (entry->kind->type == MESOS__V1__VALUE__TYPE__SCALAR) {
         entry->scalar = scalar_add(entry->scalar, other->scalar);
     } else if (entry->kind->type == MESOS__V1__VALUE__TYPE__RANGES) {

@@ -58,7 +58,7 @@ struct cluster_note *cluster_note_open(struct env *env, const char *work_dir, co
     else if (r == -ENOENT && access(sign, F_OK) == 0)
         note->is_missing = true;
     else if (r == -ENOENT && path_make_directories(work_dir, 0755, NULL) == 0)
-        file_replace(note->path, "", 0, 0644, NULL);
+        (void)file_replace(note->path, "", 0, 0644, NULL); // a later write reports a failure
     return note;
 }
 
@@ -86,7 +86,7 @@ bool cluster_note_is_missing(const struct cluster_note *note)
 static void run_writing(struct env_work *work)
 {
     struct writing *w = CONTAINER_OF(work, struct writing, work);
-    file_replace(w->path, w->text, strlen(w->text), 0644, &w->err);
+    (void)file_replace(w->path, w->text, strlen(w->text), 0644, &w->err);
 }
 
 static void drop_writing(struct env_work *work)

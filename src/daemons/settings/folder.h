@@ -16,8 +16,9 @@ int settings_folder_read(const char *folder, enum settings_daemon daemon, enum s
                          struct arena *arena, Meseta__Settings__Values **ret_values,
                          struct error *err);
 // Replaces the file in one step. Only the owner of its directory can read it.
-int settings_folder_write(const char *folder, enum settings_daemon daemon, enum settings_file file,
-                          const Meseta__Settings__Values *values, struct error *err);
+[[nodiscard]] int settings_folder_write(const char *folder, enum settings_daemon daemon,
+                                        enum settings_file file,
+                                        const Meseta__Settings__Values *values, struct error *err);
 int settings_folder_move(const char *folder, enum settings_daemon daemon, enum settings_file from,
                          enum settings_file to, struct error *err);
 void settings_folder_remove(const char *folder, enum settings_daemon daemon,

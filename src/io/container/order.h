@@ -22,7 +22,7 @@ enum { ORDER_FD = 3, ORDER_REPLY_FD = 4, ORDER_FD_COUNT = 5, ORDER_RUN_FD = 5, O
 // For ORDER_SHM_SIZE: the size of the node's /dev/shm, and its rule on running programs.
 enum { ORDER_SHM_LIKE_NODES = 1 };
 
-enum order_tag {
+enum order_tag : uint32_t {
     ORDER_DIRECTORY = 1,   // text: working directory; for the fetcher the sandbox
     ORDER_FILE,            // text: what to exec, looked up in PATH when it has no slash
     ORDER_ARGUMENT,        // text, repeated: argv from [0] on

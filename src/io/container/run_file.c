@@ -20,7 +20,7 @@
 enum { PID_TRIES_MAX = 2000 }; // 1 ms each; a helper writes its pid right after it starts
 
 // The first letters of the lines that are not plain numbers.
-enum run_mark {
+enum run_mark : char {
     RUN_USER = 'u',
     RUN_SESSION = 's',
     RUN_LIMITS = 'l',

@@ -18,5 +18,5 @@ int laptop_get_trust(const char *folder, struct tls_trust **ret_trust, struct er
 // seconds. Returns -1 if it gets no lock.
 int laptop_lock(const char *folder);
 // Writes what a master has sent. The roster comes last, since its version speaks for the pass too.
-int laptop_save(const char *folder, const char *certificate, const struct roster *roster,
-                struct error *err);
+[[nodiscard]] int laptop_save(const char *folder, const char *certificate,
+                              const struct roster *roster, struct error *err);

@@ -80,13 +80,14 @@ int membership_lock(const char *folder, int *ret_fd, struct error *err);
 int membership_read_machine(const char *folder, struct member_machine *ret_machine,
                             struct error *err);
 // Each file is replaced in one step.
-int membership_write_machine(const char *folder, const struct member_machine *machine,
-                             struct error *err);
-int membership_write_pem(const char *folder, enum member_kind kind, const char *name,
-                         const char *pem, struct error *err);
-int membership_write_removal(const char *folder, struct error *err);
+[[nodiscard]] int membership_write_machine(const char *folder, const struct member_machine *machine,
+                                           struct error *err);
+[[nodiscard]] int membership_write_pem(const char *folder, enum member_kind kind, const char *name,
+                                       const char *pem, struct error *err);
+[[nodiscard]] int membership_write_removal(const char *folder, struct error *err);
 // Writes the authorities, and then the roster.
-int membership_write_roster(const char *folder, const struct roster *roster, struct error *err);
+[[nodiscard]] int membership_write_roster(const char *folder, const struct roster *roster,
+                                          struct error *err);
 
 // ---- the membership of a daemon (membership_daemon.c); only for its loop ----
 

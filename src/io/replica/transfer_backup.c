@@ -164,7 +164,7 @@ static void write_note(struct env_work *work)
     size_t size;
     if (file_read(n->path, CLUSTER_CLAIM_SIZE, &former, &size, NULL) != 0 ||
         strcmp(former, n->text) != 0)
-        file_replace(n->path, n->text, strlen(n->text), 0644, NULL);
+        (void)file_replace(n->path, n->text, strlen(n->text), 0644, NULL);
 }
 
 static void free_noting(struct env_work *work)

@@ -293,7 +293,7 @@ static void leave_note(const struct replica_options *o, const char *path)
 {
     static const char text[] = "The data is in the ZooKeeper that --zk names.\n";
     if (!exists(path) && path_make_directories(o->work_dir, 0755, NULL) == 0)
-        file_replace(path, text, strlen(text), 0644, NULL);
+        (void)file_replace(path, text, strlen(text), 0644, NULL);
 }
 
 int transfer_prepare(const struct replica_options *o, struct transfer_items *ret_items,

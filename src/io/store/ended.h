@@ -31,7 +31,7 @@ enum ended_text {
 
 // These numbers are stored. A lost task may return, and its later row then replaces the first.
 // ENDED_NOT is only for sums: such a task has run until `ended_ms`, and goes on.
-enum ended_outcome { ENDED_WELL = 0, ENDED_FAILED = 1, ENDED_LOST = 2, ENDED_NOT = 3 };
+enum ended_outcome : uint32_t { ENDED_WELL = 0, ENDED_FAILED = 1, ENDED_LOST = 2, ENDED_NOT = 3 };
 
 struct ended_task {
     const char *id, *name;

@@ -29,10 +29,7 @@ contents_deps = [backup_dep, access_dep, membership_dep, dependency('libcrypto')
 contents_lib = static_library('meseta-contents', files('backup/archive.c', 'backup/contents.c'), include_directories: inc, dependencies: contents_deps)
 contents_dep = declare_dependency(link_with: contents_lib, include_directories: inc, dependencies: contents_deps)
 command_deps = [cli_values_dep, contents_dep, compose_dep, notes_dep, backup_dep, access_dep, settings_dep, config_dep, package_dep, client_dep, election_dep, auth_dep, env_dep, curl_dep, cc.find_library('m')]
-# Each script becomes the bytes of an array.
-ssh_scripts = generator(find_program('sh'), output: '@PLAINNAME@.inc', capture: true,
-  arguments: ['-c', 'od -An -v -tu1 "$0" | sed "s/[0-9][0-9]*/&,/g"', '@INPUT@']).process('ssh/notebook.sh', 'ssh/serve.sh')
-command_lib = static_library('meseta-command', ssh_scripts, files(
+command_lib = static_library('meseta-command', files(
   'cli_agents.c', 'cli_auth.c', 'cli_cluster.c', 'cli_commands.c', 'cli_completion.c', 'cli_config_command.c', 'cli_events.c',
   'cli_find.c', 'cli_frameworks.c', 'cli_group.c', 'cli_help.c', 'cli_http.c', 'cli_warning_codes.c', 'cli_images.c', 'cli_installed.c', 'cli_io.c',
   'cli_main.c', 'cli_maintenance.c', 'cli_master.c', 'cli_membership.c', 'cli_output.c', 'cli_race.c', 'cli_roles.c', 'cli_sandbox.c',

@@ -121,7 +121,7 @@ static bool is_eligible(const struct job *job, const struct slurm_node *node)
 }
 
 static void add_constraint(struct job *job, struct json_tree *list, const char *attribute,
-                           const char *operator, const struct words * choices)
+                           const char *operator, const struct words *choices)
 {
     AUTO_BUF struct buf pattern = BUF_INIT;
     WORDS_FOREACH (choices, choice) {

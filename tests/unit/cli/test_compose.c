@@ -64,8 +64,8 @@ static const char *findings(void)
 {
     const char *all = "";
     for (const struct compose_finding *one = stack->findings; one != NULL; one = one->next)
-        all = arena_printf(arena, "%s%c %s:%u %s\n", all, "WRM"[one->level], one -> file,
-                           one -> line, one -> text);
+        all = arena_printf(arena, "%s%c %s:%u %s\n", all, "WRM"[one->level], one->file, one->line,
+                           one->text);
     return all;
 }
 

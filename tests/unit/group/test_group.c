@@ -267,7 +267,7 @@ static void a_large_state_travels_in_small_messages(void **state)
     site->has_other_keys = true;
     struct outcome before = {0}, written = {0}, loaded = {0}, unpacked = {0};
     AUTO_FREE char *value = mem_zalloc(LARGE);
-    AUTO_FREE char(*keys)[16] = mem_calloc(COUNT, sizeof(*keys));
+    AUTO_FREE char (*keys)[16] = mem_calloc(COUNT, sizeof(*keys));
     AUTO_FREE struct group_item *items = mem_calloc(COUNT, sizeof(*items));
     for (size_t i = 0; i < COUNT; i++) {
         snprintf(keys[i], sizeof(keys[i]), "agents/%zu", i);

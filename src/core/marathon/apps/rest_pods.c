@@ -294,7 +294,7 @@ void rest_pods(struct rest_call *c)
     else if (rest_is(c, "PUT") && !is_all)
         put(c, false);
     else if (rest_is(c, "DELETE") && !is_all)
-        delete (c);
+        delete(c);
     else
         rest_refuse_method(c, is_all ? "HEAD, GET, POST" : "GET, PUT, DELETE");
 }

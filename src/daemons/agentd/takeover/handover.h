@@ -88,7 +88,7 @@ const char *handover_find_agent(struct handover *h);
 // Raises or removes the fence. `agent_id` is "" if there is none.
 int handover_set_fence(struct handover *h, const char *agent_id, bool is_up, struct error *err);
 // Renames a file durably.
-int handover_commit(const char *from, const char *to, struct error *err);
+[[nodiscard]] int handover_commit(const char *from, const char *to, struct error *err);
 // Moves the containers' files to where our agent, or Mesos' agent, looks for them.
 int handover_arrange(struct handover *h, bool is_for_mesos, struct error *err);
 // The pid of a Mesos agent that runs in this work directory, -1 if it is unknown, or 0 for none.
@@ -124,11 +124,12 @@ void dry_run_try_master(struct agent_daemon *d, struct handover *h);
 // ---- mesos_write.c ----
 // Writes Mesos' files in <work_dir>/meta, except for pids. `records` has all decoded records, in
 // the order of their keys. `agent` is the directory for the agent's id; NULL: it has none.
-int mesos_files_write_agent(struct handover *h, const struct map *records, const char *agent,
-                            struct error *err);
+[[nodiscard]] int mesos_files_write_agent(struct handover *h, const struct map *records,
+                                          const char *agent, struct error *err);
 // Writes a file and makes its directory.
-int mesos_files_put_text(const char *path, const char *text, struct error *err);
-int mesos_files_put(const char *path, const ProtobufCMessage *message, struct error *err);
+[[nodiscard]] int mesos_files_put_text(const char *path, const char *text, struct error *err);
+[[nodiscard]] int mesos_files_put(const char *path, const ProtobufCMessage *message,
+                                  struct error *err);
 // The directory of an executor's run, below `agent`.
 const char *mesos_files_run_path(struct handover *h, const char *agent,
                                  const Meseta__Checkpoint__Executor *executor);

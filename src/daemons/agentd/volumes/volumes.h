@@ -65,7 +65,7 @@ int transfer_start(struct agent_daemon *daemon, struct transfer *t,
                    const struct transfer_order *order, struct error *err);
 void transfer_pause_output(struct transfer *t, bool is_paused);
 // Returns true if the caller should wait for on_drained.
-bool transfer_write(struct transfer *t, const void *data, size_t size);
+[[nodiscard]] bool transfer_write(struct transfer *t, const void *data, size_t size);
 void transfer_end_input(struct transfer *t); // the helper then commits or cleans up
 // Kills the helper, and calls on_end.
 void transfer_abort(struct transfer *t, int status, const char *text);

@@ -220,9 +220,9 @@ static void serve_authorities(void *ctx, struct http_request *r)
 static void serve_whoami(void *ctx, struct http_request *r)
 {
     (void)ctx;
-    static const char *const roles[] = {
-        [RANK_UNLISTED] = "unlisted", [RANK_NONE] = "none",     [RANK_AGENT] = "agent",
-        [RANK_VIEWER] = "viewer",     [RANK_MEMBER] = "member", [RANK_ADMIN] = "admin"};
+    static const char *const roles[] = {[RANK_UNLISTED] = "unlisted", [RANK_NONE] = "none",
+                                        [RANK_AGENT] = "agent",       [RANK_VIEWER] = "viewer",
+                                        [RANK_MEMBER] = "member",     [RANK_ADMIN] = "admin"};
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
     const char *principal = api_principal(r)->name;

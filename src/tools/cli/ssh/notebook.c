@@ -28,8 +28,9 @@
 enum { MEM_MB_MIN = 256 };
 enum { STOP_MS = 15000, OUTPUT_SIZE_MAX = 1 << 20 };
 
+// ccache overlooks a change of an embedded file, unless the source has the word __TIME__.
 static const char notebook_script[] = {
-#include "notebook.sh.inc"
+#embed "notebook.sh" suffix(, )
     0};
 
 struct notebook {

@@ -22,8 +22,9 @@
 
 enum { KEY_SIZE_MAX = 4096, STATUS_NOT_FOUND = 127 };
 
+// ccache overlooks a change of an embedded file, unless the source has the word __TIME__.
 static const char serve_script[] = {
-#include "serve.sh.inc"
+#embed "serve.sh" suffix(, )
     0};
 
 // The connection to the agent identifies the node, so a host key is new each time and unchecked.

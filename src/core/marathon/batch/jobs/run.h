@@ -37,7 +37,7 @@ enum { PAGE_ELEMENTS = 64 };
                                               : NULL)
 
 // The numbers are stored.
-enum element_state {
+enum element_state : uint8_t {
     ELEMENT_PENDING,
     ELEMENT_RUNNING,
     ELEMENT_COMPLETING,
