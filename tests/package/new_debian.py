@@ -113,7 +113,10 @@ def make_bare_base(release):
         # Its mounts, if it makes any, end with the namespace.
         run(ISOLATED + ["debootstrap", "--variant=minbase", "--include=git,ca-certificates,sudo", release, part,
                         "http://deb.debian.org/debian"])
-    return make_base(release, fill)
+        # Debian's installer adds this suite, and debootstrap does not. Only there Debian 12 has clang-22.
+        with open(os.path.join(part, "etc/apt/sources.list"), "a", encoding="utf-8") as file:
+            file.write("deb http://deb.debian.org/debian-security %s-security main\n" % release)
+    return make_base("stock-" + release, fill)
 
 
 def make_package_base(package, debian_packages):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""./dev on somebody's machine. It runs a copy, whose PATH has only stand-ins for apt, dpkg, sudo and make."""
+"""./dev on somebody's machine. It runs a copy, whose PATH has only stand-ins for apt, dpkg, sudo, make and the tools."""
 
 import os
 import shutil
@@ -17,6 +17,12 @@ STAND_INS = {
     "apt-cache": "",
     "sudo": '[ "$1" = -v ] || exec "$@"',
     "make": 'echo "make $*" >>calls',
+    "python3": "echo 3.15 /opt/a python/python3.15",
+    "java": """echo "Picked up JAVA_TOOL_OPTIONS: -Xmx1g" >&2; echo 'openjdk version "25" 2025-09-16' >&2""",
+    "mvn": "echo 'Apache Maven 3.10.3 (4234abdc)'",
+    "go": "echo go version go1.27.5 linux/amd64",
+    "node": "echo v27.0.0",
+    "npm": "",
     "apt-get": """
 if [ "$1" = -s ]; then cat plan; ! grep -q ^E: plan; exit; fi
 if [ -e "locked-$2" ]; then
@@ -33,15 +39,19 @@ if [ -e "slow-$2" ]; then rm "slow-$2"; exec sleep 1000; fi""",
 class Machine:
     def __init__(self, place):
         self.place = place
-        for name in "bin", "tmp":
+        for name in "bin", "tmp", "packaging", "tests":
             (place / name).mkdir()
-        for name in "awk cat cut dirname env grep id mktemp rm sed sleep sort stat tail tr".split():
+        for name in "awk cat cut dirname env find grep id mktemp rm sed sleep sort stat tail tr".split():
             (place / "bin" / name).symlink_to(shutil.which(name))
         for name, script in STAND_INS.items():
-            (place / "bin" / name).write_text("#!/bin/sh\n%s\n" % script)
-            (place / "bin" / name).chmod(0o755)
-        shutil.copy(os.path.join(ROOT, "dev"), place)
+            self.add_program(name, script)
+        for path in "dev", ".python-version", "packaging/find-compiler", "tests/find-tool":
+            shutil.copy(os.path.join(ROOT, path), place / path)
         self.write(installed="", calls="", plan="Inst gcc (12)\n")
+
+    def add_program(self, name: str, script: str) -> None:
+        (self.place / "bin" / name).write_text(f"#!/bin/sh\n{script}\n")
+        (self.place / "bin" / name).chmod(0o755)
 
     def write(self, **files):
         for name, text in files.items():
@@ -66,10 +76,10 @@ def machine(tmp_path):
 
 
 @pytest.mark.parametrize("words, some", [
-    ("demo", "gcc libzookeeper-st-dev protobuf-c-compiler python3-venv"),
-    ("test", "gcc python3-venv python3-pytest"),
-    ("dist", "gcc cmake debian-archive-keyring"),
-    ("test-all PARTS=rest", "gcc python3-pytest"),
+    ("demo", "clang-22 libzookeeper-st-dev protobuf-c-compiler python3-venv"),
+    ("test", "clang-22 python3-venv procps"),
+    ("dist", "clang-22 cmake debian-archive-keyring"),
+    ("test-all PARTS=rest", "clang-22 procps"),
 ])
 def test_installs_and_calls_make(machine, words, some):
     status, output, (update, install, make) = machine.run(*words.split())
@@ -81,7 +91,58 @@ def test_installs_and_calls_make(machine, words, some):
 def test_installs_only_the_groups_that_the_runner_names(machine):
     status, output, (_, install) = machine.run("packages", "tidy", "web")
     assert status == 0, output
-    assert {"clang-tidy", "chromium"} <= set(install.split()) and "zookeeper" not in install
+    assert {"clang-tidy-22", "chromium"} <= set(install.split()) and "zookeeper" not in install
+
+
+def test_a_new_compiler_makes_debians_needless(machine: Machine) -> None:
+    machine.add_program("cc", "cat >/dev/null")
+    assert "clang-22" not in machine.run("all")[2][1].split()
+
+
+@pytest.mark.parametrize("group", ["spark", "zookeeper", "hadoop"])
+def test_debians_java_comes_beside_a_newer_one(machine: Machine, group: str) -> None:
+    assert "default-jre-headless" in machine.run("packages", group)[2][1].split()
+
+
+@pytest.mark.parametrize("words, tool, script, message", [
+    *[(target, "python3", "echo 3.11 /usr/bin/python3.11", "Python 3.15, but python3 is 3.11 and there is no python3.15.")
+      for target in ("test", "check", "shard", "bench", "fuzz")],
+    ("lint", "python3", None, "Python 3.15, but there is no python3.15."),
+    ("packages java", "java", """echo 'openjdk version "17.0.15" 2025-04-15' >&2""", "Java 25 or newer, but BIN/java is 17.0.15."),
+    ("packages java", "java", """echo 'java version "1.8.0_452"' >&2""", "Java 25 or newer, but BIN/java is 1.8.0."),
+    ("bench", "mvn", r"printf '\033[1mApache Maven 3.9.11\033[m\n'", "Maven 3.10 or newer, but BIN/mvn is 3.9.11."),
+    ("packages nextflow", "mvn", "echo no JAVA_HOME; exit 1", "Maven 3.10 or newer, but 'mvn --version' names no version."),
+    ("packages go", "go", "echo go version go1.19.8 linux/amd64", "Go 1.27 or newer, but BIN/go is 1.19.8."),
+    ("packages go", "go", None, "Go 1.27 or newer, but there is no go."),
+    ("packages linters", "node", "echo v20.20.2", "Node.js 26 or newer, but BIN/node is 20.20.2."),
+    ("packages releases", "npm", None, "the npm of Node.js, but there is no npm."),
+])
+def test_a_missing_or_older_tool_gets_one_message(machine: Machine, words: str, tool: str, script: str | None, message: str) -> None:
+    (machine.place / "bin" / tool).unlink()
+    if script:
+        machine.add_program(tool, script)
+    message = message.replace("BIN", str(machine.place / "bin"))
+    assert machine.run(*words.split()) == (1, f"Tests and benchmarks need {message} Install it, and put it on PATH.\n", [])
+
+
+@pytest.mark.parametrize("target", ["demo", "deb", "dist", "docs", "test"])
+def test_only_tests_need_a_new_python_and_the_short_ones_no_more(machine: Machine, target: str) -> None:
+    for tool in "java", "mvn", "go", "node", "npm", "python3":
+        (machine.place / "bin" / tool).unlink()
+    if target == "test":
+        machine.add_program("python3.15", STAND_INS["python3"])
+    status, output, calls = machine.run(target)
+    assert (status, calls[-1]) == (0, "make " + target), output
+
+
+def test_a_python_that_other_users_cannot_run_is_named(machine: Machine) -> None:
+    home = machine.place / "home"
+    home.mkdir(0o700)
+    (home / "python3.15").touch(0o755)
+    (home / "python3.15").chmod(0o755)
+    machine.add_program("python3", f"echo 3.15 {home}/python3.15")
+    status, output, _ = machine.run("packages", "slurm-clients")
+    assert status == 1 and f"{home} keeps them out" in output
 
 
 def test_make_test_installs_nothing_on_a_system_without_dpkg(machine):
@@ -156,8 +217,8 @@ def test_ctrl_c_leaves_nothing(machine):
 def test_an_interrupted_test_run_waits_for_ninja(tmp_path, number):
     """Ninja needs a moment to stop its compilers, which have process groups of their own."""
     Project(tmp_path).write("tests/costs.tsv", "asan-quick\tother\tsanitized\t1\t1\tasan\n")
-    shutil.copy(os.path.join(ROOT, "Makefile"), tmp_path)
-    for name, script in {"meson": 'echo "$1" >>calls',
+    subprocess.run(["cp", "--parents", "Makefile", "packaging/configure", "packaging/find-compiler", tmp_path], cwd=ROOT, check=True)
+    for name, script in {"meson": 'echo "$1" >>calls', "clang-22": "cat >/dev/null",
                          "ninja": "trap 'sleep 0.3; echo stopped >>calls; exit 2' INT; echo $$ >pid; "
                                   "for i in $(seq 300); do sleep 0.1; done"}.items():
         (tmp_path / name).write_text("#!/bin/sh\n%s\n" % script)

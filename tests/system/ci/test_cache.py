@@ -63,7 +63,7 @@ def test_a_virtual_environment_works_without_the_cache(tmp_path, checkout):
     assert subprocess.check_output([venv / "bin/tool"], text=True) == f"{venv}\n"
 
 
-@pytest.mark.skipif(not shutil.which("clang-tidy"), reason="needs clang-tidy")
+@pytest.mark.skipif(not shutil.which("clang-tidy-22"), reason="needs clang-tidy-22")
 def test_clang_tidy_skips_only_what_has_passed(tmp_path, monkeypatch, capsys):
     monkeypatch.syspath_prepend(os.path.join(ROOT, "tests", "lint"))
     tidy = importlib.import_module("tidy")
