@@ -77,7 +77,8 @@ class Prober:
     def __init__(self, port, pid, rows, context=None, path="/health"):
         self.pipe, other = multiprocessing.Pipe()
         self.pid, self.rows = pid, rows
-        self.process = multiprocessing.Process(target=probe, args=(port, pid, other, context, path), daemon=True)
+        # A context of TLS cannot be sent to another process.
+        self.process = multiprocessing.get_context("fork").Process(target=probe, args=(port, pid, other, context, path), daemon=True)
         self.process.start()
 
     def __enter__(self):

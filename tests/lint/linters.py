@@ -23,8 +23,9 @@ LINTERS = {
     "ruff": ("python", False, [VENV + "/ruff", "check", "--no-cache", "--config", HERE + "/ruff.toml"]),
     "shellcheck": ("shell", False, [VENV + "/shellcheck", "--external-sources"]),
     "eslint": ("javascript", False, [NODE + "/eslint", "--max-warnings=0", "--config", HERE + "/eslint.config.mjs"]),
-    # What a new file imports from an old one is not reported.
-    "mypy": ("python", True, [VENV + "/mypy", "--strict", "--scripts-are-modules", "--follow-imports=silent", "--cache-dir=/dev/null"]),
+    # What a new file imports from an old one is not reported. The product also runs on the Python of Debian 12.
+    "mypy": ("python", True, [VENV + "/mypy", "--strict", "--scripts-are-modules", "--follow-imports=silent", "--cache-dir=/dev/null",
+                              "--python-version=3.11"]),
     "tsc": ("javascript", True, [NODE + "/tsc", "--allowJs", "--checkJs", "--noEmit", "--strict", "--pretty", "false", "--target", "es2022",
                                  "--module", "es2022", "--moduleResolution", "bundler"]),
 }

@@ -3,7 +3,7 @@
 
 import subprocess
 
-from harness import PYMESOS_PYTHON, PATIENCE
+from harness import PATIENCE, PYMESOS_PYTHON
 
 FRAMEWORK = """import sys, pymesos
 pymesos.MesosSchedulerDriver(pymesos.Scheduler(), {"name": "plain", "user": "ann"}, sys.argv[1]).run()"""

@@ -82,9 +82,9 @@ def test_a_reservation_takes_names_and_knows_a_host_for_its_node(named):
     assert named.run("admin", "scontrol", "delete", "ReservationName=class").returncode == 0
 
 
-@pytest.mark.parametrize("number,constraint", enumerate([
+@pytest.mark.parametrize("number,constraint", list(enumerate([
     ["IS", "a2"], ["IS", "A2"], ["CLUSTER", "127.0.0.12"], ["LIKE", "a[23]"], ["LIKE", r"127\.0\.0\.12"], ["UNLIKE", "a1"],
-    ["UNLIKE", r"127\.0\.0\.11"]]))
+    ["UNLIKE", r"127\.0\.0\.11"]])))
 def test_a_constraint_matches_the_name_and_the_host(named, number, constraint):
     app = "pinned-%d" % number
     named.service.change("POST", "/v2/apps", {"id": app, "cmd": "sleep 1000", "cpus": 0.01, "mem": 32, "instances": 2,
