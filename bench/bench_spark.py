@@ -21,6 +21,7 @@ import programs
 
 HERE = pathlib.Path(__file__).resolve().parent
 HOME = HERE.parent / ".venv" / "lib" / f"python{sys.version_info[0]}.{sys.version_info[1]}" / "site-packages" / "pyspark"
+JAVA_HOME, PYTHON = "/usr/lib/jvm/default-java", "/usr/bin/python3"  # as in docs/packages/spark.md
 MEMORY = "700m"
 WORDS = 1000
 
@@ -44,7 +45,7 @@ class Spark:
 
     def __init__(self, world, options):
         self.world, self.options = world, options
-        self.environment = {**os.environ, "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
+        self.environment = {**os.environ, "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": "127.0.0.1", "JAVA_HOME": JAVA_HOME, "PYSPARK_PYTHON": PYTHON,
                             "SPARK_LOCAL_DIRS": str(world.path), "SPARK_LOG_DIR": str(world.path),
                             "MESOS_NATIVE_JAVA_LIBRARY": str(options.build / "src" / "tools" / "libmesos" / "libmesos.so")}
 
@@ -56,7 +57,8 @@ class Spark:
         """Seconds; and what it printed."""
         settings = {"spark.executor.memory": "512m", "spark.executor.cores": "1", "spark.cores.max": "2", "spark.ui.enabled": "false",
                     "spark.driver.host": "127.0.0.1", "spark.mesos.executor.home": str(HOME), "spark.local.dir": str(self.world.path),
-                    "spark.scheduler.minRegisteredResourcesRatio": "1.0", "spark.mesos.executor.memoryOverhead": "188"}
+                    "spark.scheduler.minRegisteredResourcesRatio": "1.0", "spark.mesos.executor.memoryOverhead": "188",
+                    "spark.executorEnv.JAVA_HOME": JAVA_HOME}
         words = [HOME / "bin" / "spark-submit", "--master", master]
         for name, value in settings.items():
             words += ["--conf", f"{name}={value}"]

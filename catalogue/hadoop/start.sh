@@ -2,11 +2,15 @@
 # their places and ports.
 set -eu
 needs curl
-[ -n "${JAVA_HOME:-}" ] || needs java
-[ -z "${JAVA_HOME:-}" ] || [ -x "$JAVA_HOME/bin/java" ] || lacks "java in $JAVA_HOME (JAVA_HOME)"
 [ -z "$FOLDER" ] || [ -d "$FOLDER" ] || lacks "folder $FOLDER (option folder)"
 [ -z "$FOLDER" ] || [ -d "$FOLDER/share/hadoop" ] || [ -n "$(find "$FOLDER/" -maxdepth 1 -name 'hadoop*.jar')" ] || lacks "Hadoop in $FOLDER (option folder)"
 home=${FOLDER:-$(echo "$PWD"/hadoop-*)}
+case $(echo "$home"/hadoop-common-[0-9]*.jar "$home"/share/hadoop/common/hadoop-common-[0-9]*.jar) in
+*/hadoop-common-2.* | */hadoop-common-3.[0-3].* | */hadoop-common-3.4.[0-2][.-]*)
+    JAVA_HOME=$(find_java "Hadoop before 3.4.3" 8 22) ;; # a later Java refuses its call of getSubject
+*/hadoop-common-3.4.*) JAVA_HOME=$(find_java Hadoop 8) ;;
+*) JAVA_HOME=$(find_java Hadoop 17) ;;
+esac || lacks "$JAVA_HOME"
 bind=${BIND:-$HOST}
 mkdir -p conf data
 
@@ -118,7 +122,6 @@ log4j.appender.console.layout=org.apache.log4j.PatternLayout
 log4j.appender.console.layout.ConversionPattern=%d %p %c{1} - %m%n
 END_OF_FILE
 
-JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 export JAVA_HOME HADOOP_HOME="$home" HADOOP_CONF_DIR="$PWD/conf"
 export HADOOP_COMMON_HOME="$home" HADOOP_HDFS_HOME="$home" HADOOP_YARN_HOME="$home" HADOOP_MAPRED_HOME="$home"
 classes="$PWD/conf:$home/*"

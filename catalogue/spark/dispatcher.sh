@@ -16,6 +16,12 @@ if [ -n "${LOGIN:-}" ]; then
     export SPARK_MESOS_PRINCIPAL="${LOGIN%%:*}" SPARK_MESOS_SECRET="${LOGIN#*:}"
     log_in="export SPARK_MESOS_PRINCIPAL=$SPARK_MESOS_PRINCIPAL SPARK_MESOS_SECRET=$SPARK_MESOS_SECRET"
 fi
+# Each driver and executor must choose among the Javas of its own agent. Spark has no setting for that, but its scripts are bash's,
+# which expands BASH_ENV and runs the file so named. Spark's Python workers get the variable too, and then it names nothing.
+# The text has no slash, since Spark would make one of two.
+packed=$(echo "$TASK_SCRIPT" | sed '/^ *#/d; s/^ *//' | base64 -w 0 | tr / _)
+# shellcheck disable=SC2016
+choose_java='$([ -n "$SPARK_ENV_LOADED" ] || { f=$MESOS_SANDBOX/choose-java.sh; echo '$packed' | tr _ / | base64 -d >"$f"; echo "$f"; })'
 defaults=spark.mesos.dispatcher.driverDefault
 submit='submit() { for word; do shift; [ "$before" != --driver-cores ] || word=1; set -- "$@" "$word"; before=$word; done; exec "$@"; }'
 if [ -n "$FOLDER" ]; then
@@ -28,7 +34,8 @@ else
     printf '%s\n' "spark.mesos.uris=$ARCHIVE" "$defaults.spark.executor.uri=$ARCHIVE" >settings
 fi
 {
-    echo "spark.home=$submit; $log_in; export MESOS_NATIVE_JAVA_LIBRARY='$MESOS_NATIVE_JAVA_LIBRARY'; submit $home"
+    echo "spark.home=$submit; $log_in; export MESOS_NATIVE_JAVA_LIBRARY='$MESOS_NATIVE_JAVA_LIBRARY' BASH_ENV='$choose_java'; submit $home"
+    echo "$defaults.spark.executorEnv.BASH_ENV=$choose_java"
     echo "spark.mesos.rejectOfferDuration=5s"
     echo "spark.port.maxRetries=0" # on another port nobody would find it
     echo "$defaults.spark.shuffle.service.port=$SHUFFLE_PORT"

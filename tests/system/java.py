@@ -17,6 +17,8 @@ JARS = os.path.join(HERE, "jars")
 LIBRARY = os.path.join(BUILD, "src", "tools", "libmesos", "libmesos.so")
 PROTOBUF = {"0.28.2": "2.5.0", "1.4.3": "3.3.0", "1.8.0": "3.5.0", "1.11.0": "3.5.0"}
 NEWEST = "1.11.0"
+DEBIANS = "/usr/lib/jvm/default-java"  # 17 on Debian 12, and 21 on Debian 13
+NEW_OPTIONS = ["--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"]  # as in docs/mesos/jvm.md
 
 
 # What a JVM says with -Xcheck:jni.
@@ -64,10 +66,11 @@ def find_natives(version):
 class Programs:
     """All of jvm/*.java, compiled once for each version that is asked for."""
 
-    def __init__(self, directory, options=()):
-        """`options` are for every JVM."""
+    def __init__(self, directory, options=(), is_old=False):
+        """`options` are for every JVM. `is_old`: with Debian's JDK, in place of the one in PATH."""
         self.directory = directory
-        self.options = options
+        self.options = options if is_old else [*NEW_OPTIONS, *options]
+        self.tools = DEBIANS + "/bin/" if is_old else ""
 
     def class_path(self, version):
         classes = os.path.join(self.directory, version)
@@ -78,7 +81,7 @@ class Programs:
             sources = [os.path.join(folder, name) for folder in folders if os.path.isdir(folder)
                        for name in sorted(os.listdir(folder)) if name.endswith(".java")]
             result = subprocess.run(
-                ["javac", "-J-XX:TieredStopAtLevel=1", "-nowarn", "-encoding", "UTF-8", "-d", classes, "-cp",
+                [self.tools + "javac", "-J-XX:TieredStopAtLevel=1", "-nowarn", "-encoding", "UTF-8", "-d", classes, "-cp",
                  ":".join(find_jars(version)), *sources], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                 encoding="utf-8", check=False)
             assert result.returncode == 0, result.stdout
@@ -86,7 +89,7 @@ class Programs:
 
     def command(self, version, program, *arguments, options=()):
         """-Xcheck:jni has the JVM complain of each call that is not as it should be."""
-        return ["java", "-Xcheck:jni", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8",
+        return [self.tools + "java", "-Xcheck:jni", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8",
                 "-Dsun.stdout.encoding=UTF-8", *self.options, *options, "-cp", self.class_path(version), program, *arguments]
 
 

@@ -28,7 +28,7 @@ class Service(http.server.BaseHTTPRequestHandler):
 def read_settings(folder, part):
     os.makedirs(folder / "java/bin")
     os.makedirs(folder / "share/hadoop")
-    (folder / "java/bin/java").write_text("#!/bin/sh\n")
+    (folder / "java/bin/java").write_text("#!/bin/sh\necho java.home = %s/java; echo java.specification.version = 25\n" % folder)
     (folder / "java/bin/java").chmod(0o755)
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service)
     threading.Thread(target=server.serve_forever).start()
@@ -36,7 +36,7 @@ def read_settings(folder, part):
     variables = {"PART": part, "HOST": "here", "FOLDER": str(folder), "BIND": "", "SERVICE": "http://127.0.0.1:%d" % server.server_port, "REPLICATION": "2",
                  "SETTINGS": "", "JAVA_OPTIONS": "", "JAVA_HOME": str(folder / "java"), "MARATHON_APP_ID": "/hadoop/" + part, "MARATHON_APP_RESOURCE_MEM": "400.0"}
     try:
-        subprocess.run(["sh", "-c", '. "$0/service.sh"; . "$0/hadoop/start.sh"', os.path.join(ROOT, "catalogue")], cwd=folder, env={"PATH": os.environ["PATH"], **ports, **variables},
+        subprocess.run(["sh", "-c", '. "$0/service.sh"; . "$0/java.sh"; . "$0/hadoop/start.sh"', os.path.join(ROOT, "catalogue")], cwd=folder, env={"PATH": os.environ["PATH"], **ports, **variables},
                        stdin=subprocess.DEVNULL, check=True, timeout=60 * PATIENCE)
     finally:
         server.shutdown()

@@ -7,7 +7,6 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 
 import pytest
 
@@ -32,6 +31,7 @@ SHUFFLE_PORT = 31337
 @new_cluster.NEEDS_NAMESPACES
 @pytest.mark.usefixtures("hub")
 def test_a_job_through_the_dispatcher(cluster, secure):
+    """The agents' `java` is too new for Spark, and nobody names another."""
     mesos = new_cluster.found(secure)
     master, marathon = secure.leader, secure.service
     # The shuffle service is on each agent that has its port; here they are one machine.
@@ -41,8 +41,7 @@ def test_a_job_through_the_dispatcher(cluster, secure):
     os.mkdir(scratch)
     os.chmod(scratch, 0o1777)
     defaults = "spark.mesos.dispatcher.driverDefault.spark."
-    settings = ["%s%s" % (defaults, one) for one in (
-        "mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "mesos.driverEnv.PYSPARK_PYTHON=" + sys.executable, "local.dir=" + scratch)]
+    settings = ["%s%s" % (defaults, one) for one in ("mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "local.dir=" + scratch)]
     library = shutil.copy(java.LIBRARY, cluster.path("libmesos.so.1"))
     result = mesos.run(["package", "install", "spark", "--set=folder=" + HOME, "--set=library=" + library, "--set=mem=512", "--set=cpus=0.1",
                         "--set=shuffle_mem=256", "--set=settings=" + ",".join(settings)], timeout=180)

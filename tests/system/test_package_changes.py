@@ -4,7 +4,6 @@
 import functools
 import http.server
 import os
-import shutil
 import sys
 import threading
 
@@ -12,6 +11,7 @@ import pytest
 
 import cli
 import harness
+import java
 from harness import find_task_ports, wait_for
 from lib.mock_catalogue import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401
 from marathon_service import Marathon
@@ -144,23 +144,35 @@ signal.pause()
 """ % sys.executable
 
 
-def install_spark(cluster, master, *words):
+def make_spark(cluster):
+    """Returns its folder, and the words that install it."""
     folder = cluster.path("spark")
     os.makedirs(folder + "/bin")
     with open(os.open(folder + "/bin/spark-class", os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as file:
         file.write(SPARK_CLASS)
-    mesos = cli.Cli(cluster, master)
-    mesos(["package", "install", "spark", "--set=folder=" + folder, "--set=library=" + folder, "--set=mem=64", "--set=shuffle_mem=64", *words])
-    return mesos, folder
+    return folder, ["package", "install", "spark", "--set=folder=" + folder, "--set=library=" + folder, "--set=mem=64", "--set=shuffle_mem=64"]
 
 
-@pytest.mark.skipif(not shutil.which("java"), reason="Spark's scripts look for Java")
+def test_spark_without_its_java_fails_at_once(cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
+    Marathon(cluster, master).start()
+    folder, install = make_spark(cluster)
+    os.mkdir(folder + "/conf")
+    with open(folder + "/conf/spark-env.sh", "w", encoding="ascii") as file:
+        file.write("JAVA_HOME=/nowhere\n")
+    result = cli.Cli(cluster, master).run([*install, "--set=shuffle=false"])
+    assert result.returncode != 0 and b"has no Java 8 to 22 in /nowhere" in result.stderr, result.stderr
+
+
+@pytest.mark.skipif(not os.path.exists(java.DEBIANS), reason="Spark's scripts look for Java")
 def test_spark_on_agents_of_one_machine(cluster, master):
     port = harness.find_port()
     for _ in range(2):
         cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s,%d-%d]" % (find_task_ports(), port, port))
     service = Marathon(cluster, master).start()
-    mesos, folder = install_spark(cluster, master, "--set=shuffle_port=%d" % port)
+    mesos = cli.Cli(cluster, master)
+    folder, install = make_spark(cluster)
+    mesos([*install, "--set=shuffle_port=%d" % port])
     app = service.get("/v2/apps/spark/shuffle")["app"]
     assert app["instances"] == 1 and "lastTaskFailure" not in app
     with open(folder + "/master", encoding="utf-8") as file:

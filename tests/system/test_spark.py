@@ -7,7 +7,6 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 
 import pytest
 
@@ -16,7 +15,7 @@ import java
 import leftovers
 import zookeeper
 from harness import BUILD, PATIENCE, wait_for
-from lib.spark import HOME, QUICK, warm_up
+from lib.spark import HOME, JAVA_HOME, PYTHON, QUICK, warm_up
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JOB = os.path.join(HERE, "spark_job.py")
@@ -30,7 +29,7 @@ pytestmark = [
 
 def environment(cluster):
     return {**os.environ, "MESOS_NATIVE_JAVA_LIBRARY": java.LIBRARY, "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_HOME": HOME,
-            "PYSPARK_PYTHON": sys.executable, "TMPDIR": cluster.directory, "SPARK_LOCAL_DIRS": cluster.directory,
+            "JAVA_HOME": JAVA_HOME, "PYSPARK_PYTHON": PYTHON, "TMPDIR": cluster.directory, "SPARK_LOCAL_DIRS": cluster.directory,
             "SPARK_DAEMON_JAVA_OPTS": QUICK, "SPARK_SUBMIT_OPTS": QUICK}
 
 
@@ -48,7 +47,7 @@ def listens(port):
 def submit(cluster, master, *arguments, job=JOB, flags=(), **settings):
     """spark-submit in client mode, on loopback. Spark is on the agents already, below the same path."""
     options = QUICK + " -Djava.io.tmpdir=" + cluster.directory  # what is killed leaves files
-    settings = {"spark.mesos.executor.home": HOME, "spark.local.dir": cluster.directory,
+    settings = {"spark.mesos.executor.home": HOME, "spark.executorEnv.JAVA_HOME": JAVA_HOME, "spark.local.dir": cluster.directory,
                 "spark.executor.memory": "512m", "spark.ui.enabled": "false", "spark.mesos.executor.memoryOverhead": "200", "spark.cores.max": "2",
                 "spark.scheduler.minRegisteredResourcesRatio": "1.0",
                 "spark.driver.extraJavaOptions": "-Xcheck:jni " + options, "spark.executor.extraJavaOptions": options, **settings}
@@ -120,8 +119,8 @@ class Dispatcher:
                 if name not in ("bin", "spark-submit"):
                     os.symlink(os.path.join(HOME, folder, name), os.path.join(self.home, folder, name))
         with open(os.path.join(self.home, "bin", "spark-submit"), "w", encoding="ascii") as file:
-            file.write('#!/bin/bash\nexport SPARK_HOME=%s SPARK_LOCAL_IP=127.0.0.1 PYSPARK_PYTHON=%s\n'
-                       'exec "$SPARK_HOME/bin/spark-submit" "${@/#1.0/1}"\n' % (HOME, sys.executable))
+            file.write('#!/bin/bash\nexport SPARK_HOME=%s SPARK_LOCAL_IP=127.0.0.1 JAVA_HOME=%s PYSPARK_PYTHON=%s\n'
+                       'exec "$SPARK_HOME/bin/spark-submit" "${@/#1.0/1}"\n' % (HOME, JAVA_HOME, PYTHON))
         os.chmod(os.path.join(self.home, "bin", "spark-submit"), 0o755)
 
     def start(self):

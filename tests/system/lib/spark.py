@@ -5,9 +5,12 @@ import os
 import sys
 
 import harness
+import java
 
 HOME = os.path.join(os.path.dirname(os.path.dirname(sys.executable)), "lib", "python%d.%d" % sys.version_info[:2],
                     "site-packages", "pyspark")
+# Spark 3.5 runs on neither the newest Java nor the newest Python. docs/packages/spark.md names these two.
+JAVA_HOME, PYTHON = java.DEBIANS, "/usr/bin/python3"
 QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"  # JVMs that live for seconds
 
 

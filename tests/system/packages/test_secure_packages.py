@@ -6,7 +6,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 
 import pytest
 
@@ -125,7 +124,7 @@ def test_spark_has_only_the_rights_of_its_login(secure):
                         executor_environment_variables=json.dumps({"MESOS_MEMBERSHIP": machine.folder, "PATH": os.environ["PATH"]}))
     secret = secure.mesos("admin", "logins", "add", "spark", "--user=eve", "-q").strip()
     settings = ["spark.mesos.dispatcher.driverDefault.spark." + one for one in (
-        "mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "mesos.driverEnv.PYSPARK_PYTHON=" + sys.executable, "local.dir=" + secure.home("eve"))]
+        "mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", "local.dir=" + secure.home("eve"))]
     notes = secure.mesos("admin", "package", "install", "spark", "--set=user=eve", "--set=login=spark:" + secret, "--set=folder=" + HOME,
                          "--set=library=" + copy_library(secure), "--set=mem=512", "--set=cpus=0.1", "--set=shuffle_mem=256",
                          "--set=shuffle_port=%d" % port, "--set=settings=" + ",".join(settings), timeout=180)
