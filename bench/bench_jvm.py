@@ -39,7 +39,7 @@ class JavaScheduler:
             class_path = classes.class_path(version)
         except AssertionError as error:
             raise RuntimeError(error) from None
-        command = ["java", "-Xmx512m", "-cp", class_path, "Launches", master, COMMAND]
+        command = ["java", "-Xmx512m", *java.NEW_OPTIONS, "-cp", class_path, "Launches", master, COMMAND]
         with programs.undisturbed():
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                             env={**os.environ, "MESOS_NATIVE_JAVA_LIBRARY": str(library)})

@@ -28,6 +28,12 @@ def programs(tmp_path_factory):
     return java.Programs(str(tmp_path_factory.mktemp("java")))
 
 
+@pytest.fixture(scope="module")
+def old_programs(tmp_path_factory):
+    assert os.path.exists(java.DEBIANS + "/bin/javac"), "Debian's JDK is missing; ./dev test-all installs default-jdk-headless"
+    return java.Programs(str(tmp_path_factory.mktemp("old-java")), is_old=True)
+
+
 def executor_command(programs, version):
     words = programs.command(version, "TaskExecutor")
     return "exec env MESOS_NATIVE_JAVA_LIBRARY=%s %s" % (java.LIBRARY, " ".join(words))
@@ -103,6 +109,10 @@ def test_every_call(cluster, master, programs, version):
     assert framework.call("join") == "DRIVER_STOPPED"
     assert [f["id"] for f in master.state()["completed_frameworks"]] == [framework_id]
     framework.end()
+
+
+def test_every_call_in_an_older_jvm(cluster, master, old_programs):
+    test_every_call(cluster, master, old_programs, java.NEWEST)
 
 
 @pytest.mark.parametrize("version", sorted(java.PROTOBUF))
