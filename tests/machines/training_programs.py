@@ -21,6 +21,22 @@ POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <dependencies>
     <dependency><groupId>io.nextflow</groupId><artifactId>nextflow</artifactId><version>24.10.0</version></dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.7.0</version>
+        <configuration>
+          <rules>
+            <requireJavaVersion><version>25</version></requireJavaVersion>
+            <requireMavenVersion><version>3.10</version></requireMavenVersion>
+          </rules>
+        </configuration>
+        <executions><execution><goals><goal>enforce</goal></goals></execution></executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>
 """
 # Nextflow's own launcher would download these libraries. Its serializer needs access to the JDK's collections and files.
@@ -44,7 +60,7 @@ def make_pytorch():
 def make_nextflow():
     def make(entry):
         pathlib.Path(entry, "pom.xml").write_text(POM, encoding="ascii")
-        disks.run("mvn", "-q", "-B", "-C", "-f", entry + "/pom.xml", "dependency:copy-dependencies", "-DincludeScope=runtime",
+        disks.run("mvn", "-q", "-B", "-C", "-f", entry + "/pom.xml", "validate", "dependency:copy-dependencies", "-DincludeScope=runtime",
                   f"-DoutputDirectory={entry}/lib")
         launcher = pathlib.Path(entry, "bin", "nextflow")
         launcher.parent.mkdir()
