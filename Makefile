@@ -187,9 +187,11 @@ $(CLIENTS): $(VENV)/.ready $(PYMESOS)/.ready
 	touch $@
 
 # The clients of Slurm's commands want other versions than those above, so they have an environment of their own.
-$(SLURM)/.ready: tests/slurm-clients.txt $(call python_of,$(SLURM))
+$(SLURM)/.ready: tests/slurm-clients.txt tests/parsl.txt $(call python_of,$(SLURM))
 	rm -rf $(@D)
 	$(call fetch,the clients of Slurm from PyPI,$(PINNED))
+	$(call fetch,parsl from PyPI,tests/cached $(@D)/parsl '/usr/bin/python3 -m venv "$$OUT"; \
+	  tests/system/fetch-pinned "$$OUT" tests/parsl.txt' tests/parsl.txt tests/system/fetch-pinned)
 	touch $@
 
 # So have the tools for the OpenAPI description.
@@ -221,7 +223,7 @@ $(OLD_NODE): tests/system/fetch-old-node
 
 $(LEGO): tests/system/fetch-lego
 	$(call fetch,lego 5 from its Go module,tests/cached $(@D) '$< "$$OUT"' $<)
-	touch -c $@
+	touch $@
 
 $(OTHER_LINUX): tests/system/fetch-other-linux
 	$(call fetch,systemd-resolved and old programs from Debian,tests/cached $(@D) '$< "$$OUT"' $<)

@@ -11,6 +11,7 @@ from slurm_cluster import SlurmCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PROGRAMS = os.path.join(os.path.dirname(os.path.dirname(HERE)), ".venv-slurm", "bin")
+PARSL = os.path.join(os.path.dirname(PROGRAMS), "parsl", "bin")  # on Debian's Python: tests/parsl.txt says why
 
 # The command, and what it prints.
 CLIENTS = {
@@ -24,7 +25,7 @@ CLIENTS = {
                   ">&2 && cat sum.txt", "0 on n in 2\n1 on n in 2\n"),
     "dask-jobqueue": ("python $FROM/with_dask.py", "10 dask-worker\n"),
     "batchspawner": ("python $FROM/with_batchspawner.py", "0 kernels\nstopped\n"),
-    "parsl": ("python $FROM/with_parsl.py", "(42, '2') ['RUNNING']\n"),
+    "parsl": ("PATH=$PARSL:$PATH python $FROM/with_parsl.py", "(42, '2') ['RUNNING']\n"),
     "toil": ("python $FROM/with_toil.py file:jobs --batchSystem=slurm --workDir=$PWD --coordinationDir=$PWD --batchLogsDir=$PWD "
              "--retryCount=0 --statePollingWait=1", "(42, True)\n"),
     "ipyparallel": ("python $FROM/with_ipyparallel.py | tail -n 1", "['0', '1']\n"),
@@ -59,5 +60,5 @@ def test_client(slurm, client):
     command, expected = CLIENTS[client]
     output = slurm.shell("""{ %s; } 2>client.log || tail -n 40 *.log
         await '[ -z "$(squeue -h)" ]'""" % command, 120, PATH=PROGRAMS + ":" + slurm.environment["PATH"],
-                         FROM=os.path.join(HERE, "slurm_clients"), TOIL_HISTORY="0", OPENBLAS_NUM_THREADS="1")
+                         FROM=os.path.join(HERE, "slurm_clients"), PARSL=PARSL, TOIL_HISTORY="0", OPENBLAS_NUM_THREADS="1")
     assert output == expected

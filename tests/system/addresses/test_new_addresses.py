@@ -11,6 +11,9 @@ import subprocess
 import time
 from pathlib import Path
 
+import dns.exception
+import dns.message
+import dns.query
 import pytest
 
 import harness
@@ -18,10 +21,6 @@ import netns
 from harness import wait_for
 from lib.node_faults import other_boot
 from secure import Machine
-
-import dns.exception
-import dns.message
-import dns.query
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]
 
