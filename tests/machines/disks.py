@@ -82,7 +82,7 @@ fstrim /mnt
 
 # Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out.
 # If $CLONE is set, that folder gets the checkout's sources. Only changed files get a new time, so a build there goes on from the last.
-# If $CACHE is set, that folder is the compiler's cache there.
+# If $CACHE is set, that folder is the compiler's cache there. If $SECURITY is set, apt also has the security suite, as Debian 12 needs for clang-22.
 WITH_MIRROR = r"""
 mount -o loop,discard,nobarrier "$DISK" /mnt
 mkdir -p /mnt/out
@@ -94,6 +94,7 @@ mount -t proc proc /mnt/proc
 mount --rbind /dev /mnt/dev
 for file in /etc/resolv.conf /etc/ssl/certs/ca-certificates.crt; do cp --remove-destination $file /mnt$file; done
 echo "deb $MIRROR/debian $RELEASE main" >/mnt/etc/apt/sources.list
+[ -z "$SECURITY" ] || echo "deb $MIRROR/debian-security $RELEASE-security main" >>/mnt/etc/apt/sources.list
 printf '#!/bin/sh\nexit 101\n' >/mnt/usr/sbin/policy-rc.d
 chmod 755 /mnt/usr/sbin/policy-rc.d
 env -u TMPDIR PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot /mnt sh -ec "$INSIDE"
@@ -111,7 +112,7 @@ def run(*command, **variables):
 def run_apart(script, **variables):
     """Runs a script whose mounts and processes end with it. It uses /tmp, because a chroot lacks the run's TMPDIR."""
     run("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, MIRROR=MIRROR, ROOT=ROOT,
-        TMPDIR="/tmp", **{"CACHE": "", **variables})
+        TMPDIR="/tmp", **{"CACHE": "", "SECURITY": "", **variables})
 
 
 def read(path):
@@ -170,8 +171,8 @@ def make_toolchain(release):
     def make(entry):
         copy_disk(disk, entry + "/disk")
         shutil.copy(os.path.join(ROOT, "dev"), entry)
-        run_apart(WITH_MIRROR, DISK=entry + "/disk", RELEASE=release, OUT=entry, CLONE="", INSIDE=inside)
-    packages = re.findall(r"^(?:\w+,)*build(?:,\w+)* +(\S+)", read("dev"), re.M)
+        run_apart(WITH_MIRROR, DISK=entry + "/disk", RELEASE=release, OUT=entry, CLONE="", SECURITY="yes", INSIDE=inside)
+    packages = re.findall(r"^(?:\w+,)*(?:build|compiler)(?:,\w+)* +(\S+)", read("dev"), re.M)
     return cache.keep("toolchain-" + release, [disk, WITH_MIRROR, inside, packages], make) + "/disk"
 
 
@@ -181,7 +182,7 @@ def make_builder(release):
     disk = make_toolchain(release)
     builder = keep(os.path.join(OWN, "builder-%s-%s.img" % (release, digest(disk))), lambda part: copy_disk(disk, part))
     with locked(builder):
-        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, CACHE=find_compiler_cache(), INSIDE="""
+        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, SECURITY="yes", CACHE=find_compiler_cache(), INSIDE="""
             cd "$CLONE"
             export CCACHE_DIR=/root/.cache/ccache CCACHE_MAXSIZE=0 # the host trims it, by its own limit
             ./dev installed OPTIONS=--buildtype=plain WERROR=true""")
@@ -193,7 +194,7 @@ def build_elsewhere(release, folder):
     builder = make_builder(release)
     os.makedirs(folder)
     with locked(builder):
-        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, CLONE=CLONE, INSIDE="""
+        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, CLONE=CLONE, SECURITY="yes", INSIDE="""
             cd "$CLONE"
             command -v dpkg-shlibdeps >/dev/null || apt-get -q install -y --no-install-recommends dpkg-dev
             packaging/build-deb --from=build --to=/tmp/packages
@@ -218,7 +219,7 @@ def make_packages(release):
 def make_static_root():
     """The libraries of the static programs. They are those of Debian's last point release, whose sources stay on a mirror the longest."""
     script, architecture = "packaging/static/make-root", platform.machine()
-    return cache.keep("static-root", [read(script), bool(shutil.which("ccache"))],
+    return cache.keep("static-root", [read(script), run("packaging/find-compiler"), bool(shutil.which("ccache"))],
                       lambda entry: run(script, architecture, os.path.join(entry, architecture), SECURITY="no"))
 
 
