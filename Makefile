@@ -240,17 +240,17 @@ $(NODE): tests/system/node/package.json tests/system/node/package-lock.json
 
 # Mesos' Java library in several versions. -C: what has the wrong checksum is refused.
 $(JARS): tests/system/jvm/pom.xml
-	$(call fetch,Mesos' Java library from Maven Central,mvn -q -B -C -Dstyle.color=never -f $< dependency:copy)
+	$(call fetch,Mesos' Java library from Maven Central,mvn -q -B -C -Dstyle.color=never -f $< validate dependency:copy)
 	touch $@
 
 # 102 MB.
 $(HADOOP): tests/system/hadoop/pom.xml
-	$(call fetch,Hadoop from Maven Central,mvn -q -B -C -Dstyle.color=never -f $< dependency:copy-dependencies)
+	$(call fetch,Hadoop from Maven Central,mvn -q -B -C -Dstyle.color=never -f $< validate dependency:copy-dependencies)
 	touch $@
 
 # 318 MB.
 $(SPARK): $(VENV)/.ready
-	$(call fetch,Spark from PyPI,tests/cached $(VENV) '$(NEW_VENV); $(NEW_PIP) pyspark==3.5.8')
+	$(call fetch,Spark from PyPI,tests/cached $(VENV) '$(NEW_VENV); $(NEW_PIP) pyspark==3.5.10')
 	touch $@
 
 # Mesos' own libmesos, for Python 2.7: not where there is none.

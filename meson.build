@@ -34,6 +34,8 @@ if get_option('b_sanitize') != 'none'
 endif
 protobuf_c_dep = dependency('libprotobuf-c')
 uv_dep = dependency('libuv')
+# The system's comes first, since pyenv's python3 fails here if it lacks the version of .python-version.
+python = find_program('/usr/bin/python3', 'python3')
 
 subdir('proto')
 # Includes name the room alone ("master/master.h"), not the folder above it.

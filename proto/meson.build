@@ -17,7 +17,7 @@ proto_lib = static_library('proto', proto_sources, duration_sources, dependencie
   include_directories: proto_inc, c_args: ['-w'])
 # The rules of definitions. They call functions of src/core/marathon, so they are compiled there.
 marathon_shapes = custom_target('marathon-shapes', input: ['shapes.py', 'marathon.proto'],
-  output: ['marathon.shape.c', 'marathon.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+  output: ['marathon.shape.c', 'marathon.shape.h'], command: [python, '@INPUT@', '@OUTPUT@'])
 # So are the messages that only describe its API.
 marathon_api_sources = []
 foreach name : ['marathon_requests', 'marathon_answers', 'marathon_job_answers']
@@ -26,7 +26,7 @@ foreach name : ['marathon_requests', 'marathon_answers', 'marathon_job_answers']
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     command: [protoc_c, '-I' + meson.current_source_dir(), '-I/usr/include', '--c_out=' + meson.current_build_dir(), name + '.proto'])
   marathon_api_sources += custom_target(name + '-shapes', input: ['shapes.py', name + '.proto'],
-    output: [name + '.shape.c', name + '.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+    output: [name + '.shape.c', name + '.shape.h'], command: [python, '@INPUT@', '@OUTPUT@'])
 endforeach
 marathon_api_headers = []
 foreach t : marathon_api_sources

@@ -2,4 +2,4 @@
 # The dashboard's libraries, from npm as package-lock.json pins them. src/daemons/api compiles them into the master.
 web_vendor = custom_target('web-vendor', input: ['vendor.py', 'package.json', 'package-lock.json'],
   output: ['hooks.js', 'htm.js', 'licences.txt', 'preact.js'],
-  command: [find_program('python3'), '@INPUT0@', meson.current_source_dir(), '@OUTDIR@'])
+  command: [python, '@INPUT0@', meson.current_source_dir(), '@OUTDIR@'])

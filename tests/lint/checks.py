@@ -279,7 +279,7 @@ def main(arguments):
     names = [name for word in arguments or CHECKS for name in SETS.get(word, [word])]
     for name, found in zip(names, concurrent.futures.ThreadPoolExecutor(2).map(run_check, names)):
         if found:
-            found = [*found, f"To repeat this check: /usr/bin/python3 tests/lint/checks.py {name}"]
+            found = [*found, f"To repeat this check: .venv/bin/python tests/lint/checks.py {name}"]
         results[name] = not found
         print("%-12s %s" % (name, "ok" if not found else "FAILED"), flush=True)
         for line in found:

@@ -82,7 +82,8 @@ fstrim /mnt
 
 # Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out.
 # If $CLONE is set, that folder gets the checkout's sources. Only changed files get a new time, so a build there goes on from the last.
-# If $CACHE is set, that folder is the compiler's cache there. If $SECURITY is set, apt also has the security suite, as Debian 12 needs for clang-22.
+# If $CACHE is set, that folder is the compiler's cache there.
+# If $SECURITY is set, apt also has the security suite, as Debian 12 needs for clang-22.
 WITH_MIRROR = r"""
 mount -o loop,discard,nobarrier "$DISK" /mnt
 mkdir -p /mnt/out

@@ -6,7 +6,7 @@ dashboard_sources = files(
 # The pages' files as a table in C, for the master and for mesos-marathon.
 web_assets = custom_target('web-assets', input: ['embed_assets.py', web_vendor], output: 'web_assets.c',
   depfile: 'web_assets.c.d',
-  command: [find_program('python3'), '@INPUT0@', '@OUTPUT@', meson.project_source_root() / 'web',
+  command: [python, '@INPUT0@', '@OUTPUT@', meson.project_source_root() / 'web',
     meson.project_build_root() / 'web', meson.project_source_root() / 'docs'])
 assets_lib = static_library('meseta-assets', files('built_in.c'), web_assets, include_directories: inc, dependencies: [net_dep])
 assets_dep = declare_dependency(link_with: assets_lib, include_directories: inc, dependencies: [net_dep])

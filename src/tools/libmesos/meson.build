@@ -18,7 +18,7 @@ import('pkgconfig').generate(libmesos, name: 'mesos', filebase: 'mesos',
 libmesos_pages = []
 foreach name : ['executor', 'message', 'scheduler']
   libmesos_pages += custom_target('man-' + name, input: 'mesos/' + name + '.h', output: 'mesos_' + name + '.3', capture: true,
-    command: [find_program('header_to_man.py'), '@INPUT@'], install: true,
+    command: [python, files('header_to_man.py'), '@INPUT@'], install: true,
     install_dir: get_option('mandir') / 'man3')
 endforeach
 
