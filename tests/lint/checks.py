@@ -200,7 +200,7 @@ def check_tidy(changed=None):
 def check_scripts():
     """The shell scripts and Python files parse."""
     found = []
-    for path in ("dev", ".ci/run"):
+    for path in ("dev", ".ci/run", "tests/run"):
         output = run(["bash" if path == ".ci/run" else "sh", "-n", path])
         if output is not None:
             found.append(output)
@@ -212,7 +212,7 @@ def check_scripts():
     output = run(["./dev"]) or ""
     if not output.startswith("usage: "):
         found.append("./dev says: " + output)
-    for path in list(find_sources(ends=(".py",))) + ["tests/run", "tests/fuzz/run", "tests/sim/plant", "bench/run"]:
+    for path in list(find_sources(ends=(".py",))) + ["tests/fuzz/run", "tests/sim/plant", "bench/run"]:
         try:
             compile(read(path), path, "exec")
         except SyntaxError as error:
