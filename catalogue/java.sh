@@ -1,9 +1,9 @@
 # shellcheck shell=sh
 # Chooses a Java for a program that does not run on every version.
 
-# Prints "VERSION HOME" for a `java` that starts.
+# Prints "VERSION HOME" for a `java` that starts. Options from the environment could contradict the small heap.
 describe_java() {
-    "$1" -Xmx16m -XshowSettings:properties -version 2>&1 | awk '
+    JAVA_TOOL_OPTIONS='' JDK_JAVA_OPTIONS='' _JAVA_OPTIONS='' "$1" -Xmx16m -XshowSettings:properties -version 2>&1 | awk '
         sub(/^ *java\.home = /, "") { home = $0 }
         sub(/^ *java\.specification\.version = (1\.)?/, "") { version = $0 }
         END { if (version != "") print version, home }'

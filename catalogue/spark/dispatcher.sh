@@ -19,7 +19,7 @@ fi
 # Each driver and executor must choose among the Javas of its own agent. Spark has no setting for that, but its scripts are bash's,
 # which expands BASH_ENV and runs the file so named. Spark's Python workers get the variable too, and then it names nothing.
 # The text has no slash, since Spark would make one of two.
-packed=$(echo "$TASK_SCRIPT" | sed '/^ *#/d; s/^ *//' | base64 -w 0 | tr / _)
+packed=$(printf '%s\n' "$TASK_SCRIPT" | sed '/^ *#/d; s/^ *//' | base64 -w 0 | tr / _)
 # shellcheck disable=SC2016
 choose_java='$([ -n "$SPARK_ENV_LOADED" ] || { f=$MESOS_SANDBOX/choose-java.sh; echo '$packed' | tr _ / | base64 -d >"$f"; echo "$f"; })'
 defaults=spark.mesos.dispatcher.driverDefault

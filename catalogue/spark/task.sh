@@ -1,14 +1,16 @@
 # shellcheck shell=sh
 # Runs before the first of Spark's scripts in a driver or an executor, on that task's agent.
 unset BASH_ENV
-JAVA_HOME=$(find_spark_java "${0%/*}/..") || {
+script=$(tr '\0' '\n' </proc/$$/cmdline | sed -n 2p) # before bash 5.2, $0 is not set yet
+JAVA_HOME=$(find_spark_java "${script%/*}/..") || {
     echo "The agent $(uname -n) has no $JAVA_HOME" | tee "$MESOS_SANDBOX/mesos-failure.txt" >&2
     exit 1
 }
 export JAVA_HOME
 # PySpark cannot pickle functions from Python 3.14 on. A driver tells its executors which Python it has.
-if [ "${0##*/}" = spark-submit ] && [ -z "${PYSPARK_PYTHON:-}" ]; then
-    for python in python3 /usr/bin/python3; do
-        "$python" -c 'import sys; sys.exit(sys.version_info >= (3, 14))' 2>/dev/null && export PYSPARK_PYTHON=$python && break
-    done
+suits_pyspark() {
+    "$1" -c 'import sys; sys.exit(sys.version_info >= (3, 14))' 2>/dev/null
+}
+if [ "${script##*/}" = spark-submit ] && [ -z "${PYSPARK_PYTHON:-}" ] && ! suits_pyspark python3 && suits_pyspark /usr/bin/python3; then
+    export PYSPARK_PYTHON=/usr/bin/python3
 fi

@@ -97,7 +97,16 @@ def test_a_java_that_the_admin_chose(tmp_path):
     write_program(tmp_path / "conf/spark-env.sh", "JAVA_HOME=%s/jvm/21" % tmp_path)
     assert agent.start_spark("shuffle") == "runs on 21\n"
     write_program(tmp_path / "conf/spark-env.sh", "JAVA_HOME=%s/jvm/25" % tmp_path)
-    assert "has no Java 8 to 22 in %s/jvm/25 (JAVA_HOME in " % tmp_path in agent.start_spark("shuffle")
+    for variables in {}, {"JAVA_HOME": "/usr/lib/jvm/25"}:
+        assert "has no Java 8 to 22 in %s/jvm/25 (JAVA_HOME in " % tmp_path in agent.start_spark("shuffle", **variables)
+
+
+@pytest.mark.parametrize("variable", ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
+def test_options_in_the_environment_hide_no_java(tmp_path, variable):
+    agent = Agent(tmp_path, "17")
+    java = tmp_path / "jvm/17/bin/java"
+    java.write_text(java.read_text().replace("\n", '\n[ -z "$%s" ] || exit 1 # its heap would start above its limit\n' % variable, 1))
+    assert agent.start_spark("shuffle", **{variable: "-Xms64m"}) == "runs on 17\n"
 
 
 def test_drivers_and_executors_choose_on_their_own_agents(tmp_path):
@@ -110,6 +119,7 @@ def test_drivers_and_executors_choose_on_their_own_agents(tmp_path):
     shutil.rmtree(tmp_path / "jvm/17")
     assert agent.run(driver, PYSPARK_PYTHON="mine") == "runs on 21 and mine\n"
     assert agent.run("./bin/spark-class", **executor) == "runs on 21\n"
+    assert agent.run(driver) == "runs on 21\n"
     write_program(tmp_path / "jvm/25/bin/python3", "exit 1")  # too new
     assert agent.run(driver) == "runs on 21 and /usr/bin/python3\n"
 
