@@ -7,7 +7,7 @@ project('meseta', 'c',
 
 cc = meson.get_compiler('c')
 if cc.version().version_compare(cc.get_id() == 'gcc' ? '< 16' : '< 22')
-  error('Meseta needs GCC 16 or clang 22, and this directory is set up for @0@ @1@. Remove it, and run \'./dev all\'.'.format(cc.get_id(), cc.version()))
+  error('Meseta needs GCC 16 or clang 22, and this build was set up for @0@ @1@. Run \'./dev clean\', and build again.'.format(cc.get_id(), cc.version()))
 endif
 # Debian 12's Meson has no value of c_std for C23.
 add_project_arguments('-std=gnu23', '-D_GNU_SOURCE', '-Wno-pedantic', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',

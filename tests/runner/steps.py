@@ -89,8 +89,11 @@ def is_strict_gcc(build: str) -> bool:
 
 
 def build_with_gcc(job: Job) -> None:
-    compiler = {"CC": "ccache gcc" if shutil.which("ccache") else "gcc"}
-    job.check("no warnings", is_strict_gcc("build") or job.run(["make", "all", "BUILD=build-gcc", "WERROR=true"], compiler) == 0)
+    compiler = {"CC": "gcc-16" if shutil.which("gcc-16") else "gcc"}
+    if job.run(["packaging/find-compiler"], compiler) != 0:
+        job.fail("no warnings", "This check needs GCC 16. Install it, and put it on PATH.")
+    else:
+        job.check("no warnings", is_strict_gcc("build") or job.run(["make", "all", "BUILD=build-gcc", "WERROR=true"], compiler) == 0)
 
 
 def compile_changed(job: Job) -> None:

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""PyPI's marathon, unmodified: marathon_client.py ADDRESS
-
-Run by Debian's own Python, since the tests' has newer libraries than the client knows.
-"""
+"""PyPI's marathon, unmodified: marathon_client.py ADDRESS"""
 
 import sys
 import time
