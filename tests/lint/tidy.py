@@ -63,9 +63,9 @@ def remember(keys: Iterable[str]) -> set[str]:
 
 
 def choose_changed(root: Path, build: Path, sources: list[str], changes: set[str]) -> list[str]:
-    """Returns the changed sources, and for each changed header a source that includes it. New rules apply to all sources."""
+    """Returns the changed sources, and for each changed header a source that includes it. A change of the rules is left to the row `tidy`."""
     dependencies = read_dependencies(build)
-    if not dependencies or any(path.endswith(".clang-tidy") for path in changes):
+    if not dependencies:
         return sources
     relative = functools.cache(lambda file: os.path.relpath(build / file, root))
     reads = {relative(file): changes.intersection(map(relative, files))

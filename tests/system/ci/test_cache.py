@@ -83,7 +83,7 @@ def test_clang_tidy_skips_only_what_has_passed(tmp_path, monkeypatch, capsys):
         (root / name).write_text(files[name].replace(old, new))
         for _ in range(2):
             assert "[misc-" in "".join(tidy.find_faults(root, root / "build", ["a.c"])), name
-        if name != "meson.build":
+        if name == "a.h":
             assert tidy.find_faults(root, root / "build", ["a.c"], changes={name}) != []
             assert tidy.find_faults(root, root / "build", ["a.c"], changes={"b.c"}) == []
         (root / name).write_text(files[name])
