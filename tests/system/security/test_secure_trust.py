@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a secure cluster stops trusting, and when: dropped authorities, ended vouching, and keys that it does not list."""
 
+import concurrent.futures
 import contextlib
 import glob
 import http.client
@@ -44,7 +45,10 @@ def make_connect(secure):
                     return harness.Response(answer.status, answer.headers, answer.read())
                 except (ConnectionError, ssl.SSLError, http.client.NotConnected):
                     return None
-            return ask
+
+            # Python may leave one connection's error in OpenSSL's queue, which each thread has, and report it for another connection.
+            thread = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
+            return lambda *arguments, **options: thread.submit(ask, *arguments, **options).result()
         yield connect
 
 
