@@ -63,7 +63,7 @@ def remember(keys: Iterable[str]) -> set[str]:
 
 
 def choose_changed(root: Path, build: Path, sources: list[str], changes: set[str]) -> list[str]:
-    """Returns the changed sources, and for each changed header a source that includes it. A change of the rules is left to the row `tidy`."""
+    """Returns the changed sources, and for each changed header a source that includes it. New rules are left to the row `tidy`."""
     dependencies = read_dependencies(build)
     if not dependencies:
         return sources
