@@ -6,6 +6,7 @@ Each generator yields (name, text) for pages below docs/reference/. If such a pa
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -72,8 +73,7 @@ def ask(prefix: Path, program: str, *arguments: str) -> str:
 def read_rows(path: str, pattern: str, use: str = "") -> list[list[str]]:
     """Returns the rows of a table in C, with the file's own macros expanded. `use` is appended to the file."""
     source = re.sub(r"^#(include|pragma) .*", "", (ROOT / "src" / path).read_text("utf-8"), flags=re.M) + use
-    compiler = subprocess.check_output([ROOT / "packaging/find-compiler"], encoding="utf-8").split()
-    expanded = subprocess.check_output([*compiler, "-E", "-P", "-"], input=source, encoding="utf-8")
+    expanded = subprocess.check_output([shutil.which("cc") or "clang-22", "-E", "-P", "-"], input=source, encoding="utf-8")
     rows = re.findall(pattern, re.sub(r'(?<!\\)"\s+"', "", expanded))
     if not rows:
         sys.exit(f"src/{path} no longer has the table that {__file__} reads.")
