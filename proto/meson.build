@@ -4,7 +4,7 @@ protoc_c = [find_program('protoc'), '--plugin=protoc-gen-c=' + find_program('pro
 subdir('google/protobuf')
 proto_sources = []
 foreach name : ['mesos', 'allocator', 'quota', 'maintenance', 'scheduler', 'executor', 'master', 'agent',
-                'resource_provider', 'module', 'overlay', 'link', 'checkpoint', 'mesos_files', 'registry', 'roster', 'settings', 'access', 'usage', 'firewall', 'acls', 'libprocess', 'old_agent', 'old_registry', 'image', 'seccomp', 'docker', 'network',
+                'resource_provider', 'module', 'overlay', 'port_guard', 'link', 'checkpoint', 'mesos_files', 'registry', 'roster', 'settings', 'access', 'usage', 'firewall', 'acls', 'libprocess', 'old_agent', 'old_registry', 'image', 'seccomp', 'docker', 'network',
                 'marathon']
   proto_sources += custom_target(name + '-proto',
     input: name + '.proto', depend_files: {'marathon': ['shape.proto'], 'checkpoint': ['link.proto'], 'access': ['settings.proto']}.get(name, []),

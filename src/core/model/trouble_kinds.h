@@ -280,6 +280,11 @@
       "Fix that on the node, and restart the agent. Or take the feature out of that node's "       \
       "`node_features`.",                                                                          \
       "")                                                                                          \
+    K(PORTS_UNGUARDED, "ports_unguarded", WARNING, "agent",                                        \
+      "Node {0} cannot keep strangers off the ports of Spark, Hadoop or ZooKeeper. It says: "      \
+      "\"{1}\"",                                                                                   \
+      "Install nftables on that node, and run its agent as root.",                                 \
+      "")                                                                                          \
     K(AGENT_PORT_CLOSED, "agent_port_closed", WARNING, "agent", \
       "The leading master cannot connect to port {2} of node {0}, so logs, shells and backups " \
       "fail there. Its firewall ({1}), or its provider's, is the likely cause.", \

@@ -115,6 +115,8 @@ export default {
     'Corrija isso no nó dele e reinicie o agente. As tarefas sobrevivem ao reinício.'],
   feature_lost: ['O nó {0} perdeu o recurso {1}. Ele diz: "{2}"',
     'Corrija isso no nó e reinicie o agente. Ou retire o recurso do `node_features` desse nó.'],
+  ports_unguarded: ['O nó {0} não consegue afastar estranhos das portas do Spark, do Hadoop ou do ZooKeeper. Ele diz: "{1}"',
+    'Instale o nftables nesse nó e execute o agente dele como root.'],
   agent_port_closed: ['O master líder não se conecta à porta {2} do nó {0}, e por isso logs, shells e backups falham ali. A causa provável é o firewall dele ({1}) ou o do provedor.',
     'Abra essa porta. O comando também abre as portas padrão das tarefas e do MPI, para qualquer origem. Com iptables ou nftables, inclua também a regra entre as que o nó carrega ao iniciar.'],
   bridge_blocked: ['Os contêineres do nó {0} não alcançam {3}. A causa provável é o firewall dele ({1}).',
