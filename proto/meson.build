@@ -7,7 +7,7 @@ foreach name : ['mesos', 'allocator', 'quota', 'maintenance', 'scheduler', 'exec
                 'resource_provider', 'module', 'overlay', 'port_guard', 'link', 'checkpoint', 'mesos_files', 'registry', 'roster', 'settings', 'access', 'usage', 'firewall', 'acls', 'libprocess', 'old_agent', 'old_registry', 'image', 'seccomp', 'docker', 'network',
                 'marathon']
   proto_sources += custom_target(name + '-proto',
-    input: name + '.proto', depend_files: {'marathon': ['shape.proto'], 'checkpoint': ['link.proto'], 'access': ['settings.proto']}.get(name, []),
+    input: name + '.proto', depend_files: {'marathon': ['shape.proto'], 'checkpoint': ['link.proto'], 'access': ['roster.proto', 'settings.proto']}.get(name, []),
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     command: [protoc_c, '-I' + meson.current_source_dir(), '-I/usr/include',
               '--c_out=' + meson.current_build_dir(), name + '.proto'])

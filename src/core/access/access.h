@@ -205,7 +205,12 @@ enum access_removal {
     ACCESS_LOWERED_PROJECT,
     ACCESS_REMOVED_MACHINE,
     ACCESS_LOWERED_MACHINE,
+    ACCESS_GONE_MACHINE, // it was removed, and its agents were gone before
+    ACCESS_LOWERED_GROUP,
+    ACCESS_REMOVED_SECRET,
 };
+// Records that the machine of this revoked key has no agent left.
+void access_note_gone(struct access *a, const char *key);
 typedef void access_removal_fn(void *ctx, enum access_removal what, const char *name);
 // Takes away the rights that `later` shows as lost, and counts the changes. A master must have made
 // that roster. If it is a lost master's, the grants since the restore stay. `visit` may be NULL.

@@ -35,6 +35,7 @@ struct daemon_flags {
     char *audit_log;   // a path; NULL: none
     bool audit;        // without a path, the daemon's start fills one in
     bool audit_looks;
+    bool audit_rotates; // the start has filled `audit_log` in
     bool authenticate_http_readwrite;
     bool authenticate_http_readonly;
     char *ip_discovery_command;
@@ -75,8 +76,8 @@ bool daemon_flags_is_given(const struct flag_table tables[DAEMON_TABLE_COUNT], c
 
 #define DAEMON_TRUSTED_NETWORKS_HELP                                                               \
     "Not in Mesos. Public addresses whose clients need no login to change things or read files, "  \
-    "as in 192.0.2.0/24,2001:db8::7. Private addresses, this machine's subnets and the nodes "     \
-    "that the daemon knows need no entry. A secure cluster ignores it."
+    "as in 192.0.2.0/24,2001:db8::7. Private addresses, and the nodes that the daemon knows, "     \
+    "need no entry. A secure cluster ignores it."
 
 // ---- --membership ----
 

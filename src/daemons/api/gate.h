@@ -70,6 +70,7 @@ struct api_gate_options {
     const char *acls;                // --acls: JSON, or the path of a file with it; NULL: none
     const char *audit_log;           // a path; NULL: none
     bool takes_only_viewers;         // of named logins, since an agent could replay a password
+    bool audit_rotates;              // the daemon limits that file's size
     bool audit_looks;                // also audit requests that only read
     // Returns the principal of a client that logged in earlier by other means than HTTP Basic, else
     // NULL. Used in the realms of schedulers, executors and agents. May be NULL.

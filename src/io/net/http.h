@@ -62,7 +62,9 @@ int http_server_new(struct env *env, const struct http_options *options, http_ha
 // ip as text ("0.0.0.0", "::"); port 0 picks one. May be called for several addresses.
 int http_server_listen(struct http_server *server, const char *ip, uint16_t port,
                        struct error *err);
-// The same for a Unix domain socket that is already bound. The server takes `fd` over.
+// The same for a TCP socket that is already bound. The server takes `fd` over.
+int http_server_adopt(struct http_server *server, int fd, struct error *err);
+// The same for a Unix domain socket.
 int http_server_listen_local(struct http_server *server, int fd, struct error *err);
 uint16_t http_server_port(const struct http_server *server); // of the first address
 // Stops listening and closes all connections. Open requests and streams get on_abort or on_close

@@ -13,6 +13,10 @@ struct tls_session;
 
 const struct http_server *http_origin_server(const struct http_request *r);
 void *http_origin_tag(const struct http_request *r); // what http_options.on_open has returned
+// The user of a client on this machine, by its TCP socket.
+bool http_origin_tcp_user(const struct http_request *r, uid_t *ret_uid);
+// The client's TCP port, or 0.
+uint16_t http_origin_port(const struct http_request *r);
 // For a request on a Unix socket: the user of the process that connected.
 bool http_origin_user(const struct http_request *r, uid_t *ret_uid);
 const struct tls_session *http_origin_tls(const struct http_request *r); // NULL: it is plain

@@ -191,6 +191,7 @@ struct cli_request {
     int64_t connect_ms; // connect timeout; 0: 5 seconds
     int64_t timeout_ms; // for the whole request; 0: none
     int64_t silence_s;  // for which the server may send nothing; 0: a minute
+    bool proves_root;   // by a new connection from a port below 1024
     // If set, receives the body of a 200 response as it arrives, in place of cli_answer.body. A
     // negative result aborts the request.
     int (*on_data)(void *ctx, const void *data, size_t size);
