@@ -54,6 +54,7 @@ struct agent_daemon {
     struct overlay *overlay; // the containerizer's; NULL until the recovery is done
     struct prober *prober;   // NULL: the node has no probes, or the agent has not registered yet
     struct published_ports *published_ports;
+    struct port_guard *port_guard;
     struct door_feed *door_feed;
     struct own_login *login; // --credential
     struct arena *arena;     // owns the strings below

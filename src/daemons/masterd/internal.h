@@ -56,6 +56,7 @@ struct master_server {
     struct api_members *members;
     struct master_access *access;
     struct master_troubles *troubles;
+    struct guarded_ports *guarded_ports; // NULL until an agent reports any
     const char *launch_ports; // NULL: none
     bool confines_projects;
     size_t event_stream_size_max;
@@ -156,6 +157,8 @@ void master_link_free_all(struct master_server *server);
 void master_link_release(void *ctx); // sends the frames that have waited for rows of ended tasks
 void master_link_send(void *ctx, struct master_channel *channel,
                       const Meseta__Link__ToAgent *message);
+// Sends it to each connected agent of Meseta. They share one copy.
+void master_link_send_to_all(struct master_server *server, const void *message, size_t size);
 void master_link_close(void *ctx, struct master_channel *channel);
 
 // The endpoints of each file; ctx is the server.

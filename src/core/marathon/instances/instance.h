@@ -68,6 +68,7 @@ struct instance {
     bool is_unanswered; // the master has not answered its reconciliation yet
     bool is_silent;     // its agent has fallen silent, and nothing is known since (silent.h)
     bool has_lease;     // its task pauses when its agent is silent (model/lease.h)
+    bool keeps_data;    // on its node's disk, by its `check`; so it stays there (sticky.h)
     bool has_check;     // its task has health checks
     bool is_unheard;    // some check has had no result since our start
     struct health_plan *plan;   // the checks of that definition; NULL: none

@@ -18,6 +18,8 @@ int master_access_recover(struct master_server *server, const struct master_item
 void master_access_begin(struct master_server *server); // when the leader begins to serve
 // For the leader: whether the registry has no machine of that name. `ctx` is the server.
 bool master_access_lacks_machine(const void *ctx, const char *name);
+// For the leader: the registry's machines, by name.
+const struct map *master_access_machines(const struct master_server *server);
 // For the leader: returns the name of the node at that host, or NULL. `ctx` is the server.
 const char *master_access_name_machine(const void *ctx, const Mesos__V1__MachineID *id);
 // For the leader's survey: raises the troubles of the authority and of the settings.
