@@ -174,8 +174,9 @@ struct master_options {
     int64_t registry_gc_interval_ns;
     int64_t registry_max_agent_age_ns;
     size_t registry_max_agent_count;
-    const char *oci_ids; // one that id_area_parse() accepts; NULL: the default
-    size_t max_orders;   // in the registry; calls that need another one get a 503
+    const char *oci_ids;      // one that id_area_parse() accepts; NULL: the default
+    const char *launch_ports; // of srun and MPI, for a firewall's remedy: "FIRST-LAST" or "any"
+    size_t max_orders;        // in the registry; calls that need another one get a 503
     size_t max_frameworks;
     size_t max_completed_frameworks;
     size_t max_completed_tasks_per_framework;

@@ -288,7 +288,7 @@
     K(AGENT_PORT_CLOSED, "agent_port_closed", WARNING, "agent", \
       "The leading master cannot connect to port {2} of node {0}, so logs, shells and backups " \
       "fail there. Its firewall ({1}), or its provider's, is the likely cause.", \
-      "Open that port. The command also opens the default ports of tasks and of MPI, to any " \
+      "Open that port. The command also opens the node's ports for tasks and for MPI, to any " \
       "source. With iptables or nftables, also add the rule to those that the node loads at boot.", \
       "")                                                                                          \
     K(BRIDGE_BLOCKED, "bridge_blocked", WARNING, "agent",                                          \

@@ -118,7 +118,7 @@ export default {
   ports_unguarded: ['O nó {0} não consegue afastar estranhos das portas do Spark, do Hadoop ou do ZooKeeper. Ele diz: "{1}"',
     'Instale o nftables nesse nó e execute o agente dele como root.'],
   agent_port_closed: ['O master líder não se conecta à porta {2} do nó {0}, e por isso logs, shells e backups falham ali. A causa provável é o firewall dele ({1}) ou o do provedor.',
-    'Abra essa porta. O comando também abre as portas padrão das tarefas e do MPI, para qualquer origem. Com iptables ou nftables, inclua também a regra entre as que o nó carrega ao iniciar.'],
+    'Abra essa porta. O comando também abre as portas do nó para as tarefas e o MPI, para qualquer origem. Com iptables ou nftables, inclua também a regra entre as que o nó carrega ao iniciar.'],
   bridge_blocked: ['Os contêineres do nó {0} não alcançam {3}. A causa provável é o firewall dele ({1}).',
     'Nesse nó, permita o tráfego de mesos-bridge para as portas 53 e {2} e para outras máquinas. Com iptables ou nftables, inclua também as regras entre as que ele carrega ao iniciar. Se o bloqueio for intencional, execute `mesos cluster set probe_network=false --node=NODE`.'],
   bridge_fails: ['Os contêineres do nó {0} podem estar sem rede. Ele diz: "{1}"',
