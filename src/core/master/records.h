@@ -156,6 +156,7 @@ struct silence_watch {
     size_t late_count_min; // the lowest such number during the present hold
     int64_t held_until;    // on the listening clock: no agent is presumed dead before
     bool is_majority_late; // at the last check
+    bool has_service;      // a mesos-marathon has subscribed to this leader
 };
 
 struct agent {

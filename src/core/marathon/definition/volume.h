@@ -19,6 +19,7 @@ bool volume_name_is_valid(const char *name);
 bool volumes_have_persistent(const Marathon__App *app);
 bool volumes_bind_to_node(const Marathon__App *app); // some volume is persistent or named
 bool volumes_stay(const Marathon__App *app);         // or external
+bool volumes_have_state(const Marathon__App *app);   // or a path of the host that it may write
 // Sets the defaults of the volumes, and those that they imply. `upgrade_strategy` must not be NULL.
 void volumes_fit(struct arena *arena, Marathon__App *app);
 
