@@ -164,7 +164,7 @@ struct master_options {
     int64_t offer_timeout_ns; // 0: offers do not expire
     int64_t agent_ping_timeout_ns;
     size_t max_agent_ping_timeouts;
-    int64_t agent_silence_timeout_ns; // 0: no agent is presumed dead (silence.h)
+    int64_t agent_silence_timeout_ns; // 0: not given (silence.h)
     int64_t agent_reregister_timeout_ns;
     // The master gives up if more than this fraction (0 to 1) of the registry's agents does not
     // reregister after a failover.
