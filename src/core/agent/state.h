@@ -366,6 +366,9 @@ bool agent_executor_has_volume(const struct agent_executor *executor, const char
 // The size of the first part of an executor's id, which names its batch job or cron job. 0: the
 // executor is no job's.
 size_t agent_job_name_size(const char *executor_id);
+// Lists the executors' folders of jobs that have ended, the oldest first. Some may be gone.
+size_t agent_gc_list_results(const struct agent *agent, struct arena *arena,
+                             const char ***ret_paths);
 // Whether the directory is that of a named volume, unless that is a MOUNT disk.
 bool agent_path_is_named(const char *path);
 // Returns the first id of the owner's newest range on this node, or 0. `owner` may be NULL.

@@ -340,6 +340,8 @@ void containerizer_end_measuring(struct containerizer *c); // its waiters are no
 bool container_has_volumes(struct container *container);
 // Whether the volume lies in a disk's `roles/ROLE`: it has no name, and is no MOUNT disk.
 bool container_volume_is_of_role(const struct container_volume *volume);
+// Whether the container's task, or each task of its pod, gets its own view of that `roles/ROLE`.
+bool container_gives_view(const struct container *container, const struct container_volume *volume);
 // Cancels a change of its volumes that is under way.
 void container_forget_volumes(struct container *container);
 
