@@ -156,6 +156,9 @@ struct agent_executor {
         bool uses_token;
         char address[64]; // of its last SUBSCRIBE
     } caller;
+    // For the shell: the monotonic end of its last pause for a live export. INT64_MAX while that
+    // lasts; 0: it has had none.
+    int64_t thawed_at;
 };
 
 // Whether the agent itself supplies the executor's program. Such an executor sends its token.
