@@ -114,7 +114,8 @@ def test_adopting_under_running_work(secure):
     secure.mesos("ann", "job", "release", "1")
     secure.mesos("ann", "job", "wait", "1")
     secure.mesos("ann", "job", "requeue", "1", "--state=COMPLETED", "--wait")
-    secure.mesos("ann", "job", "submit", "--image=plain:1", "--wait", "--", "/bin/busybox", "nslookup", "-type=a", "old.marathon.mesos")
+    secure.mesos("ann", "job", "submit", "--image=plain:1", "--network=host", "--wait", "--",
+                 "/bin/busybox", "nslookup", "-type=a", "old.marathon.mesos")
     for words in ["srun", "getent", "hosts", "old.marathon.mesos"], ["sbatch", "--wait", "--wrap=getent hosts old.marathon.mesos"]:
         done = secure.run("ann", words[0], "--mem=32", "--export=ALL,MESOS_CLUSTER_DNS=1", *words[1:])
         assert done.returncode == 0, done.stderr

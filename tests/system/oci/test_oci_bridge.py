@@ -120,3 +120,40 @@ def test_a_mapping_does_not_pass_to_the_next_task(cluster):
     scheduler.launch(take_offer_with_port(), [make_with_port()])
     wait_for(lambda: parent["value"] + ".copy" not in pods.containers(agent), 20, "the end of the container without a task")
     assert parent["value"] in pods.containers(agent)
+
+
+@pytest.mark.usefixtures("hub")
+def test_a_job_has_its_own_localhost(cluster):
+    ip = netns.SUBNET + "1"
+    master = cluster.start_master(ip=ip)
+    start_agent(cluster, master, save_images(cluster.path("images"), plain={}), ip=ip, hostname=ip, node_features="bridge")
+    service = Marathon(cluster, master, default_runtime="oci").start()
+    cli = Cli(cluster, master)
+
+    def mesos(*words):
+        return cli.run([*words[:2], "--service=" + service.address, *words[2:]])
+
+    def serve(port):
+        return (f"echo secret >/tmp/index.html; busybox httpd -h /tmp -p 127.0.0.1:{port}; "
+                f"busybox wget -qO- http://127.0.0.1:{port}/; exec sleep 1000")
+
+    def wait_serving(job):
+        wait_for(lambda: b"secret" in mesos("job", "logs", job).stdout, 40, lambda: str(mesos("job", "info", job)))
+
+    def fetch_on_node():
+        return subprocess.run(["env", "-i", "sh", "-c", fetch], capture_output=True, check=True).stdout.split()
+
+    fetch = "for port in 6390 6391 6392; do busybox wget -qO- http://127.0.0.1:$port/ || echo closed; done 2>/dev/null"
+    submit = "job", "submit", "--image=plain", "--cpus=0.1", "--user=" + OWNER, "-q"
+    run = {"cmd": serve(6391), "cpus": 0.1, "user": OWNER, "container": {"docker": {"image": "plain"}}}
+    service.change("POST", "/v1/jobs", {"id": "nightly", "run": run}, 201)
+    service.change("POST", "/v1/jobs/nightly/runs", None, 201)
+    wait_serving(mesos(*submit, "--", "sh", "-c", serve(6390)).stdout.decode().strip())
+    wait_serving("nightly")
+    assert fetch_on_node() == [b"closed"] * 3
+
+    wait_serving(mesos(*submit, "--network=host", "--", "sh", "-c", serve(6392)).stdout.decode().strip())
+    assert fetch_on_node() == [b"closed", b"closed", b"secret"]
+    other = mesos(*submit, "--wait", "--", "sh", "-c", fetch).stdout.decode().strip()
+    assert mesos("job", "logs", other).stdout.split() == [b"closed"] * 3
+    assert b"host or bridge" in mesos(*submit, "--network=none", "true").stderr

@@ -139,10 +139,15 @@ def test_work_avoids_a_fault_unless_all_nodes_have_it(hub, cluster):
     info = ["app", "info", "--service=" + site.service.address, "waits"]
     wait_for(lambda: b"failed its network probe" in cli.run(info).stdout, 60, "the reason")
     assert "lastTaskFailure" not in site.service.get("/v2/apps/waits")["app"]
+    run = {"cmd": "true", "cpus": 0.1, "mem": 32, "networks": app["networks"], "container": app["container"],
+           "placement": {"constraints": [{"attribute": "hostname", "operator": "IS", "value": "n1"}]}}
+    job = f"/v1/runs/{site.service.ask('POST', '/v1/runs', {'run': run}).json()['number']}"
+    assert site.service.get(job)["state"] == "PENDING"
     for problem in problems:
         shell(site.machines[int(problem["subject"][1])], problem["command"])
     wait_faults(site.master)
     wait_for(lambda: site.service.get("/v2/apps/waits")["app"]["tasksRunning"], 60, "the waiting app")
+    wait_for(lambda: site.service.get(job)["state"] == "COMPLETED", 60, lambda: str(site.service.get(job)))
 
     for damage, repair in (("sysctl -w net.ipv4.ip_forward=0", "ip_forward on"), ("ip link delete mesos-bridge", "to mesos-bridge again"),
                            ("iptables -F FORWARD; iptables -P FORWARD DROP", "Restored the filter rules")):

@@ -66,8 +66,8 @@ def start_lab(cluster, secure):
 def run_in_image(lab, how, image, script, options=""):
     if how == "srun":
         return lab.shell("ann", f"srun -Q {options} --container-image={image} sh -c '{script}' 2>/dev/null")
-    return lab.shell("ann", f"mesos job submit --wait {options} --image={image} --stdout=$HOME/in-image -- sh -c '{script}' >log 2>&1 "
-                            "|| cat log; cat in-image")
+    return lab.shell("ann", f"mesos job submit --wait {options} --image={image} --network=host --stdout=$HOME/in-image -- "
+                            f"sh -c '{script}' >log 2>&1 || cat log; cat in-image")
 
 
 @pytest.mark.parametrize("how", ["srun", "submit"])

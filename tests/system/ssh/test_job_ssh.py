@@ -148,11 +148,11 @@ def test_an_image_needs_its_own_sshd(lab, ann):
     base = [imaged.make_base(), tools, make_layer([("etc/group", "tty:x:5:\n")])]
     save(lab.cluster.path("images"), "plain:1", base)
     save(lab.cluster.path("images"), "ssh:1", [*base, openssh], Env=["OWN=image"], WorkingDir="/tmp")
-    assert "Install openssh-server" in refusal(ann.run("mesos", "job", "ssh", "--wait", submit(ann, "--image=plain:1")))
-    output = ssh(ann, submit(ann, "--image=ssh:1"), "echo $(id -un) $OWN $PWD $(cat /of-the-image) $SSH_TTY", "--tty")
+    assert "Install openssh-server" in refusal(ann.run("mesos", "job", "ssh", "--wait", submit(ann, "--image=plain:1", "--network=host")))
+    output = ssh(ann, submit(ann, "--image=ssh:1", "--network=host"), "echo $(id -un) $OWN $PWD $(cat /of-the-image) $SSH_TTY", "--tty")
     assert output == "ann image /tmp yes /dev/pts/0\n"
     shell(ann, "mkdir empty")
-    job = submit(ann, "--image=ssh:1", "--copy=empty", "--workdir=/etc")
+    job = submit(ann, "--image=ssh:1", "--network=host", "--copy=empty", "--workdir=/etc")
     assert ssh(ann, job, 'test -w "$MESOS_SANDBOX" -a -w /dev/shm && pwd') == "/etc\n"
 
 

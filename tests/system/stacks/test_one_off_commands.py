@@ -126,9 +126,9 @@ def test_a_pipeline_gets_binary_output_unchanged(lab):
 
 
 def test_a_projects_job_gets_the_nodes_network_only_if_an_admin_allows_that(lab):
-    def interfaces():
+    def interfaces(*flags):
         number = json.loads(lab.mesos("ann", "job", "submit", "--project=jobs", "--image=shop", "--cpus=0.1", "--wait", "-o", "json",
-                                      "--", "cat", "/proc/net/dev"))["number"]
+                                      *flags, "--", "cat", "/proc/net/dev"))["number"]
         return lab.mesos("ann", "job", "logs", str(number))
 
     lab.mesos("admin", "project", "create", "jobs", "ann")
@@ -136,8 +136,10 @@ def test_a_projects_job_gets_the_nodes_network_only_if_an_admin_allows_that(lab)
     lab.wait_for_roster()
     confined = interfaces()
     assert "eth0" in confined and "mesos-bridge" not in confined
+    refused = lab.run("ann", "mesos", "job", "submit", "--project=jobs", "--image=shop", "--network=host", "true")
+    assert "mesos project allow jobs" in refused.stderr
     lab.mesos("admin", "project", "allow", "jobs")
-    assert "mesos-bridge" in interfaces()
+    assert "mesos-bridge" not in interfaces() and "mesos-bridge" in interfaces("--network=host")
 
 
 def test_a_signal_cancels_the_job(lab):

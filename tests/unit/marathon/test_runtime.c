@@ -195,8 +195,13 @@ static void test_the_default_is_for_new_definitions(void **state)
                    "'runtime':null");
     expect_answer(w, "PUT", "/v1/jobs/old", FORMAT(w, job, "old"), 200, "ucr");
     expect_answer(w, "POST", "/v1/jobs", FORMAT(w, job, "new"), 201, "oci");
+    // No agent has the bridge. The job that waits for it does not hold up one that needs none.
     expect_answer(w, "POST", "/v1/runs", "{'run':{'ucr':{'image':{'id':'pg:16'}}}}", 201, "");
+    expect_answer(w, "POST", "/v1/runs",
+                  "{'run':{'ucr':{'image':{'id':'pg:16'}},'networks':[{'mode':'host'}]}}", 201, "");
     assert_non_null(last_task(w)->info->container->oci);
+    assert_int_equal(w->task_count, 1);
+    assert_int_equal(last_task(w)->info->container->n_network_infos, 0);
     w->options.prefers_oci = false;
     world_crash(w);
     expect_runtime(w, "PUT", "/new", plain, "'type':'MESOS','runtime':'oci'");

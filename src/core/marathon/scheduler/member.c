@@ -238,8 +238,9 @@ const char *member_find_node_access_of_run(const Marathon__Run *run)
 
 void member_confine_job(const struct marathon *m, Marathon__App *app, struct arena *arena)
 {
-    if (app->n_networks > 0 || !runtime_is_oci(app->container) ||
-        roster_allows_node_access(m->options.roster, app->user))
+    if (app->n_networks > 0 || !runtime_is_oci(app->container))
+        return;
+    if (!m->rules.prefers_oci && roster_allows_node_access(m->options.roster, app->user))
         return;
     WIRE_RESERVE(arena, app, networks, 1);
     WIRE_PUSH(app, networks, WIRE_NEW(arena, Marathon__Network, marathon__network));

@@ -53,8 +53,8 @@ const char *member_find_forbidden(struct rest_call *c, const Marathon__App *defi
 // These return what the normalized definition asks for, or NULL. They ignore its owner.
 const char *member_find_node_access(const Marathon__App *definition);
 const char *member_find_node_access_of_run(const Marathon__Run *run);
-// Gives the bridge to the app of a job that names no network, if its owner has no node access. Call
-// it before the app is normalized.
+// Gives the bridge to the app of a job with the runtime oci that names no network: where apps get
+// it too (runtime.h), or if its owner has no node access. Call it before the app is normalized.
 void member_confine_job(const struct marathon *m, Marathon__App *app, struct arena *arena);
 // Raises a trouble if stored work has an `access`, which may be NULL, that its owner may not have.
 void member_report_node_access(struct findings *f, const char *noun, const char *id,

@@ -76,6 +76,9 @@ const struct cli_command cli_job_commands[] = {
           {0, "runtime", "NAME", "Run the image by Docker's rules (oci), or by Mesos' (mesos).",
            NULL, 0},
           {0, "workdir", "DIR", "Start in this directory of the image.", NULL, 0},
+          {0, "network", "NAME",
+           "Run the image in the node's network (host), or with a localhost of its own (bridge).",
+           NULL, 0},
           {'v', "volume", "NAME:PATH[:ro]",
            "Mount this named volume, or create it. A relative PATH implies --sandbox. With "
            "--image, NAME may be a directory of the node.",

@@ -492,6 +492,23 @@ static const char *make_pattern(const struct order *o, const char *path)
     return arena_strdup(o->cli->arena, out.data);
 }
 
+static int set_network(const struct order *o, struct error *err)
+{
+    const char *name = cli_flag_value(o->cli, "network");
+    if (name == NULL)
+        return 0;
+    if (!cli_has_flag(o->cli, "image"))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--network is for --image. Other jobs have the node's network");
+    bool is_host = strcmp(name, "host") == 0;
+    if (!is_host && strcmp(name, "bridge") != 0)
+        return error_set(err, CLI_ERROR_USAGE, "--network must be host or bridge, not '%s'", name);
+    struct json_tree *networks = add_member(o, o->run, "networks", JSON_TREE_ARRAY);
+    json_tree_set(add_member(o, networks, NULL, JSON_TREE_OBJECT), "mode",
+                  text_of(o, is_host ? "host" : "container/bridge"));
+    return 0;
+}
+
 static int set_image(const struct order *o, struct error *err)
 {
     const char *image = cli_flag_value(o->cli, "image");
@@ -520,7 +537,7 @@ static int set_image(const struct order *o, struct error *err)
         struct json_tree *ucr = add_member(o, o->run, "ucr", JSON_TREE_OBJECT);
         json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
     }
-    return 0;
+    return set_network(o, err);
 }
 
 static void set_plain_flags(const struct order *o)

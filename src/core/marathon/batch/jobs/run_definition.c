@@ -366,7 +366,8 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
         run->has_constraints |= one->volume != NULL;
     }
     if (runtime_is_oci(work->container)) { // only some nodes have it
-        buf_puts(&kind, work->n_networks > 0 ? " oci network" : " oci");
+        const char *usual_mode = needs_host_network(given) ? "host" : "usual";
+        buf_printf(&kind, " oci %s", work->n_networks > 0 ? work->networks[0]->mode : usual_mode);
         if (owner_is_project(work->user)) // its owner decides whether it needs the bridge
             buf_printf(&kind, " %s", work->user);
         run->has_constraints = true;
