@@ -104,15 +104,16 @@ def read_id() -> str:
 
 
 def list_volumes() -> list[Json]:
-    """The named volumes, without their further copies."""
+    """The named volumes, without their further copies, and the apps' own volumes."""
     rows = ask_service("/v2/volumes")["volumes"]
-    return [row for row in rows if "app" not in row and "copyOf" not in row and row["state"] not in ("creating", "removing")]
+    return [row for row in rows if "copyOf" not in row and row["state"] not in ("creating", "removing")]
 
 
 def list_apps_by_volume(query: str = "") -> dict[str, list[Json]]:
-    """The apps by the name of each volume in their definitions."""
+    """The apps by the name of each named volume in their definitions, and by their own ids."""
     found: dict[str, list[Json]] = {}
     for app in ask_service("/v2/apps" + query)["apps"]:
+        found[app["id"]] = [app]
         for mount in (app.get("container") or {}).get("volumes", []):
             found.setdefault(mount.get("volume"), []).append(app)
     return found
@@ -120,4 +121,6 @@ def list_apps_by_volume(query: str = "") -> dict[str, list[Json]]:
 
 def find_apps(apps: dict[str, list[Json]], volume: Json) -> list[Json]:
     """An app may still name a volume whose name has passed to another owner. Only an admin's app is without a user."""
+    if "app" in volume:
+        return apps.get(volume["app"], [])
     return [app for app in apps.get(volume["name"], []) if app.get("user") in (None, "", volume["user"])]

@@ -37,14 +37,21 @@ def is_stopped(app: Json) -> bool:
     return not app["tasksRunning"] and (not app["instances"] or has_exited or has_succeeded)
 
 
-def run_command(app: Json, must_yield: Callable[[], bool]) -> str | None:
+def find_place(app: Json, volume: Json) -> tuple[str, ...]:
+    """The words of `mesos` that run a command in an instance with this volume. They are empty if none runs."""
+    if "app" not in volume:
+        return ("app", "exec", app["id"]) if app["tasksRunning"] else ()
+    holders = (task for task in app.get("tasks", []) if any(one["persistenceId"] == volume["id"] for one in task.get("localVolumes", [])))
+    return next((("task", "exec", task["id"]) for task in holders if task.get("state") == "TASK_RUNNING"), ())
+
+
+def run_command(app: Json, place: tuple[str, ...], must_yield: Callable[[], bool]) -> str | None:
     """Returns how it has failed. Its output is the owner's, so it goes into no log."""
-    if app["tasksRunning"] == 0:
+    if not place:
         return f"{app['id']} has no running task for its {LABEL}"
     command = app["labels"][LABEL]
     has_pipe = re.search(r"(?<![|>])\|(?!\|)", command)
-    program = cluster.mesos("app", "exec", app["id"], "sh", "-c", STRICT + (f"exit {NO_PIPEFAIL}" if has_pipe else 'exec sh -ec "$0"'),
-                            command)
+    program = cluster.mesos(*place, "sh", "-c", STRICT + (f"exit {NO_PIPEFAIL}" if has_pipe else 'exec sh -ec "$0"'), command)
     hint = f"To see its output, run `mesos app exec {app['id']} sh -c 'COMMAND'` with the text of that label or of x-backup"
     deadline = time.monotonic() + COMMAND_S
     try:
@@ -68,22 +75,28 @@ class Commands:
     def __init__(self, must_yield: Callable[[], bool]):
         """Once `must_yield` returns true, a running command is killed, and `prepare` raises Interrupted."""
         self.must_yield = must_yield
-        self.apps = cluster.list_apps_by_volume("?embed=apps.counts&label=" + LABEL)
-        self.outcomes: dict[str, str | None] = {}  # by the app's id
+        self.apps = cluster.list_apps_by_volume("?embed=apps.counts&embed=apps.tasks&label=" + LABEL)
+        self.outcomes: dict[tuple[str, ...], str | None] = {}  # by the app's id and the place
         self.spent: dict[str, float] = collections.defaultdict(float)  # seconds, by the owner
 
     def find(self, volume: Json) -> list[Json]:
+        if "app" in volume and not volume["usedBy"]:
+            return []  # no instance has this own volume
         return [app for app in cluster.find_apps(self.apps, volume) if app["labels"].get(LABEL) and not is_stopped(app)]
 
     def prepare(self, volume: Json) -> Failure | None:
         """Runs the commands of the volume's apps, and returns the first failure."""
         owner = volume["user"]
+        failures = []
         for app in self.find(volume):
-            if app["id"] not in self.outcomes:
+            place = find_place(app, volume)
+            key = app["id"], *place
+            if key not in self.outcomes:
                 if self.spent[owner] >= OWNER_S:
                     return Postponed(f"The {LABEL} of {app['id']} was not run, since those of {owner} have taken "
                                      f"{OWNER_S:.0f} seconds in this round (option owner_minutes)")
                 began = time.monotonic()
-                self.outcomes[app["id"]] = run_command(app, self.must_yield)
+                self.outcomes[key] = run_command(app, place, self.must_yield)
                 self.spent[owner] += time.monotonic() - began
-        return next((Failure(text) for app in self.find(volume) if (text := self.outcomes[app["id"]])), None)
+            failures.append(self.outcomes[key])
+        return next((Failure(text) for text in failures if text), None)

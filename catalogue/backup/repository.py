@@ -52,7 +52,7 @@ def read_snapshot(listed: Json) -> Json:
     """Returns a BackupSnapshot of the service's API, with `cluster`, `path` and `others` added."""
     tags = {key: urllib.parse.unquote(value) for key, _, value in (tag.partition("=") for tag in listed["tags"])}
     snapshot = {"id": listed["id"][:8], "time": read_time(listed["time"]), "cluster": listed["hostname"], "path": listed["paths"][0],
-                "others": tags.get("with", "").split()}
+                "others": re.findall(r"/[^/]*\.tar", tags.get("with", ""))}
     if "volume" in tags and "user" in tags:
         snapshot.update(volume=tags["volume"], user=tags["user"], size=int(tags.get("size", 1)), unprepared="unprepared" in tags)
     return snapshot

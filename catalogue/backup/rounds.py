@@ -23,7 +23,7 @@ def group_volumes(volumes: list[Json]) -> list[list[Json]]:
     apps = cluster.list_apps_by_volume()
     groups: list[tuple[set[tuple[str, str]], list[Json]]] = []  # each has its nodes' and apps' ids, and its volumes
     for volume in volumes:
-        ids = [*volume["usedBy"], *(app["id"] for app in cluster.find_apps(apps, volume))]
+        ids = [*volume["usedBy"], volume.get("reservation", volume["id"]), *(app["id"] for app in cluster.find_apps(apps, volume))]
         users = {(volume["agentId"], one) for one in ids if volume["state"] not in AWAY}
         joined = [group for group in groups if group[0] & users]
         groups = [group for group in groups if not group[0] & users]
@@ -164,7 +164,7 @@ class Rounds:
                 elif groups := [group for group in group_volumes(cluster.list_volumes()) if any(one["name"] == name for one in group)]:
                     self.save_groups(repository, cluster_id, groups, is_asked, set())
                 else:
-                    return {"error": f"There is no named volume '{name}'", "notFound": True}
+                    return {"error": f"There is no volume '{name}'", "notFound": True}
                 saved = [one for one in repository.list_snapshots() if one["time"] >= started] if is_asked else []
             keys = list(self.problems) if name is None else [name]
         except Interrupted:

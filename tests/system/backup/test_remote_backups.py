@@ -313,6 +313,31 @@ def test_a_volume_far_above_its_size_and_commands_that_fail_in_part(secure):
     assert w.read("ann", "copy", "dump") == "b\n" and w.read("ann", "copy") == "y\n" * (30 << 20)
 
 
+def test_an_apps_own_volumes(secure):
+    w = World(secure)
+    w.install()
+    own = [{"containerPath": path, "mode": "RW", "persistent": {"size": 20}} for path in ("data", "log")]
+    w.deploy("admin", "db", "echo $MESOS_TASK_ID >data/file", instances=2, container={"type": "MESOS", "volumes": own})
+    holders = {one["persistenceId"]: task["id"] for task in w.app("/db")["tasks"] for one in task["localVolumes"]}
+    first, second = (name for name in holders if "#data#" in name)
+    w.do("admin", "volume backup")
+    assert {name: kinds[-1] for name, kinds in w.series().items() if name} == dict.fromkeys(holders, False)
+
+    assert "mesos app stop" in w.refusal("admin", "volume restore --yes", first)
+    w.do("admin", "app stop db --wait")
+    w.do("admin", "volume restore --yes", first, "--as=" + second)
+    assert w.read("admin", second) == holders[first] + "\n"
+    w.do("admin", "volume restore --yes", second)
+    assert w.read("admin", second) == holders[second] + "\n"
+    w.do("admin", "volume backup")
+
+    w.do("admin", "app delete db --yes --wait")
+    wait_for(lambda: not w.do("admin", "volume list -q").strip(), 30, "the end of the volumes")
+    assert "Only its app" in w.refusal("admin", "volume restore", first)
+    w.do("admin", "volume restore --as=found", first)
+    assert w.read("admin", "found") == holders[first] + "\n"
+
+
 def test_locks(secure):
     w = World(secure)
     w.install()

@@ -167,7 +167,8 @@ static int confirm_replacing(struct cli *cli, const struct json_tree *row,
                          name, users);
     if (cli_volume_is(row, "missing"))
         return 0;
-    if (!cli_volume_is(row, "ready"))
+    bool is_of_stopped_app = json_tree_has(row, "app") && cli_volume_is(row, "spare");
+    if (!cli_volume_is(row, "ready") && !is_of_stopped_app)
         return error_set(err, CLI_ERROR_FAILED,
                          "The volume '%s' is %s. If its data is lost, run `mesos volume remove` "
                          "first. Otherwise wait, or give --as=NEW",
@@ -194,6 +195,10 @@ static int restore_into(struct cli *cli, const char *name, const struct json_tre
         return r;
     bool is_new = row == NULL || cli_volume_is(row, "missing");
     bool grows = !is_new && needed > json_tree_integer(row, "size");
+    if (is_new && strchr(name, '#') != NULL)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Only its app can make such a volume. Start the app, stop it, and give "
+                         "the id of its new volume as --as");
     if (is_new && row != NULL && (r = remove_lost(cli, rows, name, err)) != 0)
         return r;
     if (is_new)
