@@ -21,6 +21,8 @@ def test_from_installation_to_removal(cluster, master, marathon, catalogue):
     where = ["--catalogue=" + catalogue]
     group = json.loads(mesos(["package", "install", "shop", "--dry-run", "--set", "desks=2", "-o", "json", *where]))
     assert group["group"]["apps"][0]["instances"] == 2 and len(group["plan"]["steps"]) > 0
+    preview = ["package", "install", "shop", "--dry-run", "--set", "greeting=hunter2", *where]
+    assert "hunter2" in mesos([*preview, "-o", "json"]) and "hunter2" not in mesos(preview) and '"id": "/shop"' in mesos(preview)
     assert mesos.rows(["package", "list", *where]) == [{"PACKAGE": "shop", "INSTALLED": "-", "STATE": "-", "WHAT": "A shop"}]
 
     said = mesos(["package", "install", "shop", "--set", "desks=2", "--set", "greeting=good day", *where])
@@ -204,7 +206,7 @@ def test_an_app_in_a_file_of_its_own(cluster, catalogue):
         file.flush()
         cli.Cli(cluster).fails(words, cli.USAGE, "split/app.json")
         file.write("}")
-    assert '"echo ola"' in cli.Cli(cluster)(words)
+    assert '"echo ola"' in cli.Cli(cluster)([*words, "-o", "json"])
 
 
 def test_a_name_that_is_nearly_right(cluster, catalogue):

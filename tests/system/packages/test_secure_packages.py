@@ -47,7 +47,7 @@ def try_a_service_account(secure):
         return [(one["name"], one["role"], one["user"]) for one in json.loads(secure.mesos("admin", "logins", "list", "-o", "json"))]
 
     install = ["spark", "--no-wait", "--set=id=/team/spark", "--set=cpus=99", "--set=shuffle=false", "--set=folder=/nowhere"]
-    assert "package-team_spark:SECRET" in spark("install", *install, "--dry-run")[1]
+    assert "package-team_spark:SECRET" in spark("install", *install, "--dry-run", "--output=json")[1]
     status, said = spark("install", *install, "--set=role=no role")
     assert status != 0 and "Removed the service account" in said and list_logins() == [], said
     assert "ports have no login" in said  # before the apps are sent

@@ -12,6 +12,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/packages/cli_packages.h"
+#include "cli/service/cli_app.h"
 #include "cli/service/cli_features.h"
 #include "replica/follow/master_list.h"
 
@@ -82,7 +83,9 @@ int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group,
         return 0;
     }
     AUTO_BUF struct buf text = BUF_INIT;
-    put_pretty(group, 0, &text);
+    struct json_tree *shown = json_tree_copy(cli->arena, group);
+    cli_hide_from_logs(cli->arena, "/", shown);
+    put_pretty(shown, 0, &text);
     cli_print("%s\n", text.data);
     if (plan != NULL)
         put_steps(cli, plan);

@@ -76,6 +76,8 @@ int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **t
 struct json_tree *cli_diff_find(struct arena *arena, const struct json_tree *before,
                                 const struct json_tree *after);
 // Replaces the texts that may be passwords by "***", unless a person reads them at a terminal.
+// `path` is that of the value in its definition, such as "/env".
+void cli_hide_from_logs(struct arena *arena, const char *path, struct json_tree *value);
 void cli_diff_hide_from_logs(struct arena *arena, struct json_tree *differences);
 // Appends a line "- path: value" and a line "+ path: value" for each difference.
 void cli_diff_put(const struct json_tree *differences, bool has_colours, struct buf *out);

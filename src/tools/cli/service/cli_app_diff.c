@@ -225,13 +225,17 @@ static void hide_texts(struct arena *arena, const char *path, struct json_tree *
                    one);
 }
 
+void cli_hide_from_logs(struct arena *arena, const char *path, struct json_tree *value)
+{
+    if (!isatty(STDOUT_FILENO) || getenv("CI") != NULL) // some CIs have terminals
+        hide_texts(arena, path, value);
+}
+
 void cli_diff_hide_from_logs(struct arena *arena, struct json_tree *differences)
 {
-    if (isatty(STDOUT_FILENO) && getenv("CI") == NULL) // some CIs have terminals
-        return;
     JSON_TREE_FOREACH (differences, one) {
-        hide_texts(arena, json_tree_text(one, "path"), json_tree_find(one, "before"));
-        hide_texts(arena, json_tree_text(one, "path"), json_tree_find(one, "after"));
+        cli_hide_from_logs(arena, json_tree_text(one, "path"), json_tree_find(one, "before"));
+        cli_hide_from_logs(arena, json_tree_text(one, "path"), json_tree_find(one, "after"));
     }
 }
 
