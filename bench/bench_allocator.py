@@ -9,7 +9,7 @@ Growth is the slope of log cost over log agents, with ten agents to a framework,
   CPU time, the same of agents alone   2,500 to 20,000 of them, always 200 frameworks
   instructions, 2,500 to 20,000        what the program does, whatever the machine (valgrind; not with --quick)
 
-It prints tables and writes JSON with --json, and curves as SVG beside it. bench/README.md says how to read it.
+It prints tables and writes JSON with --json, and curves as SVG beside it.
 """
 
 import argparse

@@ -21,8 +21,7 @@ from the master's death:
   is started, without what a master costs that has nothing to do, the least of several starts; of a standby, from the
   death on. The kernel's part is sampled by the kernel, at its ticks.
 
-Each size is the median of --runs deaths, and of three times as many where there are few tasks. bench/README.md says how
-to read it.
+Each size is the median of --runs deaths, and of three times as many where there are few tasks.
 """
 
 import argparse

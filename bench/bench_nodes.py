@@ -9,6 +9,9 @@ for its connections. Each scene kills the leader, and ends when all nodes and ta
   failover  another of three masters is elected
 
 Each scene runs again with the masters limited to a tenth of the machine's cores. It needs root and the cpu controller.
+
+CPU per node counts all threads of the new leader, with its start. A bare handshake is OpenSSL's work as a server, without sockets,
+with the cluster's certificates and a verified client. Memory per node is above that of an empty master, and includes the tasks.
 """
 
 import argparse

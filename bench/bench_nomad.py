@@ -7,7 +7,10 @@
   failover  the leader is killed, or paused as if its machine were lost: until a new job is accepted, and until it runs
 
 Tasks of the last two tell of their start by a line in a file, so neither system's reports count there.
-All this needs root, and runs in a network namespace without a way out. bench/README.md has the settings.
+All this needs root, and runs in a network namespace without a way out.
+
+A server of Meseta is a master and a mesos-marathon, and a failover hits both leaders. --patience sets Meseta's --election_timeout,
+and Nomad's keep_alive_interval and connection_write_timeout. CPU is that of all processes, without the kernel's own threads.
 """
 
 import argparse

@@ -7,8 +7,6 @@
   memory    of the service, for each instance that it holds
   restart   kill -9; until it is subscribed again, and that nothing was started twice
   apps      GET /v2/apps of many apps
-
-bench/README.md says how to read it.
 """
 
 import argparse

@@ -6,6 +6,8 @@ mesos-swarm keeps every slot of a cluster busy with tasks that end and are repla
 that the master needs for this, limits it to a part of that with a control group, and lifts the limit again.
 
 No agent and no task may be lost. It needs root and the cpu controller.
+The master has recovered once five checks in a row pass: it responds within a second, has all agents and frameworks, and runs nine
+tenths of the former number of tasks.
 """
 
 import argparse

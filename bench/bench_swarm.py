@@ -10,7 +10,13 @@
   stalls       how long each endpoint stops a large master, as /health sees it
 
 It prints a table with the figures and their targets, writes JSON with --json, and with --pictures SVG
-curves. bench/README.md says how to read it.
+curves.
+
+A cluster counts as held if it lasts longer than the interval of pings, and loses no agent. In the rate, frameworks launch at
+most 10,000 tasks ahead of those that run. The turn-round ignores the first quarter of its run.
+
+/health has the lowest p99 of eight pairs of two seconds, since the host sometimes delays one response in a hundred. The clients
+stand for other machines, so root pins them to other processors than the master's. The kernel would wake them on that one.
 """
 
 import argparse

@@ -11,7 +11,10 @@ Starts mesos-master and mesos-agent on loopback, the agent with cgroup limits, a
   - starting: from exec to the first answer, and resident memory when idle.
 
 It prints a table with the design's figures for Apache Mesos beside ours, and writes JSON with
---json FILE. bench/README.md says how to read it.
+--json FILE.
+
+CPU per task is that of the master, the agent and all its children. The disk is a fresh ext4 in a file, since one that others
+use would distort the results: without a journal, ext4 skips the inodes of files that anybody has deleted in the last minutes.
 """
 
 import argparse
