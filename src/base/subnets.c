@@ -57,29 +57,6 @@ int subnets_parse(struct subnets *list, const char *text, struct error *err)
     return 0;
 }
 
-static struct in6_addr ip_of(const struct sockaddr *address, sa_family_t family)
-{
-    struct in6_addr ip = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
-    if (family == AF_INET6)
-        return ((const struct sockaddr_in6 *)(const void *)address)->sin6_addr;
-    ip.s6_addr32[3] = ((const struct sockaddr_in *)(const void *)address)->sin_addr.s_addr;
-    return ip;
-}
-
-void subnets_add(struct subnets *list, const struct sockaddr *address, const struct sockaddr *mask)
-{
-    if (address == NULL || (address->sa_family != AF_INET && address->sa_family != AF_INET6))
-        return;
-    struct ip_prefix network = {ip_of(address, address->sa_family), BITS};
-    if (mask != NULL) {
-        struct in6_addr bits = ip_of(mask, address->sa_family);
-        while (network.prefix > 0 &&
-               (bits.s6_addr[(network.prefix - 1) / 8] & 1 << (BITS - network.prefix) % 8) == 0)
-            network.prefix--;
-    }
-    append(list, network);
-}
-
 static bool is_among(const struct ip_prefix *networks, size_t count, const char *text)
 {
     struct in6_addr ip;

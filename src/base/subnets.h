@@ -23,8 +23,6 @@ void subnets_free(struct subnets *list);
 
 // Adds the entries of "192.0.2.0/24,2001:db8::/32,198.51.100.7". NULL has none.
 int subnets_parse(struct subnets *list, const char *text, struct error *err);
-// Adds the subnet of an interface, or one address if `mask` is NULL. Other families are ignored.
-void subnets_add(struct subnets *list, const struct sockaddr *address, const struct sockaddr *mask);
 
 // Both are false if `ip` is no IP address.
 bool subnets_have(const struct subnets *list, const char *ip);

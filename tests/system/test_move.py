@@ -67,7 +67,8 @@ def test_a_framework_at_a_public_address_stops_the_move(cluster, serve):
         {"name": "near", "pid": "scheduler-1@10.0.0.7:4000"}, {"name": "far", "pid": "scheduler-2@203.0.113.7:4000"},
         {"name": "on-an-agent", "pid": "scheduler-3@203.0.113.9:4000"}, {"name": "http", "hostname": "203.0.113.8"}]
     mesos = cli.Cli(cluster, master.address)
-    assert subjects(look(mesos, status=cli.FAILED), "needs", "--trusted_networks") == ["framework far", "framework http"]
+    assert subjects(look(mesos, status=cli.FAILED), "needs", "--trusted_networks") == [
+        "127.0.0.1:5050", "framework far", "framework http", "framework on-an-agent"]
     master.set_agents(at(agent.address))
     assert "framework far" in subjects(look(mesos, "--accept"), "note", "accepted: is at the public address 203.0.113.7")
 

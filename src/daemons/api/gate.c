@@ -54,12 +54,10 @@ void api_set_view(struct principal *who, const struct acls *acls, unsigned numbe
     }
 }
 
-// Whether the principal is a stranger, and a viewer may do the action on no object. Only the master
-// admits a stranger to the routes of agents, and its handlers check the registration.
+// Whether the principal is a stranger, and a viewer may do the action on no object.
 static bool is_barred(const struct principal *who, enum action action)
 {
-    return who->is_stranger && action != ACTION_REGISTER_AGENT &&
-           rank_find_reach(RANK_VIEWER, action) == REACH_NONE;
+    return who->is_stranger && rank_find_reach(RANK_VIEWER, action) == REACH_NONE;
 }
 
 bool principal_sees(const struct principal *who, enum action action, const char *object)
@@ -209,7 +207,7 @@ static bool may(const struct http_request *r, enum action action, const char *ob
     *ret_reason = (struct acls_reason){0};
     if (who->executor != NULL)
         return action == ACTION_AS_EXECUTOR || action == ACTION_ANY_PRINCIPAL;
-    if (who->is_stranger && action != ACTION_REGISTER_AGENT &&
+    if (who->is_stranger &&
         rank_find_refusal((struct standing){.rank = RANK_VIEWER}, action, object) != NULL)
         return false;
     if (router->judge != NULL)

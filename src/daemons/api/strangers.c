@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The machine's subnets and the addresses of the nodes' names are its *neighbours*. A thread looks
-// them up, and only when a client with a public address asks. A client that the last lookup has not
-// found waits for the next one, unless the last one is recent.
+// The addresses of the nodes' names are the machine's *neighbours*. A thread looks them up, and
+// only when a client with a public address asks. A client that the last lookup has not found waits
+// for the next one, unless the last one is recent.
 
 #include "api/strangers.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
+#include <netdb.h>
 #include <string.h>
 
 #include "api/api.h"
@@ -20,6 +19,7 @@
 #include "net/http_origin.h"
 
 #define RECENT_NS (2 * NS_PER_S)
+#define STALE_NS (60 * NS_PER_S)     // after that, a neighbour waits too
 #define LOG_PAUSE_NS (10 * NS_PER_S) // between two refusals in the log
 
 struct strangers {
@@ -31,6 +31,7 @@ struct strangers {
     struct map nodes;       // a set of hosts
     struct subnets neighbours;
     int64_t recent_until;  // monotonic
+    int64_t stale_at;      // monotonic
     int64_t quiet_until;   // monotonic
     struct lookup *lookup; // under way, or NULL
     struct list waiting;   // waiter.link
@@ -67,18 +68,15 @@ void strangers_add_node(struct strangers *s, const char *host)
 static void look_up(struct env_work *work)
 {
     struct lookup *l = CONTAINER_OF(work, struct lookup, work);
-    struct ifaddrs *interfaces;
-    if (getifaddrs(&interfaces) == 0) {
-        for (const struct ifaddrs *a = interfaces; a != NULL; a = a->ifa_next)
-            subnets_add(&l->found, a->ifa_addr, a->ifa_netmask);
-        freeifaddrs(interfaces);
-    }
+    char ip[NI_MAXHOST];
     MAP_FOREACH (&l->hosts, host) {
         struct addrinfo *all;
         if (getaddrinfo(host->key, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
             continue;
         for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
-            subnets_add(&l->found, a->ai_addr, NULL);
+            if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) ==
+                0)
+                (void)subnets_parse(&l->found, ip, NULL);
         freeaddrinfo(all);
     }
 }
@@ -105,6 +103,7 @@ static void on_looked_up(struct env_work *work)
     s->neighbours = l->found;
     l->found = (struct subnets){0};
     s->recent_until = env_now(s->env).mono + RECENT_NS;
+    s->stale_at = env_now(s->env).mono + STALE_NS;
     s->lookup = NULL;
     drop(work);
     while (s->lookup == NULL && !list_is_empty(&s->waiting)) {
@@ -144,7 +143,7 @@ enum strangers_verdict strangers_judge(struct strangers *s, struct http_request 
     bool is_recent = env_now(s->env).mono < s->recent_until;
     if (!is_recent && s->lookup == NULL)
         start_lookup(s);
-    if (subnets_have(&s->neighbours, ip))
+    if (env_now(s->env).mono < s->stale_at && subnets_have(&s->neighbours, ip))
         return STRANGERS_NO;
     if (is_recent)
         return STRANGERS_YES;

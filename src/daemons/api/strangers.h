@@ -3,10 +3,11 @@
 // Decides whether a client without a login is a *stranger*, whom the gate treats as a viewer. That
 // is anybody who does not come from
 //
-//   - a private address, a network of --trusted_networks, or a subnet of this machine,
+//   - a private address, or a network of --trusted_networks,
 //   - a node that the daemon knows, or
 //   - a process of this machine, which may arrive from the public address of its NAT.
 //
+// The machine's own subnet does not count, since a provider's other customers may share it.
 // Only the connection counts. A header can make its sender a stranger, and never the opposite.
 
 #pragma once

@@ -57,7 +57,7 @@ struct master_server {
     struct master_access *access;
     struct master_troubles *troubles;
     struct guarded_ports *guarded_ports; // NULL until an agent reports any
-    const char *launch_ports; // NULL: none
+    const char *launch_ports;            // NULL: none
     bool confines_projects;
     size_t event_stream_size_max;
     int64_t event_stream_timeout_ns;
@@ -95,11 +95,9 @@ struct master_server {
     double load_took_ms;       // negative: the registry is not loaded
     struct map registry_sizes; // key -> bytes of key and value, as uintptr_t
     uint64_t registry_size;
-    size_t write_count;       // entries in `writes` and `durable`
-    struct relays relays;     // requests forwarded to agents
-    struct map public_agents; // agent id -> IP address (public_agents.h)
-    bool has_all_addresses;   // that map lacks no agent with a public address
-    bool knows_agents;        // agents must log in
+    size_t write_count;   // entries in `writes` and `durable`
+    struct relays relays; // requests forwarded to agents
+    bool knows_agents;    // agents must log in
 };
 
 // Schedules a step of the core at the end of this turn. Call it after every input to the core.

@@ -22,7 +22,6 @@
 #include "master/troubles.h"
 #include "masterd/access/secure.h"
 #include "masterd/move/old_agents.h"
-#include "masterd/public_agents.h"
 #include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
 #include "membership/membership.h"
@@ -48,9 +47,7 @@ struct agent_link {
     struct list link; // server->links
     uint64_t age;     // master_number_link
     const struct principal *who;
-    char ip[TRANSPORT_NAME_SIZE]; // where it connects from
-    bool is_stranger;             // until an agent is admitted over it
-    const char *machine;          // in a secure cluster: that of its certificate; else NULL
+    const char *machine; // in a secure cluster: that of its certificate; else NULL
     struct membership_follower follower;
     struct roster_subscriber subscriber;
     struct rollout_peer settings;
@@ -288,12 +285,9 @@ void master_link_send(void *ctx, struct master_channel *channel,
         master_old_agent_send(channel, message);
         return;
     }
-    struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
-    if (message->registered != NULL) {
+    if (message->registered != NULL)
         master_recall_forget(ctx, message->registered->agent_id->value);
-        master_public_agents_note(ctx, message->registered->agent_id->value, c->owner->ip);
-        c->owner->is_stranger = false;
-    }
+    struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
     if (send_message(c, message) < 0)
         log_error("Dropping a message (%s) to agent %s: it is too large",
                   wire_enum_name(&meseta__link__to_agent__type__descriptor, (int)message->type),
@@ -333,18 +327,14 @@ void master_link_close(void *ctx, struct master_channel *channel)
     link_drop(l);
 }
 
-static bool is_registration(const Meseta__Link__ToMaster *message)
-{
-    return message->type == MESETA__LINK__TO_MASTER__TYPE__REGISTER ||
-           message->type == MESETA__LINK__TO_MASTER__TYPE__REREGISTER;
-}
-
 // Finds the channel, or creates it if the message is a registration. NULL: the channel is closed.
 static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
                                          const Meseta__Link__ToMaster *message)
 {
     struct agent_channel *c = channel_find(l, number);
-    if (c != NULL || !is_registration(message) || l->channel_count >= CHANNEL_COUNT_MAX)
+    bool is_registration = message->type == MESETA__LINK__TO_MASTER__TYPE__REGISTER ||
+                           message->type == MESETA__LINK__TO_MASTER__TYPE__REREGISTER;
+    if (c != NULL || !is_registration || l->channel_count >= CHANNEL_COUNT_MAX)
         return c;
     c = mem_zalloc(sizeof(*c));
     c->owner = l;
@@ -368,8 +358,6 @@ static void hand_over_labels(struct master_server *server, const char *machine,
     if (master_access_lacks_machine(server, host))
         master_labels_hand_over_host(server->core, host, machine, env_now(server->env));
 }
-
-static void on_close(void *ctx, struct link *net, const struct error *err);
 
 static void on_frame(void *ctx, struct link *net, uint32_t number, const void *data, size_t size)
 {
@@ -401,12 +389,6 @@ static void on_frame(void *ctx, struct link *net, uint32_t number, const void *d
     }
     env_step_detail(server->env, wire_enum_name(&meseta__link__to_master__type__descriptor,
                                                 (int)((Meseta__Link__ToMaster *)message)->type));
-    if (l->is_stranger && is_registration((Meseta__Link__ToMaster *)message) &&
-        !master_public_agents_await(server, (Meseta__Link__ToMaster *)message)) {
-        error_set(&err, -EACCES, "its agent is new, and is not in --trusted_networks");
-        on_close(l, net, &err);
-        return;
-    }
     struct agent_channel *c = channel_get(l, number, (Meseta__Link__ToMaster *)message);
     if (c == NULL) {
         log_debug("Dropping a message on the closed channel %u of agent link %s", (unsigned)number,
@@ -526,15 +508,12 @@ static void accept_link(void *ctx, struct http_request *r)
     }
     if (!master_require_recovery(server, r) || !master_require_listed_agent(server, r))
         return;
-    if (!api_principal(r)->is_stranger)
-        master_troubles_meet_agent(server, r);
+    master_troubles_meet_agent(server, r);
     static const struct link_callbacks callbacks = {.on_frame = on_frame, .on_close = on_close};
     struct agent_link *l = mem_zalloc(sizeof(*l));
     l->age = master_number_link(server->core);
     l->server = server;
     l->who = api_principal(r);
-    l->is_stranger = l->who->is_stranger;
-    http_origin_ip(r, l->ip);
     l->machine = machine;
     l->cut.run = cut;
     l->follower.run = on_roster;

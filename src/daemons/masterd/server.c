@@ -742,7 +742,6 @@ struct master_server *master_server_free(struct master_server *server)
     master_scheduler_free_all(server);
     master_move_free(server);
     master_old_agents_free(server);
-    master_public_agents_free(server);
     master_drivers_free(server);
     master_v1_free_watchers(server);
     if (server->page != NULL)

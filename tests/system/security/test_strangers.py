@@ -47,10 +47,9 @@ class World:
         machine = machine or self.home
         return self.cluster.start_master(**{"ip": machine.ip, "hostname": machine.ip, "prefix": machine.prefix, **flags})
 
-    def start_agent(self, master, machine=None, **flags):
-        """Nobody can resolve its name."""
+    def start_agent(self, master, machine=None, hostname="agent.invalid", **flags):
         machine = machine or self.home
-        return self.cluster.start_agent(master, ip=machine.ip, hostname="agent.invalid", prefix=machine.prefix, **flags)
+        return self.cluster.start_agent(master, ip=machine.ip, hostname=hostname, prefix=machine.prefix, **flags)
 
     def make_service(self, master, machine, name="marathon", **flags):
         service = Marathon(self.cluster, master, name, prefix=machine.prefix, http_address=machine.ip, hostname=machine.ip, **flags)
@@ -157,9 +156,11 @@ def test_the_flag_a_subnet_a_login_and_ipv6(world):
     home, far, beside = world.add_public(prefix=30), world.add_public(), world.add_public()  # .4, .5 and .6
     listed, other = world.add_public(), world.add_public()  # .7 and .8
     master = world.start_master(home)
-    for machine, status in (far, 200), (beside, 200), (other, 403), (world.stranger, 403):
+    for machine in home, far, beside, other, world.stranger:
         with world.inside(machine):
-            assert set_weight(master.address, "a").status == status, machine.ip
+            set_weight(master.address, machine.ip)
+    with world.inside(home):
+        assert [one["role"] for one in master.get("/weights").json()] == [home.ip]
 
     credentials = pathlib.Path(world.cluster.path("credentials"))
     credentials.write_text("ops secret\n", encoding="ascii")
@@ -274,41 +275,37 @@ def test_masters_at_public_addresses_form_a_group(world):
         assert masters.others(leader)[0].post("/api/v1/scheduler", {}).status == 307
 
 
-def test_agents_at_public_addresses_stay(world):
-    """A registry that was imported has no addresses, like that of an earlier release."""
+def test_agents_at_public_addresses_return_by_their_names(world):
+    """The first master is like an earlier release, which admitted everybody."""
     node, old_node = world.add_public(), world.add_public()
     master = world.start_master(trusted_networks="203.0.113.0/24", registry="replicated_log")
-    agent = world.start_agent(master, node)
+    agent = world.start_agent(master, node, hostname=node.ip)
     scheduler = world.cluster.scheduler(master, checkpoint=True, failover_timeout=600)
     scheduler.launch(scheduler.take_offer(), [make_task("sleep 1000", task_id="t")], refuse_seconds=0)
     scheduler.wait_update("t", "TASK_RUNNING")
+    info = {**old_agent.captured(old_agent.REGISTER)["slave"], "hostname": old_node.ip}
     with world.inside(old_node):
-        old = old_agent.Agent(master, ip=old_node.ip).register()
+        old = old_agent.Agent(master, ip=old_node.ip).register(slave=info)
     with contextlib.closing(old):
         ids = sorted(wait_for(lambda: len(list_active(master)) == 2 and list_active(master)))
         saved = pathlib.Path(world.cluster.path("saved"))
         saved.write_text(json.dumps(master.get(REGISTRY).json()), encoding="utf-8")
         master.flags.update(trusted_networks=None, mesos_registry=saved)
-        for is_first in True, False:
-            master.kill()
-            old.forget_master()
-            master.start().wait_serving()
-            if is_first:
-                newcomer = world.start_agent(master, world.stranger, wait=False)
-                wait_for(lambda: "its agent is new" in master.read_log(), 30, "the newcomer's try")
-            else:
-                with world.inside(world.stranger), contextlib.closing(old_agent.Agent(master, ip=world.stranger.ip)) as double:
-                    double.id = old.id
-                    double.ask_again()
-                    assert wait_for(lambda: double.responses) == [403]
-            with world.inside(old_node):
-                old.reregister(tasks=[], frameworks=[], executor_infos=[])
-            wait_for(lambda: sorted(list_active(master)) == ids, 30, "both agents")
-            assert [one["state"] for one in master.get("/tasks?task_id=t").json()["tasks"]] == ["TASK_RUNNING"]
-            assert set_weight(master.address, "a").status == 200  # which follows the addresses into the registry
-    assert newcomer.is_running() and world.execute(node, master.address, "on-the-node")
+        master.kill()
+        old.forget_master()
+        master.start().wait_serving()
+        wait_for(lambda: list_active(master), 30, "the first agent")
+        with world.inside(world.stranger), contextlib.closing(old_agent.Agent(master, ip=world.stranger.ip)) as double:
+            double.id = old.id
+            double.ask_again(slave=info)
+            assert wait_for(lambda: double.responses) == [403] and old.id not in list_active(master)
+        with world.inside(old_node):
+            old.reregister(slave=info, tasks=[], frameworks=[], executor_infos=[])
+        wait_for(lambda: sorted(list_active(master)) == ids, 30, "both agents")
+        assert [one["state"] for one in master.get("/tasks?task_id=t").json()["tasks"]] == ["TASK_RUNNING"]
+    assert world.execute(node, master.address, "on-the-node")
 
     gone = {"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": old.id}}}
     assert agent.is_running() and post(master.address, "/api/v1", gone).status == 200
     with world.inside(old_node):
-        assert is_refused(set_weight(master.address, "b"))
+        wait_for(lambda: is_refused(set_weight(master.address, "b")), 30, "the refusal of the gone agent's address")

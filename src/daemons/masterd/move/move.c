@@ -20,7 +20,6 @@
 #include "base/text_file.h"
 #include "masterd/identity.h"
 #include "masterd/move/old_agents.h"
-#include "masterd/public_agents.h"
 #include "masterd/views/v0.h"
 #include "proto/old_registry.pb-c.h"
 #include "wire/wire.h"
@@ -170,11 +169,9 @@ int master_move_recover(struct master_server *server, const struct master_item *
         drop_copy(move);
     }
     r = master_recover(server->core, items, count, env_now(server->env), err);
-    if (r != 0)
-        return r;
-    master_recall_load(server, items, count);
-    master_public_agents_load(server, items, count);
-    return 0;
+    if (r == 0)
+        master_recall_load(server, items, count);
+    return r;
 }
 
 // ---- /move ----

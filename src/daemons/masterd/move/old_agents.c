@@ -26,7 +26,6 @@
 #include "base/text.h"
 #include "libprocess/agent.h"
 #include "masterd/drivers.h"
-#include "masterd/public_agents.h"
 
 #define OLD_AGENT_MAGIC UINT32_C(0x4f414754)
 #define TO_MASTER(name) MESETA__LINK__TO_MASTER__TYPE__##name
@@ -162,7 +161,6 @@ static void admit(struct old_agent *o, const Meseta__Link__ToAgent *message)
     libprocess_send(o->peer, &o->answer);
     refusal_free(map_remove(&o->server->old_agents->refused, o->wire.route.to.text));
     master_recall_note(o->server, o->id, &o->wire.route.to);
-    master_public_agents_note(o->server, o->id, o->peer_ip);
 }
 
 static void send_now(struct old_agent *o, const Meseta__Link__ToAgent *message)
@@ -396,11 +394,6 @@ static void receive(void *ctx, struct http_request *r)
                                &report, &err) < 0) {
         log_warning("Dropping a message of an agent of Apache Mesos: %s", err.text);
         http_respond_text(r, 400, "%s", err.text);
-        return;
-    }
-    if (api_principal(r)->is_stranger &&
-        (report.message == NULL || !master_public_agents_await(server, report.message))) {
-        api_refuse_stranger(r);
         return;
     }
     struct old_agent *o = map_get(&server->old_agents->by_address, address.text);

@@ -177,9 +177,9 @@ static const char *find_ip(struct arena *arena, const char *text)
     return inet_pton(AF_INET, ip, &(struct in_addr){0}) == 1 ? ip : NULL;
 }
 
-// Meseta's masters refuse a framework at a public address that they do not know (api/strangers.h).
-// Only a driver shows its address. Any other framework shows at most a host name.
-static void check_public_frameworks(struct move *m)
+// Meseta's masters refuse a public address that they do not know (api/strangers.h). Of frameworks,
+// only a driver shows its address. Any other shows at most a host name.
+static void check_public_addresses(struct move *m)
 {
     struct arena *arena = m->cli->arena;
     struct cli_answer answer;
@@ -190,25 +190,28 @@ static void check_public_frameworks(struct move *m)
         move_find(m, MOVE_NOTE, m->leader_name, "its frameworks' addresses were not checked");
         return;
     }
-    struct subnets known = {0};
+    bool has_public_agent = false;
     MAP_FOREACH (&m->agents, entry) {
         const struct move_agent *agent = entry->value;
-        (void)subnets_parse(&known, find_ip(arena, json_tree_text(agent->json, "pid")), NULL);
+        const char *ip = find_ip(arena, json_tree_text(agent->json, "pid"));
+        has_public_agent |= ip != NULL && !ip_is_private(ip);
     }
+    if (has_public_agent)
+        move_need_of_leader(m, "has agents at public addresses. Give each daemon of Meseta their "
+                               "networks in --trusted_networks");
     JSON_TREE_FOREACH (json_tree_get(summary, "frameworks"), framework) {
         bool is_driver = json_tree_text(framework, "pid")[0] != '\0';
         const char *ip = find_ip(arena, json_tree_text(framework, is_driver ? "pid" : "hostname"));
-        if (ip == NULL || ip_is_private(ip) || subnets_have(&known, ip) ||
+        if (ip == NULL || ip_is_private(ip) ||
             (!is_driver && is_on(m->leader_flags, "authenticate_http_frameworks")))
             continue;
         const char *text = arena_printf(arena,
-                                        "is at the public address %s. Unless that is in their own "
-                                        "subnet, Meseta's masters need it in --trusted_networks",
+                                        "is at the public address %s, which Meseta's masters need "
+                                        "in --trusted_networks",
                                         ip);
         m->is_switch_blocked |= add_need(
             m, arena_printf(arena, "framework %s", json_tree_text(framework, "name")), text, true);
     }
-    subnets_free(&known);
 }
 
 void move_check_flags(struct move *m)
@@ -220,7 +223,7 @@ void move_check_flags(struct move *m)
         add_set(&sets, m->leader_name, m->leader_flags);
         judge(&sets, "mesos-master");
         move_check_mesos_acls(m);
-        check_public_frameworks(m);
+        check_public_addresses(m);
         if (m->step == MOVE_JOIN && is_on(m->leader_flags, "authenticate_http_readonly")) {
             move_find(m, MOVE_NOTE, m->leader_name,
                       "its registry has a password. Give Meseta's masters --mesos_credential");
