@@ -3,7 +3,9 @@
 #include "api/members.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/understood.h"
 #include "base/codes.h"
@@ -12,6 +14,7 @@
 #include "base/text.h"
 #include "membership/locking.h"
 #include "membership/membership.h"
+#include "net/http_origin.h"
 #include "replica/follow/master_list.h"
 #include "replica/member/member.h"
 #include "replica/member/roster_group.h"
@@ -393,8 +396,37 @@ static void begin_backup(struct api_members *m)
     m->options.touch(m->options.ctx);
 }
 
+// Whether the client is root on a member's machine, or this daemon's user on its own. Only the
+// leader has the state, so root on another member shows herself by a privileged port.
+static bool is_from_root(const struct api_members *m, const struct http_request *r)
+{
+    uid_t uid;
+    if (http_origin_tcp_user(r, &uid))
+        return uid == 0 || uid == geteuid();
+    uint16_t port = http_origin_port(r);
+    if (m->member == NULL || port == 0 || port >= IPPORT_RESERVED)
+        return false;
+    char ip[TRANSPORT_NAME_SIZE];
+    struct group_status status;
+    http_origin_ip(r, ip);
+    member_status(m->member, &status);
+    AUTO_FREE char *start = mem_printf("%s:", ip); // a member behind NAT knows another address
+    for (size_t i = 0; i < status.member_count; i++)
+        if (member_links_ends_at(member_links_of(m->member), status.members[i].address, ip) ||
+            text_starts_with(status.members[i].address, start))
+            return true;
+    return false;
+}
+
 void api_members_send_backup(struct api_members *m, struct http_request *r)
 {
+    if (api_principal(r)->name == NULL && !is_from_root(m, r)) {
+        api_audit(r, NULL, "it has no login, and is not root on a master");
+        http_respond_text(r, 403,
+                          "A backup holds secrets. Without a login, run `sudo mesos group backup` "
+                          "on a machine that runs this daemon");
+        return;
+    }
     wait_in(m, &m->later, r);
     if (list_is_empty(&m->readers))
         begin_backup(m);

@@ -34,6 +34,26 @@ bool http_origin_user(const struct http_request *r, uid_t *ret_uid)
     return true;
 }
 
+bool http_origin_tcp_user(const struct http_request *r, uid_t *ret_uid)
+{
+    struct socket_owner owner;
+    int fd;
+    if (r->conn == NULL || uv_fileno((const uv_handle_t *)&r->conn->transport->tcp, &fd) != 0 ||
+        socket_owner_of_peer(fd, &owner) < 0)
+        return false;
+    *ret_uid = owner.uid;
+    return true;
+}
+
+uint16_t http_origin_port(const struct http_request *r)
+{
+    union socket_end peer;
+    int size = sizeof(peer);
+    if (r->conn == NULL || uv_tcp_getpeername(&r->conn->transport->tcp, &peer.any, &size) != 0)
+        return 0;
+    return ntohs(peer.v4.sin_port); // both families have it there
+}
+
 const struct tls_session *http_origin_tls(const struct http_request *r)
 {
     return r->conn != NULL ? transport_tls_session(r->conn->transport) : NULL;

@@ -73,6 +73,11 @@ static int ask(struct cli *cli, bool of_service, const struct address *member, c
         cli_app_log_in(cli, &request);
     for (int i = 0;; i++) {
         int r = cli_http_ask(cli, &request, ret_answer, err);
+        // Without a login, a leader on another machine gives its backup only to root.
+        if (r == 0 && ret_answer->status == 403 && form == NULL && geteuid() == 0) {
+            request.proves_root = true;
+            r = cli_http_ask(cli, &request, ret_answer, err);
+        }
         if (r != 0)
             return r;
         if (ret_answer->status != 307 || i == REDIRECTS_MAX || ret_answer->location == NULL ||

@@ -4,6 +4,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -302,6 +303,11 @@ static struct curl_slist *prepare(struct taking *taking)
         headers = cli_curl_header(headers, JOB_HEADER, cli_membership_task());
     } else {
         cli_curl_set_url(curl, request->address, request->target);
+    }
+    if (request->proves_root) {
+        curl_easy_setopt(curl, CURLOPT_LOCALPORT, (long)IPPORT_RESERVED * 3 / 4);
+        curl_easy_setopt(curl, CURLOPT_LOCALPORTRANGE, (long)IPPORT_RESERVED / 4);
+        curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
     }
     cli_curl_set_user(curl, request->principal, request->secret);
     set_body(curl, request);

@@ -275,6 +275,32 @@ def test_masters_at_public_addresses_form_a_group(world):
         assert masters.others(leader)[0].post("/api/v1/scheduler", {}).status == 307
 
 
+def test_a_backup_is_for_root_on_a_member(world):
+    machines = [world.add_private() for _ in range(2)]
+    masters = Masters(world.cluster, [{"ip": machine.ip, "prefix": machine.prefix} for machine in machines])
+    leader = masters.wait_whole()
+    service = world.make_service(leader, world.home)
+    service.launch()
+    wait_for(service.serves, 30, "the service")
+
+    def download(machine, url, *options, uid=0):
+        return subprocess.check_output([*machine.prefix, "setpriv", "--reuid=%d" % uid, "curl", "-sS", *options, url]).startswith(b"SQLite")
+
+    def save(machine, *words):
+        path = pathlib.Path(world.cluster.path("saved"))
+        path.unlink(missing_ok=True)
+        subprocess.run([*machine.prefix, os.path.join(BIN, "mesos"), "group", "backup", *words, path], check=False)
+        return path.exists() and path.read_bytes().startswith(b"SQLite")
+
+    for machine in *machines, world.home:
+        for path in "/registry/backup", "/members/backup":
+            assert not download(machine, leader.address + path, uid=65534)
+            assert download(machine, leader.address + path) == leader.address.startswith(machine.ip + ":")
+        assert save(machine, "--master=" + masters.list) == (machine in machines)
+        assert not download(machine, service.address + "/members/backup", uid=65534)
+        assert save(machine, "--service=" + service.address) == (machine is world.home)
+
+
 def test_agents_at_public_addresses_return_by_their_names(world):
     """The first master is like an earlier release, which admitted everybody."""
     node, old_node = world.add_public(), world.add_public()

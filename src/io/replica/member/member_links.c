@@ -362,8 +362,7 @@ void member_links_accept(struct member_links *links, struct http_request *r)
     }
     char ip[TRANSPORT_NAME_SIZE];
     http_local_ip(r, ip);
-    if (own != NULL)
-        http_add_answer_header(r, REACHED_HEADER, arena_strdup(http_arena(r), ip));
+    http_add_answer_header(r, REACHED_HEADER, arena_strdup(http_arena(r), ip));
     struct caller *caller = mem_alloc(sizeof(*caller));
     *caller = (struct caller){.links = links, .receipt.run = send_receipt};
     const struct tls_peer *client = tls_session_peer(http_origin_tls(r));
