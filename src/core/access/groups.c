@@ -77,17 +77,27 @@ static void apply_all(struct access *a)
         CHECK(apply(a, *(const Meseta__Access__Enrollment *)all[i], NULL) >= 0);
 }
 
+void access_store_group(struct access *a, const char *name, const char *role)
+{
+    Meseta__Access__Group group = MESETA__ACCESS__GROUP__INIT;
+    group.name = (char *)name;
+    group.role = (char *)role;
+    if (rank_from_role(role) == RANK_NONE)
+        access_delete(a, ACCESS_GROUPS, name);
+    else
+        access_put(a, ACCESS_GROUPS, name, &group.base);
+    access_note_group(a, name, role);
+    apply_all(a);
+}
+
 int access_put_group(struct access *a, const char *name, const char *role, struct error *err)
 {
     const Meseta__Access__Group *former = access_get(a, ACCESS_GROUPS, name);
-    Meseta__Access__Group group = MESETA__ACCESS__GROUP__INIT;
-    group.name = (char *)name;
-    group.role = former != NULL ? former->role : (char *)"member";
-    if (role != NULL)
-        group.role = (char *)role;
+    if (role == NULL)
+        role = former != NULL ? former->role : "member";
     int r = access_check_group_name(name, err);
     if (r == 0)
-        r = access_check_role(group.role, err);
+        r = access_check_role(role, err);
     if (r < 0)
         return r;
     if (former == NULL && a->tables[ACCESS_GROUPS].count >= GROUPS_MAX)
@@ -101,8 +111,8 @@ int access_put_group(struct access *a, const char *name, const char *role, struc
                          "'%s' is the name of a user, who is no group: run `mesos user remove %s` "
                          "first",
                          marked, word);
-    access_put(a, ACCESS_GROUPS, name, &group.base);
-    apply_all(a);
+    access_store_group(a, name, role);
+    access_note_grant(a, ACCESS_GROUPS, name, (Meseta__Access__Grant){0});
     return 0;
 }
 
@@ -110,8 +120,7 @@ int access_remove_group(struct access *a, const char *name, struct error *err)
 {
     if (access_get(a, ACCESS_GROUPS, name) == NULL)
         return error_set(err, -ENOENT, "There is no group '%.80s': see 'mesos user list'", name);
-    access_delete(a, ACCESS_GROUPS, name);
-    apply_all(a);
+    access_store_group(a, name, "none");
     return 0;
 }
 

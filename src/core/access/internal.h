@@ -68,9 +68,16 @@ int access_check_new_key(const struct access *a, const char *key, struct error *
 
 // removals.c
 // Adds to the record of what admins have granted since a restore, if there was one. `table` is that
-// of the accounts, the projects or the machines. The message's `base` need not be set.
+// of accounts, projects, machines, groups or secrets. The message's `base` need not be set.
 void access_note_grant(struct access *a, enum access_table table, const char *name,
                        Meseta__Access__Grant grant);
+// These list a change in the roster.
+void access_note_group(struct access *a, const char *name, const char *role);
+void access_note_secret(struct access *a, const char *owner, const char *name, bool is_deleted);
+
+// groups.c
+// Gives a group that role, and its users what follows from that. The role "none" removes it.
+void access_store_group(struct access *a, const char *name, const char *role);
 
 // projects.c
 int access_check_project(const struct access *a, const char *name, struct error *err); // it exists

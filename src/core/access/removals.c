@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A restored registry lacks the removals since its backup, but a later roster still shows them.
-// This file repeats them. It only takes rights away, and leaves the masters alone.
+// This file repeats them. It only takes rights away, and leaves the masters alone. The roster lists
+// no Unix groups and no stored secrets, so it has their newest *changes* instead.
 //
 // What an admin grants after the restore is newer than any roster of the lost masters. So each such
 // grant is recorded, and exempt. The other rights of the same account or project are not.
 
+#include <inttypes.h>
+
 #include "access/internal.h"
+#include "access/secrets.h"
+#include "model/stack_label.h"
 #include "wire/shape.h"
 
 #define NO_SECRET_HASH "0000000000000000000000000000000000000000000000000000000000000000"
+
+enum { CHANGES_MAX = 500 };
 
 struct repeat {
     struct access *access;
@@ -23,7 +30,9 @@ static const char *make_grant_key(struct access *a, enum access_table table, con
 {
     static const char *const kinds[] = {[ACCESS_MACHINES] = "machines",
                                         [ACCESS_ACCOUNTS] = "accounts",
-                                        [ACCESS_PROJECTS] = "projects"};
+                                        [ACCESS_PROJECTS] = "projects",
+                                        [ACCESS_GROUPS] = "groups",
+                                        [ACCESS_SECRETS] = "secrets"};
     return arena_printf(a->scratch, "%s/%s", kinds[table], name);
 }
 
@@ -52,6 +61,69 @@ void access_note_grant(struct access *a, enum access_table table, const char *na
         next.accounts[next.n_accounts++] = entry->value;
     map_free(&accounts);
     access_put(a, ACCESS_GRANTS, key, &next.base);
+}
+
+// Drops the former change of the same group or secret. With `is_listed`, this one takes its place.
+static void put_change(struct access *a, Meseta__Roster__Roster__Change *change, bool is_listed)
+{
+    const Meseta__Access__Cluster *former = access_cluster(a);
+    Meseta__Access__Cluster next = *former;
+    next.changes = arena_calloc(a->scratch, former->n_changes + 1, sizeof(*next.changes));
+    next.n_changes = 0;
+    WIRE_FOREACH (former, changes, one)
+        if (strcmp(one->name, change->name) != 0 || !text_is_equal(one->secret, change->secret))
+            next.changes[next.n_changes++] = one;
+    if (!is_listed && next.n_changes == former->n_changes)
+        return;
+    if (is_listed)
+        next.changes[next.n_changes++] = change;
+    if (next.n_changes > CHANGES_MAX) {
+        next.changes++;
+        next.n_changes--;
+    }
+    access_put(a, ACCESS_CLUSTER, "", &next.base);
+}
+
+void access_note_group(struct access *a, const char *name, const char *role)
+{
+    Meseta__Roster__Roster__Change change = MESETA__ROSTER__ROSTER__CHANGE__INIT;
+    change.name = (char *)name;
+    change.role = (char *)role;
+    put_change(a, &change, true);
+}
+
+// Each user of a node can read the roster, so it has no secret's name. This is FNV-1a.
+static char *hash_name(struct access *a, const char *name)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (; *name != '\0'; name++)
+        hash = (hash ^ (unsigned char)*name) * UINT64_C(0x100000001b3);
+    return arena_printf(a->scratch, "%016" PRIx64, hash);
+}
+
+void access_note_secret(struct access *a, const char *owner, const char *name, bool is_deleted)
+{
+    // A stack's file is deleted when a deploy replaces it, and the restored stack needs it again.
+    if (text_starts_with(name, STACK_UPLOAD_PREFIX))
+        return;
+    Meseta__Roster__Roster__Change change = MESETA__ROSTER__ROSTER__CHANGE__INIT;
+    change.name = (char *)owner;
+    change.secret = hash_name(a, name);
+    put_change(a, &change, is_deleted);
+    const char *key = arena_printf(a->scratch, "%s/%s", owner, name);
+    const char *grant_key = make_grant_key(a, ACCESS_SECRETS, key);
+    if (!is_deleted)
+        access_note_grant(a, ACCESS_SECRETS, key, (Meseta__Access__Grant){0});
+    else if (access_get(a, ACCESS_GRANTS, grant_key) != NULL)
+        access_delete(a, ACCESS_GRANTS, grant_key);
+}
+
+void access_note_gone(struct access *a, const char *key)
+{
+    Meseta__Roster__Roster__Revoked revoked =
+        *(const Meseta__Roster__Roster__Revoked *)access_get(a, ACCESS_REVOKED, key);
+    WIRE_SET(&revoked, is_gone, true);
+    access_put(a, ACCESS_REVOKED, key, &revoked.base);
 }
 
 // Returns NULL unless an admin has granted something since the roster was made.
@@ -151,6 +223,30 @@ static void lower_project(struct repeat *r, const Meseta__Roster__Roster__Projec
     note(r, ACCESS_LOWERED_PROJECT, later->name);
 }
 
+static void lower_group(struct repeat *r, const Meseta__Roster__Roster__Change *later)
+{
+    const Meseta__Access__Group *own = access_get(r->access, ACCESS_GROUPS, later->name);
+    if (own == NULL || rank_from_role(later->role) >= rank_from_role(own->role) ||
+        find_grant(r, ACCESS_GROUPS, later->name) != NULL)
+        return;
+    access_store_group(r->access, later->name, later->role);
+    note(r, ACCESS_LOWERED_GROUP, later->name);
+}
+
+static void remove_secret(struct repeat *r, const Meseta__Roster__Roster__Change *later)
+{
+    MAP_FOREACH (access_table(r->access, ACCESS_SECRETS), entry) {
+        const Meseta__Access__Secret *own = entry->value;
+        if (strcmp(own->owner, later->name) != 0 ||
+            strcmp(hash_name(r->access, own->name), later->secret) != 0 ||
+            find_grant(r, ACCESS_SECRETS, entry->key) != NULL)
+            continue;
+        note(r, ACCESS_REMOVED_SECRET, entry->key);
+        CHECK(access_remove_secret(r->access, own->owner, own->name, NULL) == 0);
+        return;
+    }
+}
+
 static void revoke_key(struct repeat *r, const Meseta__Roster__Roster__Revoked *later, int64_t now)
 {
     const Meseta__Access__Laptop *laptop = access_get(r->access, ACCESS_LAPTOPS, later->key);
@@ -163,7 +259,9 @@ static void revoke_key(struct repeat *r, const Meseta__Roster__Roster__Revoked *
     const Meseta__Access__Grant *grant = find_grant(r, ACCESS_MACHINES, machine->name);
     if (!later->only_as_voucher) {
         CHECK(access_remove_machine(r->access, machine->name, NULL, now, NULL) == 0);
-        note(r, ACCESS_REMOVED_MACHINE, machine->name);
+        if (later->is_gone)
+            access_note_gone(r->access, later->key);
+        note(r, later->is_gone ? ACCESS_GONE_MACHINE : ACCESS_REMOVED_MACHINE, machine->name);
     } else if (machine->may_vouch && !WIRE_GET(grant, may_vouch)) {
         CHECK(access_set_vouching(r->access, machine->name, false, now, NULL) == 0);
         note(r, ACCESS_LOWERED_MACHINE, machine->name);
@@ -178,6 +276,15 @@ size_t access_repeat_removals(struct access *a, const Meseta__Roster__Roster *la
     // Before a lock in place, a removed account is not listed.
     if (access_cluster(a)->is_locking)
         return 0;
+    // Groups come first, so that their users go on following them. The registry's own changes may
+    // be out of date, since a leader of an earlier release does not keep them.
+    bool is_own = later->version == access_cluster(a)->version;
+    WIRE_FOREACH (later, changes, change) {
+        if (!is_own && change->secret != NULL)
+            remove_secret(&r, change);
+        else if (!is_own && change->role != NULL)
+            lower_group(&r, change);
+    }
     WIRE_FOREACH (later, accounts, account)
         lower_account(&r, account, now);
     WIRE_FOREACH (later, projects, project)

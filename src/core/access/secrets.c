@@ -83,13 +83,15 @@ int access_put_secret(struct access *a, const Meseta__Access__Secret *secret, st
         return error_set(err, -EINVAL, "A secret has at most %d KiB", STORED_SECRET_SIZE_MAX >> 10);
     AUTO_FREE char *key = make_key(secret->owner, secret->name);
     const Meseta__Access__Secret *former = access_get(a, ACCESS_SECRETS, key);
-    if (former != NULL && has_value(former, secret->value))
-        return 1;
+    bool is_same = former != NULL && has_value(former, secret->value);
     int64_t growth = (int64_t)size - (former != NULL ? (int64_t)former->value.len : 0);
     int r = check_room(a, secret->owner, former == NULL, growth, err);
-    if (r == 0)
+    if (r < 0)
+        return r;
+    if (!is_same)
         access_put(a, ACCESS_SECRETS, key, &secret->base);
-    return r;
+    access_note_secret(a, secret->owner, secret->name, false);
+    return is_same;
 }
 
 int access_remove_secret(struct access *a, const char *owner, const char *name, struct error *err)
@@ -99,5 +101,6 @@ int access_remove_secret(struct access *a, const char *owner, const char *name, 
         return error_set(err, -ENOENT, "'%s' has no secret '%s'. See `mesos secret list`", owner,
                          name);
     access_delete(a, ACCESS_SECRETS, key);
+    access_note_secret(a, owner, name, true);
     return 0;
 }

@@ -304,6 +304,8 @@ Meseta__Roster__Roster access_make_roster(const struct access *a, struct arena *
     roster.has_was_open = roster.was_open = cluster->was_open;
     roster.has_era = cluster->has_era;
     roster.era = cluster->era;
+    roster.changes = cluster->changes;
+    roster.n_changes = cluster->n_changes;
     roster.authorities = arena_calloc(arena, cluster->n_authorities, sizeof(char *));
     for (size_t i = 0; i < cluster->n_authorities; i++)
         roster.authorities[roster.n_authorities++] = cluster->authorities[i]->certificate;

@@ -58,7 +58,7 @@ struct restore_announcer {
 static void put_news(const struct door *door, struct buf *out)
 {
     Meseta__Roster__Roster news = *roster_message(door->roster);
-    news.n_accounts = news.n_revoked = 0;
+    news.n_accounts = news.n_revoked = news.n_changes = 0;
     news.n_authorities = 1;
     news.signature = NULL;
     wire_json_encode(&news.base, out);

@@ -224,6 +224,48 @@ def test_a_restore_revives_nobody_and_believes_no_forged_removal(secure):
     assert read_roles(secure.masters.ask("GET", "/meseta/roster").json())["bob"] == "member"
 
 
+def test_a_restore_revives_no_secret_no_group_and_no_gone_agent(secure):
+    secure.start(agents=3, services=True, people=("ann",))
+    m1, a1, a2, a3 = secure.machines
+    ids = [machine.agent.get("/state").json()["id"] for machine in (a2, a3)]
+
+    def ask(method, path, body=None):
+        answer = secure.masters.ask(method, path, body)
+        assert answer.status == 200, answer.text
+        return answer.json()
+
+    for name in "kept", "leaked", "again", "compose.file":
+        ask("POST", "/meseta/secrets?owner=ann&name=" + name, "one")
+    for group in "@root", "@daemon", "@bin":
+        secure.mesos("admin", "user", "add", group, "--role=admin")
+    path = secure.cluster.path("cluster.tar")
+    secure.mesos("admin", "cluster", "backup", path)
+    for name in "leaked", "again", "compose.file":
+        ask("DELETE", "/meseta/secrets?owner=ann&name=" + name)
+    secure.mesos("admin", "user", "remove", "@root")
+    secure.mesos("admin", "user", "add", "@daemon", "--role=viewer")
+    for machine in a2, a3:
+        machine.agent.kill()
+        machine.door.stop()
+    secure.mesos("admin", "node", "remove", "a2", "--yes")
+    secure.mesos("admin", "machine", "remove", "a3", "--yes")  # its tasks may still run
+    secure.wait_for_roster()
+    assert "leaked" not in json.dumps(a1.roster())
+    lose(m1)
+    a1.agent.stop()
+
+    r1 = Target(secure)
+    assert r1.restore(path, "--yes").returncode == 0
+    r1.take_over()
+    ask("POST", "/meseta/secrets?owner=ann&name=again", "one")
+    a1.agent.start()
+    secure.wait_registered(a1.agent)
+    assert sorted(one["name"] for one in ask("GET", "/meseta/secrets")["secrets"]) == ["again", "compose.file", "kept"]
+    assert {one["name"]: one["role"] for one in ask("GET", "/meseta/accounts")["groups"]} == {"@daemon": "viewer", "@bin": "admin"}
+    registry = ask("GET", "/registrar(1)/registry")
+    assert [[one["id"]["value"] for one in registry[state]["slaves"]] for state in ("gone", "unreachable")] == [ids[:1], ids[1:]]
+
+
 def test_a_removal_brings_a_backup_and_survives_an_older_registry(secure):
     folder = secure.cluster.path("backups")
     secure.start(agents=0, services=True, master_flags={"backup_dir": folder, "backup_interval": "1hrs", "backup_keep": 1})

@@ -10,9 +10,18 @@
 
 #include <cmocka.h>
 
+#include "access/internal.h"
 #include "access/secrets.h"
 #include "base/mem.h"
 #include "model/stored_secret.h"
+
+static struct access *found(void)
+{
+    struct access *a = access_new();
+    const Meseta__Access__Cluster cluster = MESETA__ACCESS__CLUSTER__INIT;
+    access_put(a, ACCESS_CLUSTER, "", &cluster.base);
+    return a;
+}
 
 static int put(struct access *a, const char *owner, const char *name, size_t size)
 {
@@ -36,7 +45,7 @@ static int fill(struct access *a, const char *owner, size_t size)
 static void a_full_owner_can_replace_and_remove(void **state)
 {
     (void)state;
-    struct access *a = access_new();
+    struct access *a = found();
     assert_int_equal(put(a, "ann", "s0", STORED_SECRET_SIZE_MAX + 1), -EINVAL);
     assert_int_equal(fill(a, "ann", STORED_SECRET_SIZE_MAX), 32);
     assert_int_equal(fill(a, "bob", 0), 999);
@@ -53,7 +62,7 @@ static void a_full_owner_can_replace_and_remove(void **state)
 static void full_owners_leave_room_for_others(void **state)
 {
     (void)state;
-    struct access *a = access_new();
+    struct access *a = found();
     for (char owner[] = "a"; owner[0] <= 'j'; owner[0]++)
         assert_true(fill(a, owner, STORED_SECRET_SIZE_MAX) > 0);
     assert_int_equal(put(a, "ann", "key", STORED_SECRET_SIZE_MAX), 0);
@@ -76,7 +85,7 @@ static void bad_names_are_refused(void **state)
                                         "registry:GHCR.io",
                                         "registry:ghcr.io/a",
                                         "registry:index.docker.io"};
-    struct access *a = access_new();
+    struct access *a = found();
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         assert_int_equal(put(a, "ann", names[i], 1), -EINVAL);
     assert_int_equal(put(a, "ann/a", "b", 1), -EINVAL);

@@ -254,14 +254,25 @@ void access_finish_removal_by_key(struct master_access *s, struct http_request *
     send_answer(s, r, &answer);
 }
 
+static bool owns_agent(const struct master *m, const char *machine)
+{
+    MAP_FOREACH (&m->agent_owners, owner)
+        if (strcmp(owner->value, machine) == 0 && !map_has(&m->gone, owner->key))
+            return true;
+    return false;
+}
+
 void access_finish_removal(struct master_access *s, struct http_request *r, const char *name,
                            const Meseta__Access__Authority *next)
 {
     struct answer answer;
     struct error err;
+    const Meseta__Access__Machine *machine = map_get(access_table(s->core, ACCESS_MACHINES), name);
     int result = access_remove_machine(s->core, name, next, access_now(s), &err);
     if (!note_change(r, result, &err, arena_printf(http_arena(r), "remove the machine %s", name)))
         return;
+    if (!owns_agent(s->server->core, name))
+        access_note_gone(s->core, machine->agent->fingerprint);
     struct json_writer *w = open_removal(s, &answer, next != NULL);
     json_key(w, "agents");
     json_array_open(w);

@@ -36,6 +36,9 @@ static void log_removal(void *ctx, enum access_removal what, const char *name)
         [ACCESS_LOWERED_PROJECT] = "a loss of accounts or of node access of the project",
         [ACCESS_REMOVED_MACHINE] = "the removal of the node",
         [ACCESS_LOWERED_MACHINE] = "the end of the login node",
+        [ACCESS_GONE_MACHINE] = "the removal of the node",
+        [ACCESS_LOWERED_GROUP] = "the removal, or a lower role, of the group",
+        [ACCESS_REMOVED_SECRET] = "the removal of the secret",
     };
     log_warning("The restored state lacked %s '%s', which is now repeated", texts[what], name);
 }
@@ -57,7 +60,12 @@ static void on_removal(void *ctx, enum access_removal what, const char *name)
 {
     struct master_server *server = ctx;
     log_removal(NULL, what, name);
-    if (what == ACCESS_REMOVED_MACHINE)
+    if (what == ACCESS_GONE_MACHINE)
+        MAP_FOREACH (&server->core->agent_owners, owner)
+            if (strcmp(owner->value, name) == 0)
+                (void)master_mark_agent_gone(server->core, owner->key, NULL, env_now(server->env),
+                                             &(struct error){0});
+    if (what == ACCESS_REMOVED_MACHINE || what == ACCESS_GONE_MACHINE)
         master_machine_revoke(server->core, name, env_now(server->env), ignore_agent, NULL);
 }
 
