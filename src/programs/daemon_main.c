@@ -125,7 +125,8 @@ static int run_until_removal(const struct daemon_program *program, struct env *e
 static void name_audit_log(const struct daemon_program *program, struct daemon_flags *flags)
 {
     const char *name = program->name + strlen("mesos-");
-    if (flags->audit && flags->audit_log == NULL && flags->log_dir != NULL)
+    flags->audit_rotates = flags->audit && flags->audit_log == NULL && flags->log_dir != NULL;
+    if (flags->audit_rotates)
         flags->audit_log = mem_printf("%s/%s.audit", flags->log_dir, name);
 }
 

@@ -38,6 +38,8 @@ static void check_place(enum clerk_kind kind, const struct clerk_request *reques
         CHECK(kind == CLERK_FOUNDING);
     else if (request->call == CLERK_MKDIR)
         CHECK(kind == CLERK_WORK_DIR || kind == CLERK_LOG_DIR);
+    else if (request->call == CLERK_RENAME)
+        CHECK(kind == CLERK_AUDIT_LOG && strcmp(request->other, "a.audit.old") == 0);
     else if (request->call != CLERK_OPEN)
         CHECK(request->call == CLERK_STAT);
     else if (kind != CLERK_AUDIT_LOG)
@@ -48,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct clerk_place places[] = {{.kind = CLERK_INPUT},
                                    {.kind = CLERK_FOUNDING},
-                                   {.kind = CLERK_AUDIT_LOG},
+                                   {.kind = CLERK_AUDIT_LOG, .path = (char *)"/log/a.audit"},
                                    {.kind = CLERK_WORK_DIR},
                                    {.kind = CLERK_LOG_DIR}};
     const struct clerk_rules rules = {.program = "mesos-master",
@@ -70,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_place(kind, &request);
     else
         check_name(kind, request.name);
-    if (request.call == CLERK_RENAME || request.call == CLERK_SYMLINK)
+    if (request.name[0] != '\0' && (request.call == CLERK_RENAME || request.call == CLERK_SYMLINK))
         check_name(kind, request.other);
     return 0;
 }

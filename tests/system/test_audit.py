@@ -8,7 +8,7 @@ import os
 import signal
 
 from group import CALM, Services
-from harness import PATIENCE, make_task, wait_for
+from harness import PATIENCE, make_task, request, wait_for
 from test_authorization import ANY, HALF, NONE, OPS, only, some
 from test_security import write, write_credentials
 
@@ -78,9 +78,28 @@ def test_what_is_told(cluster):
         assert os.stat(one).st_mode & 0o777 == 0o600
 
 
+def test_a_daemon_with_logins_audits_within_a_limit(cluster):
+    logs, credentials = cluster.path("logs"), write_credentials(cluster)
+    cluster.start_master(log_dir=logs)
+    cluster.start_master(log_dir=logs, credentials=credentials, audit=False)
+    path = logs + "/master.audit"
+    assert not os.path.exists(path)
+    with open(path, "wb") as nearly_full:
+        nearly_full.truncate(256 * 2**20 - 1)
+    master = cluster.start_master(log_dir=logs, credentials=credentials,
+                                  environment={"MESETA_USER": "nobody"} if os.geteuid() == 0 else None)
+    for role in "last", "first":
+        assert request("PUT", master.address, "/weights", [{"role": role, "weight": 2}]).status == 200
+    wait_for(lambda: os.path.exists(path + ".old") and os.path.exists(path))
+    wait_line(path, object="first")
+    with open(path + ".old", "rb") as old:
+        old.seek(256 * 2**20 - 1)
+        assert json.loads(old.read())["path"] == "/weights"
+
+
 def test_the_service_records_changes_and_refusals(secure):
     logs = secure.cluster.path("logs")
-    secure.start(agents=0, services=True, service_flags={"log_dir": logs, "audit": "true"})
+    secure.start(agents=0, services=True, service_flags={"log_dir": logs})
     path = logs + "/marathon.audit"
 
     def ask(who, method, target, body=None):

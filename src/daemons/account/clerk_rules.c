@@ -43,15 +43,22 @@ static bool only_reads(const struct clerk_request *request)
     return request->call == CLERK_STAT;
 }
 
-static bool allows_on_place(enum clerk_kind kind, const struct clerk_request *request)
+static bool is_old_name(const char *path, const char *name)
 {
-    switch (kind) {
+    const char *own = basename(path);
+    return text_starts_with(name, own) && strcmp(name + strlen(own), ".old") == 0;
+}
+
+static bool allows_on_place(const struct clerk_place *place, const struct clerk_request *request)
+{
+    switch (place->kind) {
     case CLERK_INPUT:
         return only_reads(request);
     case CLERK_FOUNDING:
         return only_reads(request) || request->call == CLERK_UNLINK;
     case CLERK_AUDIT_LOG:
-        return request->call == CLERK_OPEN;
+        return request->call == CLERK_OPEN ||
+               (request->call == CLERK_RENAME && is_old_name(place->path, request->other));
     case CLERK_WORK_DIR:
     case CLERK_LOG_DIR:
         return only_reads(request) || request->call == CLERK_MKDIR;
@@ -65,7 +72,7 @@ bool clerk_allows(const struct clerk_rules *rules, const struct clerk_request *r
         return false;
     enum clerk_kind kind = rules->places[request->place].kind;
     if (request->name[0] == '\0')
-        return allows_on_place(kind, request);
+        return allows_on_place(&rules->places[request->place], request);
     bool has_state = kind == CLERK_WORK_DIR && is_state(rules, request->name);
     bool has_log = kind == CLERK_LOG_DIR && is_log(rules, request->name);
     switch (request->call) {

@@ -391,6 +391,7 @@ static int set_gate(struct agent_daemon *d, struct error *err)
         .credentials_flag = "http_credentials",
         .acls = d->flags->daemon.acls,
         .audit_log = d->flags->daemon.audit_log,
+        .audit_rotates = d->flags->daemon.audit_rotates,
         .audit_looks = d->flags->daemon.audit_looks,
         .is_closed =
             {

@@ -17,10 +17,12 @@
 #include "env/line_queue.h"
 #include "wire/json.h"
 
+enum { FILE_SIZE_MAX = 256 << 20 };
+
 struct audit {
     struct env *env;
     char *path;
-    bool with_looks;
+    bool with_looks, rotates;
     struct line_queue *queue;
     struct env_reload reload;
     // The thread owns these.
@@ -109,11 +111,28 @@ static bool tell_loss(struct audit *a)
     return a->lost == 0;
 }
 
+// Returns false if the file is full, and no new one can begin.
+static bool make_room(struct audit *a)
+{
+    if (!a->rotates || lseek(a->fd, 0, SEEK_END) < FILE_SIZE_MAX)
+        return true;
+    AUTO_FREE char *old = mem_printf("%s.old", a->path);
+    if (rename(a->path, old) < 0 && errno != ENOENT) {
+        if (!a->has_told)
+            log_error("The audit log %s is full, and cannot be renamed: %s", a->path,
+                      strerror(errno));
+        a->has_told = true;
+        return false;
+    }
+    open_file(a);
+    return true;
+}
+
 static void write_line(void *ctx, unsigned kind, const char *line, size_t size)
 {
     struct audit *a = ctx;
     (void)kind;
-    if (!tell_loss(a) || !write_whole(a, line, size))
+    if (!make_room(a) || !tell_loss(a) || !write_whole(a, line, size))
         a->lost++;
 }
 
@@ -179,8 +198,8 @@ static void reopen(struct env_reload *reload)
     line_queue_reopen(CONTAINER_OF(reload, struct audit, reload)->queue);
 }
 
-int audit_new(struct env *env, const char *path, bool with_looks, struct audit **ret_audit,
-              struct error *err)
+int audit_new(struct env *env, const char *path, bool with_looks, bool rotates,
+              struct audit **ret_audit, struct error *err)
 {
     static const struct line_queue_ops ops = {
         .open = open_file, .write = write_line, .on_dropped = on_dropped, .close = close_file};
@@ -188,6 +207,7 @@ int audit_new(struct env *env, const char *path, bool with_looks, struct audit *
     a->env = env;
     a->path = mem_strdup(path);
     a->with_looks = with_looks;
+    a->rotates = rotates;
     a->fd = -1;
     a->queue = line_queue_new(&ops, a, AUDIT_WAITING_MAX);
     int r = a->queue == NULL ? -EAGAIN : !line_queue_flush(a->queue) ? -ETIMEDOUT : -a->open_error;

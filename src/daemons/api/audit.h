@@ -18,9 +18,9 @@ enum { AUDIT_WAITING_MAX = 16 << 20 }; // bytes
 struct audit;
 
 // Opens the file, and creates it for its owner only. `with_looks`: also log requests that only
-// read.
-int audit_new(struct env *env, const char *path, bool with_looks, struct audit **ret_audit,
-              struct error *err);
+// read. `rotates`: a file of 256 MiB replaces PATH.old, and a new one begins.
+int audit_new(struct env *env, const char *path, bool with_looks, bool rotates,
+              struct audit **ret_audit, struct error *err);
 // Writes the waiting lines, unless the disk hangs. Call it after the loop has ended. NULL
 // is fine; returns NULL.
 struct audit *audit_free(struct audit *audit);

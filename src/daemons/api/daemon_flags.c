@@ -54,9 +54,9 @@ const struct flag daemon_flag_rows[] = {
         "or "
         "refused it, a line of JSON each: all that was refused, and all that changes something. "
         "SIGHUP opens it anew."),
-    ROW(audit, FLAG_BOOL, "false", FLAG_CLUSTER,
+    ROW(audit, FLAG_BOOL, NULL, FLAG_CLUSTER,
         "Not in Mesos. Write that log to master.audit or agent.audit in --log_dir, unless "
-        "--audit_log is given."),
+        "--audit_log is given. Not given: on, if the daemon has logins and --log_dir."),
     ROW(audit_looks, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Not in Mesos. Whether --audit_log is told also of what only reads."),
     ROW(ip_discovery_command, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY,
@@ -269,6 +269,9 @@ int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
     }
     if (r == 0 && flags->membership != NULL)
         r = read_membership(tables, given, flags, err);
+    if (!daemon_flags_is_given(tables, given, "audit"))
+        flags->audit =
+            flags->log_dir != NULL && (flags->membership != NULL || flags->credentials != NULL);
     if (r != 0)
         flags_free(tables, DAEMON_TABLE_COUNT, flags);
     else

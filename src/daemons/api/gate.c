@@ -488,7 +488,8 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
     router->roster = membership_roster();
     int r = 0;
     if (options->audit_log != NULL)
-        r = audit_new(options->env, options->audit_log, options->audit_looks, &router->audit, err);
+        r = audit_new(options->env, options->audit_log, options->audit_looks,
+                      options->audit_rotates, &router->audit, err);
     if (r == 0 && options->acls != NULL)
         r = read_acls(options->acls, &router->acls, err);
     if (r == 0 && router->acls != NULL)

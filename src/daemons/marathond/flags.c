@@ -274,8 +274,9 @@ static const struct flag log_rows[] = {
         "Not in Marathon. Where log files go. Not given: none."),
     LOG(audit_log, NULL, FLAG_CLUSTER | FLAG_LOCAL | FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "Not in Marathon. A file that gets a line of JSON for each change and each refusal."),
-    FLAG_ROW(struct marathon_flags, daemon.audit, "audit", NULL, FLAG_BOOL, "false", FLAG_CLUSTER,
-             "Not in Marathon. Without --audit_log, write that log to --log_dir/marathon.audit."),
+    FLAG_ROW(struct marathon_flags, daemon.audit, "audit", NULL, FLAG_BOOL, NULL, FLAG_CLUSTER,
+             "Not in Marathon. Without --audit_log, write that log to --log_dir/marathon.audit. "
+             "Not given: on, if there are logins and --log_dir."),
 };
 
 #define MISSING(...) FLAG_MISSING(struct marathon_flags, __VA_ARGS__)
@@ -702,6 +703,15 @@ static int check_place(const struct marathon_flags *f, struct error *err)
     return r < 0 ? r : replica_check(&options, err);
 }
 
+// `given` is that of TABLE_LOG.
+static void default_audit(struct marathon_flags *f, const bool *given)
+{
+    bool has_logins =
+        f->http_credentials != NULL || f->http_users != NULL || f->daemon.membership != NULL;
+    if (!given[flags_find(&tables[TABLE_LOG], 1, "audit") - tables[TABLE_LOG].rows])
+        f->daemon.audit = has_logins && f->daemon.log_dir != NULL;
+}
+
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err)
 {
@@ -740,6 +750,7 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
     if (r == 0)
         r = check_place(flags, err);
     name_level(flags);
+    default_audit(flags, given + tables[TABLE_OWN].count);
     if (r != 0)
         flags_free(tables, TABLE_COUNT, flags);
     return r;

@@ -581,6 +581,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
     gate.credentials = flags->http_users;
     gate.audit_log = flags->daemon.audit_log;
+    gate.audit_rotates = flags->daemon.audit_rotates;
     gate.trust = (struct api_trust){.networks = flags->daemon.trusted_networks,
                                     .nodes = {flags->master, flags->peers},
                                     .requires_certificates = flags->daemon.tls.require_client_cert,

@@ -510,6 +510,7 @@ struct api_gate_options master_flags_gate(const struct master_flags *f)
         .credentials_flag = "credentials",
         .acls = f->daemon.acls,
         .audit_log = f->daemon.audit_log,
+        .audit_rotates = f->daemon.audit_rotates,
         .audit_looks = f->daemon.audit_looks,
         .is_closed =
             {
