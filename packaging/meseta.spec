@@ -4,7 +4,7 @@
 %define debug_package %{nil}
 %define _build_id_links none
 %define _binary_payload w2.xzdio
-%define services mesos-marathon.service mesos-slave.service mesos-shutdown.service mesos-ports.service mesos-master.service mesos-door.service
+%define services mesos-marathon.service mesos-slave.service mesos-shutdown.service mesos-ports.service mesos-master.service mesos-door.socket mesos-door.service
 
 Name: meseta
 Version: %{meseta_version}

@@ -8,22 +8,26 @@
 //   else: the caller's uid -> her cgroup (on a thread) -> the machine's key for root, or her pass
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/text.h"
 #include "door/caller.h"
 #include "door/guard.h"
 #include "door/internal.h"
+#include "env/service.h"
 #include "net/http_origin.h"
 #include "net/member_relay.h"
+#include "net/socket_owner.h"
 #include "replica/follow/master_list.h"
 
 #define LISTEN_AGAIN_NS (2 * NS_PER_S)
 #define UNKNOWN_UID ((uid_t) - 1)
 
-enum { GOOD_CGROUPS_MAX = 4096 };
+enum { GOOD_CGROUPS_MAX = 4096, FIRST_PASSED_FD = 3, PASSED_FDS_MAX = 16 };
 
 struct port {
     struct relay_ports *ports;
@@ -259,6 +263,35 @@ static bool listen_at(struct port *port, const char *ip, struct error *trouble)
     return false;
 }
 
+static void adopt_socket(struct relay_ports *ports, int fd, const union socket_end *address)
+{
+    for (struct port *port = ports->ports; port < ports->ports + RELAY_TARGET_COUNT; port++) {
+        bool *has = address->any.sa_family == AF_INET ? &port->has_v4 : &port->has_v6;
+        if (port->number == ntohs(address->v4.sin_port) && !*has) {
+            *has = http_server_adopt(port->server, fd, NULL) == 0;
+            return;
+        }
+    }
+    (void)shutdown(fd, SHUT_RD); // or systemd's copy would go on listening
+    close(fd);
+}
+
+// Takes the sockets of mesos-door.socket, which keeps users off the ports while the door is down.
+static void adopt_sockets(struct relay_ports *ports)
+{
+    const char *text = service_variable("LISTEN_FDS");
+    uint64_t count;
+    if (text == NULL || text_parse_u64(text, &count, NULL) < 0 || count > PASSED_FDS_MAX)
+        return;
+    for (int fd = FIRST_PASSED_FD; fd < FIRST_PASSED_FD + (int)count; fd++) {
+        union socket_end address = {0};
+        if (getsockname(fd, &address.any, &(socklen_t){sizeof(address)}) == 0 &&
+            (address.any.sa_family == AF_INET || address.any.sa_family == AF_INET6) &&
+            fcntl(fd, F_SETFD, FD_CLOEXEC) == 0)
+            adopt_socket(ports, fd, &address);
+    }
+}
+
 // Listens on all ports that are free. Any user can take a port, which must not stop the door.
 static void listen_all(struct relay_ports *ports)
 {
@@ -312,6 +345,7 @@ struct relay_ports *relay_ports_new(struct door *door)
         port->target = target;
         (void)http_server_new(door->env, &options, on_request, port, &port->server, NULL);
     }
+    adopt_sockets(ports);
     listen_all(ports);
     return ports;
 }

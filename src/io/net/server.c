@@ -234,16 +234,25 @@ int http_server_listen(struct http_server *server, const char *ip, uint16_t port
                  : 0;
 }
 
-int http_server_listen_local(struct http_server *server, int fd, struct error *err)
+int http_server_adopt(struct http_server *server, int fd, struct error *err)
 {
-    CHECK(server->magic == SERVER_MAGIC && !server->closing && server->listener_count == 0);
-    server->is_local = true;
+    CHECK(server->magic == SERVER_MAGIC && !server->closing &&
+          server->listener_count < LISTENER_COUNT_MAX);
     uv_tcp_t *listener = listener_new(server);
     int r = uv_tcp_open(listener, fd);
     if (r < 0)
         close(fd);
+    else if (!server->is_local)
+        transport_prepare_socket(listener);
     r = start_listening(server, listener, r);
-    return r < 0 ? error_set(err, r, "cannot listen on a domain socket: %s", uv_strerror(r)) : 0;
+    return r < 0 ? error_set(err, r, "cannot listen on a bound socket: %s", uv_strerror(r)) : 0;
+}
+
+int http_server_listen_local(struct http_server *server, int fd, struct error *err)
+{
+    CHECK(server->listener_count == 0);
+    server->is_local = true;
+    return http_server_adopt(server, fd, err);
 }
 
 uint16_t http_server_port(const struct http_server *server)

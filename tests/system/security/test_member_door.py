@@ -183,6 +183,43 @@ class TestOneMaster:
             assert done.returncode == 1 and text in done.stderr
 
 
+def test_a_revoked_login_ends_where_the_door_is_down(secure):
+    secure.start(people=())
+    a1 = secure["a1"]
+    made = secure.request("admin", "POST", "/meseta/accounts", {"name": "ci", "role": "viewer", "is_login": True})
+
+    def ask():
+        return secure.request("stranger", "GET", "/state", to=a1.agent, login="ci:" + made.json()["secret"]).status
+    wait_for(lambda: ask() == 200, 20, "the login at the agent")
+    a1.door.stop()
+    assert secure.request("admin", "DELETE", "/meseta/accounts?name=ci&is_login=true").status == 200
+    wait_for(lambda: ask() == 401, 20, "the login's end")
+    a1.start_door()
+    assert [one["role"] for one in a1.roster()["accounts"]] == ["none"]
+
+
+def test_the_door_takes_its_ports_from_systemd(secure):
+    """The test holds the sockets, as mesos-door.socket does. The door has no use for the second."""
+    door = secure.start(agents=0, people=("ann",))["m1"].door
+    door.stop()
+    with socket.create_server(("127.0.0.1", port_of(door.address))) as held, socket.create_server(("127.0.0.1", 0)) as unused:
+        unused_address = unused.getsockname()
+        passing = "export LISTEN_PID=$$ LISTEN_FDS=2; exec \"$@\" 3<&0 4<&1 </dev/null >/dev/null"
+        for _ in range(2):
+            with call_as(ANN, socket.socket) as early:
+                early.settimeout(20 * PATIENCE)
+                early.connect(held.getsockname())
+                early.sendall(b"GET /meseta/whoami HTTP/1.0\r\nHost: localhost\r\n\r\n")
+                door.process = subprocess.Popen(["sh", "-c", passing, "sh", *door.command()], stdin=held, stdout=unused,
+                                                env={**os.environ, **door.environment})
+                secure.cluster.others.append(door.process)
+                with early.makefile("rb") as answer:
+                    assert b'"principal":"ann"' in answer.read()
+            assert door.stop() == 0
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(unused_address)
+
+
 def test_old_frameworks_go_through_a_failover(secure):
     secure.start(masters=3, agents=0, people=["bob"])
     door, log = secure["m2"].door, secure.cluster.path("tutorial.log")
