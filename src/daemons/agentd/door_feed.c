@@ -2,7 +2,8 @@
 //
 // Tells the node's door who leads, and passes the leader's roster on (membership/roster_feed.h).
 // The door then needs no connection to a master. A thread connects, since the directory's disk may
-// hang.
+// hang. If the door is down, that thread saves the roster in its place, so that a revoked login
+// ends at all daemons of the node.
 
 #include <string.h>
 #include <sys/socket.h>
@@ -24,6 +25,9 @@ struct attempt {
     struct env_work work;
     struct door_feed *feed;
     char *directory;
+    char *roster; // the leader's, unless an earlier attempt has saved it; else NULL
+    uint64_t serial;
+    bool has_saved;
     char proof[PKI_FINGERPRINT_SIZE];
     int fd; // -1: the attempt has failed
 };
@@ -35,6 +39,7 @@ struct door_feed {
     struct link *link;
     bool is_open;
     uint64_t sent_serial; // The door has got this roster.
+    uint64_t done_serial; // This roster needs no saving.
     struct timer timer;   // It sends the status, or connects.
 };
 
@@ -72,13 +77,38 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
     feed->is_open = false;
 }
 
+// Leaves a change of the masters to the door, since `mesos cluster` may have stopped it for that.
+// Returns whether the roster needs no further attempt.
+static bool save_roster(const char *directory, const char *text)
+{
+    struct roster *own = NULL, *leaders = NULL;
+    AUTO_CLOSE int lock = -1;
+    bool is_done = false;
+    if (roster_parse(text, strlen(text), &leaders, NULL) == 0 &&
+        membership_lock(directory, &lock, NULL) == 0 &&
+        membership_read_roster(directory, &own, NULL) == 0) {
+        AUTO_FREE char *own_masters = membership_list_masters(own);
+        AUTO_FREE char *masters = membership_list_masters(leaders);
+        is_done = roster_message(leaders)->version <= roster_message(own)->version ||
+                  strcmp(masters, own_masters) != 0 ||
+                  membership_write_roster(directory, leaders, NULL) == 0;
+    }
+    roster_free(own);
+    roster_free(leaders);
+    return is_done;
+}
+
 static void run_attempt(struct env_work *work)
 {
     struct attempt *attempt = CONTAINER_OF(work, struct attempt, work);
     AUTO_FREE char *key = NULL;
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0 || door_connect(attempt->directory, fd) < 0 ||
-        membership_read_pem(attempt->directory, MEMBER_KIND_AGENT, MEMBERSHIP_KEY, &key, NULL) < 0)
+    if (fd < 0 || door_connect(attempt->directory, fd) < 0) {
+        attempt->has_saved =
+            attempt->roster != NULL && save_roster(attempt->directory, attempt->roster);
+        return;
+    }
+    if (membership_read_pem(attempt->directory, MEMBER_KIND_AGENT, MEMBERSHIP_KEY, &key, NULL) < 0)
         return;
     pki_hash_secret(key, attempt->proof);
     attempt->fd = TAKE_FD(fd);
@@ -89,6 +119,7 @@ static void drop_attempt(struct env_work *work)
     struct attempt *attempt = CONTAINER_OF(work, struct attempt, work);
     fd_close_at(&attempt->fd);
     mem_free(attempt->directory);
+    mem_free(attempt->roster);
     mem_free(attempt);
 }
 
@@ -100,6 +131,8 @@ static void on_attempted(struct env_work *work)
     struct transport *transport =
         attempt->fd >= 0 ? transport_adopt(feed->env, TAKE_FD(attempt->fd)) : NULL;
     feed->attempt = NULL;
+    if (attempt->has_saved)
+        feed->done_serial = attempt->serial;
     if (transport != NULL) {
         feed->link = link_connect_over(feed->env, transport, "localhost", &callbacks, feed);
         link_add_header(feed->link, FEED_PROOF_HEADER, attempt->proof);
@@ -117,11 +150,15 @@ static void on_timer(struct timer *timer, struct instant now)
         door_feed_update(feed);
         return;
     }
+    uint64_t serial;
+    const char *roster = agent_link_roster(feed->source, &serial);
     feed->attempt = mem_alloc(sizeof(*feed->attempt));
     *feed->attempt = (struct attempt){
         .work = {.run = run_attempt, .done = on_attempted, .drop = drop_attempt},
         .feed = feed,
         .directory = mem_strdup(membership_folder()),
+        .roster = serial != feed->done_serial ? mem_strdup(roster) : NULL,
+        .serial = serial,
         .fd = -1,
     };
     env_work_start(feed->env, ENV_POOL_FILES, &feed->attempt->work);
