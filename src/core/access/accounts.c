@@ -309,9 +309,15 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
                          "The cluster's user '%s' was invited without a Unix account. If that is "
                          "you, an admin runs `mesos user remove` and `mesos user add`",
                          account->name);
-    // A member can start, change or enter all work of her user. So on a master too, the agent's key
-    // vouches for a task.
+    // A member can start, change or enter all work of her user, and on a master that work can edit
+    // her login scripts. So only a master vouches for an admin, and for her tasks with its agent's
+    // key.
     const Meseta__Access__Machine *machine = map_get(&a->by_key, wish->key);
+    if (machine->master == NULL && rank_from_role(account->role) == RANK_ADMIN)
+        return error_set(err, -EACCES,
+                         "'%s' is an admin, so a login node does not vouch for her. Work on a "
+                         "master, or be a member and administer with sudo there",
+                         account->name);
     bool is_by_master = is_master && !wish->is_for_task;
     bool is_capped = !is_by_master && rank_from_role(account->role) == RANK_ADMIN;
     *ret_grant = (struct access_grant){

@@ -111,6 +111,20 @@ def test_an_admins_job_with_a_priority_requeues_itself(lab):
     assert output.splitlines()[-1] == "1", output
 
 
+def test_a_login_node_runs_nothing_as_an_admin(lab):
+    """Inside her job there, she keeps the queue."""
+    secure, desk = lab.secure, lab.secure["a1"]
+    secure.mesos("admin", "machine", "vouch", "a1")
+    try:
+        secure.wait_for_roster()
+        wait_for(lambda: secure.run("bob", "squeue", machine=desk).returncode == 0, 30, "a member's pass")
+        assert "is an admin" in secure.run("ada", "sbatch", "--hold", "-J", "planted", "--wrap=true", machine=desk).stderr
+        assert "planted" not in lab.shell("ada", "squeue -h -o %j")
+        assert "inside" in lab.shell("ada", "srun -J inside -w a1 --mem=64M squeue -h -o %j")
+    finally:
+        secure.mesos("admin", "machine", "vouch", "a1", "--off")
+
+
 def test_an_admins_work_is_a_member_also_on_a_master(lab):
     agent = lab.secure["m1"].start_agent(resources="cpus:2;mem:4096")
     wait_for(lambda: lab.shell("ann", "sinfo -h -o %D") == "3\n", what="the master's agent")

@@ -402,8 +402,7 @@ static void test_who_vouches_for_whom(void **state)
     assert_false(roster_refuses_voucher(roster, "agent-a1"));
     OK(put_account("{'name':'ann','role':'admin'}"));
     OK(put_account("{'name':'ann'}"));
-    OK(pass("agent:a1", "ann"));
-    assert_string_equal(granted, "person ann:member by agent-a1");
+    REFUSED(pass("agent:a1", "ann"), "is an admin");
     OK(pass_for((struct access_pass_wish){"master:m1", "master-1", "ann", "fresh", true}));
     assert_string_equal(granted, "person ann:member by agent-1");
     OK(put_account("{'name':'ci','is_login':true,'user':'builder'}"));
