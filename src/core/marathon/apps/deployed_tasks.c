@@ -261,7 +261,7 @@ static bool leaves_a_gap(const struct instance *i)
         return false;
     if (own->change != NULL && own->change->before == NULL && i->is_stopping)
         return false; // it is of a deleted app with the same id
-    if (i->state == INSTANCE_INACTIVE || instance_is_leaving(i))
+    if (i->state == INSTANCE_INACTIVE || (instance_is_leaving(i) && !i->keeps_data))
         return false; // it has been replaced, or its move does that
     return app->instance_count - app->inactive_count <= app->current.spec.instances;
 }
@@ -331,8 +331,10 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     }
     status_note_end(i, status);
     note_ended(i, status);
-    if (status->state == TASK(GONE_BY_OPERATOR))
+    if (status->state == TASK(GONE_BY_OPERATOR)) {
+        i->keeps_data = false;
         deployed_leave_volumes(i);
+    }
     if (once_take_end(i, status) || exits_take_end(i, status)) {
         instance_remove(m, i);
         return;

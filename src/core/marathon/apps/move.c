@@ -53,11 +53,19 @@ static bool is_proven(const struct instance *i)
 
 // ---- limits ----
 
+static bool leaves_data(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->keeps_data && instance_is_leaving(i))
+            return true;
+    return false;
+}
+
 bool app_can_move(const struct app *app)
 {
     const struct spec *spec = &app->current.spec;
     return !spec->is_daemon && app->current.definition->run_once == NULL && !spec->ends_first &&
-           spec->volume_count + spec->mount_count == 0;
+           spec->volume_count + spec->mount_count == 0 && !leaves_data(app);
 }
 
 size_t app_least_ready(const struct app *app)
@@ -385,6 +393,8 @@ enum move_state move_state_of(const struct app *app, const char **ret_why)
         return say(MOVE_ENDS, "it is being deleted", ret_why);
     if (app->current.spec.is_daemon)
         return say(MOVE_STUCK, "it runs on every agent", ret_why);
+    if (app->current.spec.volume_count == 0 && leaves_data(app))
+        return say(MOVE_STUCK, "it keeps data on that node, and waits for its return", ret_why);
     if (!app_can_move(app))
         return say(
             MOVE_STUCK,

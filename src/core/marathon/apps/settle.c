@@ -63,6 +63,12 @@ static bool is_young_and_fresh(const struct instance *i)
                                            version_trial_ms(i->marathon, &i->app->current);
 }
 
+// One whose node is away has no such claim, so that a person can give that node up by scaling.
+static bool serves_data(const struct instance *i)
+{
+    return i->keeps_data && rank(i) > 1;
+}
+
 struct candidate {
     struct instance *instance;
     bool is_untried; // it has a new definition, and may still crash; others have an older one
@@ -75,6 +81,8 @@ static int compare(const void *left, const void *right)
     const struct instance *x = a->instance, *y = b->instance;
     if (instance_is_abandoned(x) != instance_is_abandoned(y))
         return instance_is_abandoned(x) ? -1 : 1;
+    if (serves_data(x) != serves_data(y))
+        return serves_data(x) ? 1 : -1;
     if (rank(x) != rank(y))
         return rank(x) - rank(y);
     if (x->configured_at != y->configured_at && is_suspect(x) != is_suspect(y))

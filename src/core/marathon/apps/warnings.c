@@ -192,7 +192,10 @@ static void warn_of_wishes(struct rest_call *c, const struct app *app)
     if (app->current.spec.sticky_ns == 0 || app_is_delayed(app))
         return;
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
-        if (sticky_waits(i))
+        if (sticky_waits(i) && i->keeps_data)
+            rest_warn(c, "%s: an instance waits for %s, which has its data", app->id,
+                      i->wish->host);
+        else if (sticky_waits(i))
             rest_warn(c,
                       "%s: an instance waits for room on %s, where its predecessor ran. In %lld s "
                       "it takes any agent (sticky.waitSeconds)",

@@ -461,7 +461,8 @@ void instance_set_timer(struct marathon *m, struct instance *i)
     if (i->state == INSTANCE_UNREACHABLE || i->state == INSTANCE_INACTIVE) {
         int64_t limit = i->state == INSTANCE_UNREACHABLE ? spec->inactive_ns : spec->expunge_ns;
         int64_t since = marathon_age_ms(m, &i->unreachable_at) * NS_PER_MS;
-        if (!spec->keeps_unreachable && !i->is_silent && !i->app->owner->has_progress)
+        if (!spec->keeps_unreachable && !i->keeps_data && !i->is_silent &&
+            !i->app->owner->has_progress)
             after = limit > since ? limit - since : 0;
     } else if (i->is_killing) {
         after = is_draining(i) ? DRAIN_NS : KILL_AGAIN_NS;

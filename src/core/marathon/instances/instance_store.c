@@ -29,6 +29,8 @@ static char *store_instance(const struct instance *i)
         JSON_KEY_BOOL(&w, "onlyPulls", true);
     if (i->skips_ids)
         JSON_KEY_BOOL(&w, "skipsIds", true);
+    if (i->keeps_data)
+        JSON_KEY_BOOL(&w, "keepsData", true);
     if (i->wish != NULL) {
         DOC_OPEN_OBJECT(&w, "wish");
         JSON_KEY_STRING(&w, "agent", i->wish->agent_id);
@@ -149,6 +151,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->started_at = json_tree_integer(json, "started");
     i->told_start = json_tree_integer(json, "toldStart");
     i->unreachable_at = json_tree_integer(json, "unreachable");
+    i->keeps_data = json_tree_is_true(json, "keepsData");
     i->wish = read_wish(json_tree_get(json, "wish"));
     i->agent_id = read_text(json, "agent");
     i->host = read_text(json, "host");

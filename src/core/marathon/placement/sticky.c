@@ -30,7 +30,7 @@ bool sticky_binds(const struct instance *i)
 {
     if (i->app->current.spec.sticky_ns == 0 || i->state == INSTANCE_SCHEDULED)
         return false;
-    if (i->wish != NULL)
+    if (i->wish != NULL || i->keeps_data)
         return true; // a predecessor has run there, so a bad release does not move it
     if (i->started_at == 0)
         return false;
@@ -39,6 +39,7 @@ bool sticky_binds(const struct instance *i)
 
 void sticky_pass_on(struct instance *next, const struct instance *ended)
 {
+    next->keeps_data = ended->keeps_data;
     wish_free(next->wish);
     next->wish = mem_zalloc(sizeof(*next->wish));
     next->wish->agent_id = mem_strdup(ended->agent_id);
@@ -93,16 +94,20 @@ static const char *find_obstacle(const struct instance *i)
     const struct marathon *m = i->marathon;
     const struct spec *spec = &i->app->current.spec;
     const char *agent_id = i->wish->agent_id;
+    const struct node *node = nodes_are_current(m) ? nodes_find(m, agent_id) : NULL;
+    if (node != NULL && !node_suits(m, node, spec, NULL))
+        return "that one does not meet its constraints";
+    if (i->keeps_data)
+        return NULL;
     if (sticky_left_ns(i) == 0)
         return "it has found no room there within sticky.waitSeconds";
     if (closing_since(m, agent_id) != 0)
         return "that one has a drain or a maintenance window";
     if (presence_is_fresh(i->app) && !presence_has(m, agent_id))
         return "that one is not connected, or takes no tasks";
-    const struct node *node = nodes_are_current(m) ? nodes_find(m, agent_id) : NULL;
     if (node == NULL)
         return NULL;
-    if (!node_suits(m, node, spec, NULL) || node_is_avoided(m, node, spec))
+    if (node_is_avoided(m, node, spec))
         return "that one does not meet its constraints";
     if (!amounts_are_zero(amounts_rest(amounts_of_spec(spec), node_most(node, spec->role))))
         return "that one is too small";
@@ -129,7 +134,7 @@ void sticky_settle(struct app *app)
         const char *why = find_obstacle(i);
         if (why != NULL)
             end_wait(i, why);
-        else
+        else if (!i->keeps_data)
             app_wake(app, time_add(m->now.mono, sticky_left_ns(i)));
     }
 }
@@ -140,7 +145,7 @@ struct offer *sticky_choose(struct placing *p, struct instance *i)
 {
     if (!has_wish(i))
         return NULL;
-    if (quarantine_applies(p, i->wish->agent_id)) {
+    if (!i->keeps_data && quarantine_applies(p, i->wish->agent_id)) {
         end_wait(i, "that agent is quarantined");
         return NULL;
     }
@@ -153,7 +158,7 @@ struct offer *sticky_choose(struct placing *p, struct instance *i)
             return o;
         if (why == WHY_CONSTRAINT)
             end_wait(i, "that one does not meet its constraints");
-        if (why == WHY_MAINTENANCE)
+        if (why == WHY_MAINTENANCE && !i->keeps_data)
             end_wait(i, "that one has a drain or a maintenance window");
     }
     return NULL;
@@ -161,6 +166,8 @@ struct offer *sticky_choose(struct placing *p, struct instance *i)
 
 void sticky_note_launch(struct instance *i)
 {
-    if (i->wish != NULL && strcmp(i->wish->agent_id, i->agent_id) != 0)
-        i->wish = wish_free(i->wish);
+    if (i->wish == NULL || strcmp(i->wish->agent_id, i->agent_id) == 0)
+        return;
+    i->wish = wish_free(i->wish);
+    i->keeps_data = false;
 }

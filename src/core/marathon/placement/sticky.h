@@ -5,6 +5,9 @@
 //
 // For a limited time the instance *waits*: it takes no other agent. After that it takes any, and
 // still prefers its own. Nothing is reserved meanwhile.
+//
+// An instance that *keeps data* on its node waits without a limit, until a person changes the
+// constraints or declares the agent gone.
 
 #pragma once
 

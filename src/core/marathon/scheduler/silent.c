@@ -43,7 +43,7 @@ static bool owner_forbids_stand_ins(const struct version *version)
 static bool takes_stand_in(const struct instance *i)
 {
     const struct version *current = &i->app->current;
-    if (owner_forbids_stand_ins(current) || current->spec.is_daemon)
+    if (owner_forbids_stand_ins(current) || current->spec.is_daemon || i->keeps_data)
         return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct kept_version *kept =

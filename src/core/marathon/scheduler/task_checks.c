@@ -69,6 +69,18 @@ Mesos__V1__CheckInfo *task_check_make(const struct launch *l, struct arena *aren
     return check;
 }
 
+// The `check` of a package's app may tell whether its node holds data (catalogue/README.md).
+static void note_data(struct instance *i, int64_t exit_code)
+{
+    enum { EXIT_KEEPS_DATA = 12 };
+    const Marathon__App *d = i->app->current.definition;
+    if (exit_code != (i->keeps_data ? 0 : EXIT_KEEPS_DATA) ||
+        definition_find_text(d->labels, d->n_labels, "MESOS_PACKAGE_CHECKS_DATA") == NULL)
+        return;
+    i->keeps_data = !i->keeps_data;
+    instance_keep(i);
+}
+
 void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     CHECK_KIND_FOREACH (kind) {
@@ -77,6 +89,7 @@ void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status)
             continue;
         AUTO_FREE char *value = kind->is_boolean ? mem_strdup(result ? "true" : "false")
                                                  : mem_printf("%lld", (long long)result);
+        note_data(i, result);
         mem_free(i->check_result);
         i->check_result =
             mem_printf("{\"%s\":{\"%s\":%s}}", kind->member, kind->marathon_result, value);
