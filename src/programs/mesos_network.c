@@ -9,6 +9,7 @@
 // "remount PID SOURCE TARGET ..." restores files in /etc (container/network/remount.h).
 // "repair" restores the rules of all containers (container/network/repair.h).
 // "update" gives a container its present peers in private networks (container/overlay).
+// "guard" writes the rules for ports without a login (container/network/guard.h).
 // "probe" and "beacons" try the node's network, and print what they find (container/probe).
 
 #include <signal.h>
@@ -23,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/network/guard.h"
 #include "container/network/network.h"
 #include "container/network/port_set.h"
 #include "container/network/remount.h"
@@ -87,6 +89,8 @@ static int run(const char *verb, const Meseta__NetworkOrder *order, struct arena
         return network_update(order, err);
     if (strcmp(verb, "repair") == 0)
         return network_repair(order, err);
+    if (strcmp(verb, "guard") == 0)
+        return network_guard(order, err);
     if (order->is_probe) // the next agent removes its namespace, which it must not make again
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
     int r = strcmp(verb, "attach") == 0  ? network_attach(order, arena, &status, err)
@@ -99,7 +103,8 @@ static int run(const char *verb, const Meseta__NetworkOrder *order, struct arena
 
 int main(int argc, char **argv)
 {
-    static const char *const verbs[] = {"attach", "detach", "update", "repair", "probe", "beacons"};
+    static const char *const verbs[] = {"attach", "detach", "update", "repair",
+                                        "guard",  "probe",  "beacons"};
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct error err = {0};
     Meseta__NetworkOrder *order;

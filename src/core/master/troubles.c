@@ -91,6 +91,7 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
            trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS ||
            trouble->kind == TROUBLE_AGENT_PART_BROKEN || trouble->kind == TROUBLE_AGENT_UNHEALTHY ||
            trouble->kind == TROUBLE_GPU_FAILED || trouble->kind == TROUBLE_FEATURE_LOST ||
+           trouble->kind == TROUBLE_PORTS_UNGUARDED ||
            trouble->kind == TROUBLE_AGENT_DELETED_RESULTS || trouble->user != NULL;
 }
 

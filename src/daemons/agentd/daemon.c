@@ -18,6 +18,7 @@
 #include "agentd/locking.h"
 #include "agentd/name_servers.h"
 #include "agentd/overlay.h"
+#include "agentd/port_guard.h"
 #include "agentd/published_ports.h"
 #include "agentd/troubles.h"
 #include "agentd/uploads/uploads.h"
@@ -140,6 +141,12 @@ static void on_terminated(void *ctx, const char *container_id,
     agent_daemon_touch(d);
 }
 
+static bool on_sandbox_made(void *ctx, const char *container_id, int err_fd)
+{
+    return agent_uploads_fill(ctx, container_id, err_fd) ||
+           port_guard_hold(daemon_cast(ctx)->port_guard, container_id);
+}
+
 static void on_volumes_updated(void *ctx, const char *container_id)
 {
     struct agent_daemon *d = daemon_cast(ctx);
@@ -161,13 +168,14 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
     struct agent_daemon *d = daemon_cast(ctx);
     agent_troubles_hear(d, message);
     agent_duplicate_hear(d, message);
+    port_guard_hear(d->port_guard, message);
     if (message->ping != NULL && message->ping->wants_usage)
         agent_measured_report(d);
     else if (message->overlay != NULL)
         overlay_take_update(d->overlay, message->overlay);
     else if (message->probe_peers != NULL)
         prober_set_peers(d->prober, message->probe_peers);
-    else
+    else if (message->nodes == NULL)
         agent_held_receive(d, message);
     agent_gpus_hear(d->gpus, message);
     if (message->registered != NULL) {
@@ -366,7 +374,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
         .on_volumes_updated = on_volumes_updated,
         .find_resources = find_resources,
         .has_volume = agent_disks_know_volume,
-        .fill_sandbox = agent_uploads_fill,
+        .fill_sandbox = on_sandbox_made,
     };
     int r = agent_modules_read(d, LOGGER_MODULE, logger_take_parameter, &options.logger, err);
     if (r >= 0)
@@ -613,6 +621,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     d->name_servers = name_servers_new(env, d->containerizer);
     d->published_ports = published_ports_new(d);
     published_ports_follow(d->published_ports, d->agent->total);
+    d->port_guard = port_guard_new(d);
     agent_address_start(d);
     agent_identity_note(d);
     d->gpus = agent_gpus_new(d);
@@ -650,6 +659,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     prober_free(TAKE_PTR(d->prober));
     name_servers_free(d->name_servers);
     published_ports_free(d->published_ports);
+    port_guard_free(d->port_guard);
     agent_address_forget(d);
     program_cancel(d->shutdown_question);
     own_login_free(d->login);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 agentd_sources = files(
   'address.c', 'authorize.c', 'containers.c', 'core_ops.c', 'daemon.c', 'disk.c', 'disks.c', 'door_feed.c', 'duplicate.c', 'effects.c', 'ending.c', 'flags.c', 'held.c', 'only_executors.c',
-  'identity.c', 'images.c', 'leftovers.c', 'locking.c', 'master_probe.c', 'measured.c', 'metrics.c', 'modules.c', 'name_servers.c', 'overlay.c', 'oversubscribe.c', 'privacy.c', 'published_ports.c', 'readiness.c',
+  'identity.c', 'images.c', 'leftovers.c', 'locking.c', 'master_probe.c', 'measured.c', 'metrics.c', 'modules.c', 'name_servers.c', 'overlay.c', 'oversubscribe.c', 'port_guard.c', 'privacy.c', 'published_ports.c', 'readiness.c',
   'recovery.c', 'sandbox.c', 'settings.c', 'setup.c', 'state.c', 'troubles.c', 'volumes.c',
   'executors/caller.c', 'executors/contacts.c', 'executors/domain_socket.c', 'executors/drivers.c', 'executors/executor.c',
   'executors/survivors.c', 'executors/tokens.c',

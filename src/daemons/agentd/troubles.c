@@ -9,6 +9,7 @@
 #include "agentd/floor/defence.h"
 #include "agentd/health/gpus.h"
 #include "agentd/health/health.h"
+#include "agentd/port_guard.h"
 #include "api/checkup.h"
 #include "base/codes.h"
 #include "base/mem.h"
@@ -133,6 +134,7 @@ static void on_survey_due(struct timer *timer, struct instant now)
     agent_defence_judge(d->defence, t->set, host, now);
     judge_health(t, host, now);
     judge_parts(t, host, now);
+    port_guard_judge(d->port_guard, t->set, host, now);
     agent_gpus_judge(d->gpus, t->set, host, now);
     judge_link(t, host, now);
     troubles_end_survey(t->set);

@@ -21,6 +21,7 @@
 #include "master/labels.h"
 #include "master/troubles.h"
 #include "masterd/access/secure.h"
+#include "masterd/guarded_ports.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
@@ -285,13 +286,28 @@ void master_link_send(void *ctx, struct master_channel *channel,
         master_old_agent_send(channel, message);
         return;
     }
-    if (message->registered != NULL)
+    if (message->registered != NULL) {
         master_recall_forget(ctx, message->registered->agent_id->value);
+        master_guarded_ports_resend(ctx);
+    }
     struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
     if (send_message(c, message) < 0)
         log_error("Dropping a message (%s) to agent %s: it is too large",
                   wire_enum_name(&meseta__link__to_agent__type__descriptor, (int)message->type),
                   link_peer(c->owner->net));
+}
+
+void master_link_send_to_all(struct master_server *server, const void *message, size_t size)
+{
+    struct shared_bytes *shared = shared_bytes_new(message, size);
+    MAP_FOREACH (&server->core->agents, entry) {
+        struct master_channel *channel = ((struct agent *)entry->value)->channel;
+        if (channel == NULL || channel->is_mesos)
+            continue;
+        const struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
+        link_send_shared(c->owner->net, c->number, &(struct buf){.data = (char *)""}, shared, "", 0);
+    }
+    shared_bytes_drop(shared);
 }
 
 static void channel_drop(struct agent_channel *c)
@@ -399,6 +415,12 @@ static void on_frame(void *ctx, struct link *net, uint32_t number, const void *d
     if (usage != NULL) { // the core decides nothing by it
         if (server->page != NULL && c->base.agent != NULL)
             server->page->usage(server, c->base.agent, usage);
+        return;
+    }
+    const Meseta__PortGuard__Node *guarded = ((Meseta__Link__ToMaster *)message)->guarded;
+    if (guarded != NULL) { // nor by this
+        if (c->base.agent != NULL)
+            master_guarded_ports_take(server, c->base.agent, guarded);
         return;
     }
     hand_over_labels(server, c->base.machine, (Meseta__Link__ToMaster *)message);

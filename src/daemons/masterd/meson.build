@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 masterd_sources = files(
   'cluster_note.c', 'identity.c',
-  'driver_login.c', 'drivers.c', 'flags.c', 'labels.c', 'leader.c', 'link.c', 'maintenance.c', 'operations.c', 'owners.c', 'places.c',
+  'driver_login.c', 'drivers.c', 'flags.c', 'guarded_ports.c', 'labels.c', 'leader.c', 'link.c', 'maintenance.c', 'operations.c', 'owners.c', 'places.c',
   'proxy.c', 'public_agents.c', 'quota.c', 'registry.c', 'scheduler.c', 'server.c', 'v1.c', 'whitelist.c',
   'access/admin.c', 'access/issue.c', 'access/jobs.c', 'access/locking.c', 'access/last_quorum.c', 'access/masters.c', 'access/roster.c', 'access/seats.c', 'access/shell.c',
   'access/groups.c', 'access/logins.c', 'access/permits.c', 'access/removals.c',

@@ -22,6 +22,7 @@
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"
 #include "masterd/public_agents.h"
+#include "masterd/guarded_ports.h"
 #include "masterd/troubles/troubles.h"
 #include "masterd/usage/ended.h"
 #include "masterd/v1.h"
@@ -742,6 +743,7 @@ struct master_server *master_server_free(struct master_server *server)
     master_scheduler_free_all(server);
     master_move_free(server);
     master_old_agents_free(server);
+    master_guarded_ports_free(server);
     master_drivers_free(server);
     master_v1_free_watchers(server);
     if (server->page != NULL)

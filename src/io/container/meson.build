@@ -163,6 +163,7 @@ network_lib = static_library('meseta-network', files(
     'network/cni_result.c',
     'network/cni_run.c',
     'network/firewall.c',
+    'network/guard.c',
     'network/mtu.c',
     'network/network.c',
     'network/network_files.c',

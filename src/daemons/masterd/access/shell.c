@@ -51,6 +51,11 @@ bool master_access_lacks_machine(const void *ctx, const char *name)
     return !map_has(access_table(server->access->core, ACCESS_MACHINES), name);
 }
 
+const struct map *master_access_machines(const struct master_server *server)
+{
+    return access_table(server->access->core, ACCESS_MACHINES);
+}
+
 const char *master_access_name_machine(const void *ctx, const Mesos__V1__MachineID *id)
 {
     const struct access *core = ((const struct master_server *)ctx)->access->core;
