@@ -26,7 +26,7 @@ LIB = FILES / "lib"
 PARTS = ("namenode", "datanode", "resourcemanager", "nodes")
 CORES, APPS_MEM, CONTAINER_MEM = 2, 3072, 768
 SETTINGS = {
-    "folder": LIB, "bind": "", "datanodes": 1, "replication": 1, "data_disk": 4096, "names_disk": 256, "nodes": 1, "max_nodes": 0,
+    "folder": LIB, "bind": "", "datanodes": 1, "replication": 1, "data_disk": 4096, "names_disk": 256, "nodes": 1, "max_nodes": 0, "user": "root",
     "node_cpus": CORES, "node_mem": APPS_MEM + 512, "apps_mem": APPS_MEM, "drain_seconds": 5, "settings": "yarn.scheduler.minimum-allocation-mb=256",
 }
 # Two maps at a time, beside the job's own container; each word comes to the reduce once per map.

@@ -3,6 +3,7 @@
 
 import collections
 import glob
+import getpass
 import os
 import re
 import subprocess
@@ -52,6 +53,8 @@ class Hadoop:
         self.cluster = cluster
         self.mesos = mesos or cli.Cli(cluster, master)
         self.directory = cluster.path("client")
+        if not mesos:  # this machine may lack the package's account
+            options.setdefault("user", getpass.getuser())
         notes = self._run("package", "install", "hadoop", *("--set=%s=%s" % item for item in {**OPTIONS, **options}.items()))
         self.yarn = re.search(r"http://(\S+)/conf", notes).group(1)
         if mesos:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's Spark: on a new secure cluster, a job goes through the dispatcher, and its executors use the shuffle service."""
 
+import getpass
 import json
 import os
 import re
@@ -85,7 +86,7 @@ def test_a_dispatcher_whose_ports_are_taken(cluster, master):
     mesos = cli.Cli(cluster, master)
     with socket.create_server(("127.0.0.1", first)), socket.create_server(("127.0.0.1", first + 1)):
         mesos.run(["package", "install", "spark", "--set=folder=" + HOME, "--set=library=" + java.LIBRARY, "--set=mem=512",
-                   "--set=shuffle=false"], timeout=180)
+                   "--set=shuffle=false", "--set=user=" + getpass.getuser()], timeout=180)
 
         def find_failure():
             assert not listens(first + 2)

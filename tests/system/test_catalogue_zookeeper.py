@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The catalogue's ZooKeeper: an ensemble on three agents that holds its data while its servers end."""
 
+import getpass
 import glob
 import os
 import re
@@ -22,7 +23,7 @@ LOGIN = "admin:secret"
 FOLDER = "--set=folder=/usr/share/java"
 JARS = [jar for pattern in ("zookeeper.jar", "zookeeper-jute.jar", "netty-*.jar", "slf4j-api.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")
         for jar in glob.glob("/usr/share/java/" + pattern)]
-SMALL = ["--set=mem=256", "--set=disk=64", "--set=cpus=0.1"]
+SMALL = ["--set=mem=256", "--set=disk=64", "--set=cpus=0.1", "--set=user=" + getpass.getuser()]
 
 
 @pytest.fixture

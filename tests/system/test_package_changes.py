@@ -2,16 +2,18 @@
 """mesos package with installations that are sick, refused, rolled back or scaled by hand, and with what they lack or leave behind."""
 
 import functools
+import getpass
 import http.server
 import os
+import pathlib
+import shutil
 import sys
 import threading
-
-import pytest
 
 import cli
 import harness
 import java
+import pytest
 from harness import find_task_ports, wait_for
 from lib.mock_catalogue import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401
 from marathon_service import Marathon
@@ -150,7 +152,8 @@ def make_spark(cluster):
     os.makedirs(folder + "/bin")
     with open(os.open(folder + "/bin/spark-class", os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as file:
         file.write(SPARK_CLASS)
-    return folder, ["package", "install", "spark", "--set=folder=" + folder, "--set=library=" + folder, "--set=mem=64", "--set=shuffle_mem=64"]
+    return folder, ["package", "install", "spark", "--set=folder=" + folder, "--set=library=" + folder, "--set=mem=64", "--set=shuffle_mem=64",
+                    "--set=user=" + getpass.getuser()]
 
 
 def test_spark_without_its_java_fails_at_once(cluster, master):
@@ -198,3 +201,21 @@ def test_a_framework_with_stored_state_is_data(cluster, master, shop):
         shop.run("install")
         assert ("stays with its tasks" in shop.run("uninstall", "--yes", *words)) == stays
         assert ("till" in [one["name"] for one in master.state()["frameworks"]]) == stays
+
+
+@pytest.mark.parametrize("name", ["spark", "hadoop", "zookeeper"])
+def test_an_open_cluster_uses_the_accounts(cluster, master, name):
+    """An installation without `user`, as 0.6.0 made them, keeps the owner of its data."""
+    def install(*words):
+        mesos(["package", *words, name, "--no-wait", "--ignore-checks"])
+        return {app.get("user") for app in service.get("/v2/apps")["apps"]}
+
+    service = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
+    mesos = cli.Cli(cluster, master)
+    assert install("install") == {"mesos-" + name}
+    service.change("DELETE", "/v2/groups/%s?force=true" % name)
+
+    former = shutil.copytree(os.path.join(harness.ROOT, "catalogue"), cluster.path("former"))
+    path = pathlib.Path(former, name, "package.json")
+    path.write_text(path.read_text().replace('"newDefault": "mesos-%s", "independent": true,' % name, ""))
+    assert install("install", "--catalogue=" + former) == install("update", "--force") == {None}
