@@ -7,8 +7,8 @@
 #include "model/framework.h"
 
 #define CHECK_INTERVAL_NS NS_PER_S
-#define DEFAULT_TIMEOUT_NS (20 * NS_PER_S) // without --agent_silence_timeout
-#define PING_NS_PER_AGENT NS_PER_MS        // that flag asks for at most 1,000 pings a second
+#define DEFAULT_TIMEOUT_NS (10 * NS_PER_S) // without --agent_silence_timeout
+#define PING_NS_PER_AGENT NS_PER_MS        // a timeout asks for at most 1,000 pings a second
 
 // An answer is late after this part of the timeout. Agents are pinged at different times, so of
 // those that fail together, most are only late when the first one times out.
@@ -16,13 +16,19 @@ enum { LATE_DIVISOR = 5 };
 
 static bool may_presume_dead(const struct master *m)
 {
-    return m->options.agent_silence_timeout_ns > 0;
+    return m->options.agent_silence_timeout_ns > 0 || m->silence.has_service;
+}
+
+static int64_t wanted_timeout_ns(const struct master *m)
+{
+    int64_t given = m->options.agent_silence_timeout_ns;
+    return given > 0 ? given : DEFAULT_TIMEOUT_NS;
 }
 
 int64_t master_ping_interval_ns(const struct master *m)
 {
     int64_t usual = m->options.agent_ping_timeout_ns;
-    int64_t wanted = m->options.agent_silence_timeout_ns / 2;
+    int64_t wanted = wanted_timeout_ns(m) / 2;
     int64_t affordable = (int64_t)(m->agents.count + m->recovered.count) * PING_NS_PER_AGENT;
     int64_t interval = wanted > affordable ? wanted : affordable;
     return may_presume_dead(m) && interval < usual ? interval : usual;
@@ -30,9 +36,8 @@ int64_t master_ping_interval_ns(const struct master *m)
 
 static int64_t timeout_ns(const struct master *m)
 {
-    int64_t given = may_presume_dead(m) ? m->options.agent_silence_timeout_ns : DEFAULT_TIMEOUT_NS;
-    int64_t interval = master_ping_interval_ns(m);
-    return given > interval ? given : interval;
+    int64_t wanted = wanted_timeout_ns(m), interval = master_ping_interval_ns(m);
+    return wanted > interval ? wanted : interval;
 }
 
 // ---- telling the services ----
@@ -120,8 +125,7 @@ static void review_hold(struct master *m)
 static bool judge(const struct master *m, const Mesos__V1__AgentInfo *info, int64_t waited_ns,
                   enum silence *silence)
 {
-    enum silence verdict =
-        may_presume_dead(m) && !is_held(m) ? SILENCE_PRESUMED_DEAD : SILENCE_AWAITED;
+    enum silence verdict = is_held(m) ? SILENCE_AWAITED : SILENCE_PRESUMED_DEAD;
     if (verdict <= *silence || waited_ns < timeout_ns(m))
         return false;
     *silence = verdict;
@@ -180,6 +184,7 @@ void master_silence_note_subscriber(struct framework *f)
 {
     if (!is_listener(f))
         return;
+    f->master->silence.has_service = true;
     start_checks(f->master);
     if (f->master->silence.listed_count > 0)
         master_framework_send(f, make_list(f->master));
@@ -187,5 +192,5 @@ void master_silence_note_subscriber(struct framework *f)
 
 bool master_doubts_itself(const struct master *m)
 {
-    return may_presume_dead(m) && m->silence.is_majority_late && m->silence.listed_count > 1;
+    return m->silence.is_majority_late && m->silence.listed_count > 1;
 }

@@ -6,8 +6,9 @@
 //   NONE ──no answer in time──> AWAITED ──unless held──> PRESUMED_DEAD
 //     ^────────── any message ─────┴──────────────────────────┘
 //
-// An agent is presumed dead only with --agent_silence_timeout. It then gets no offers, and the
-// service starts stand-ins for its stateless instances.
+// An agent that is presumed dead gets no offers, and the service starts stand-ins for its stateless
+// instances. A master without a service behaves as Mesos does, unless it has
+// --agent_silence_timeout.
 //
 // If most agents are late, the fault is probably the master's. It then presumes no agent dead, for
 // as long as agents keep returning. A new leader begins with such a hold. All times are on the

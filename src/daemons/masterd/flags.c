@@ -146,8 +146,7 @@ static const struct flag rows[] = {
     ROW(agent_silence_timeout, FLAG_DURATION, NULL, FLAG_CLUSTER,
         "Not in Mesos. An agent that has not answered for this long gets no offers, and "
         "mesos-marathon starts stand-ins for its stateless instances. No task is killed. "
-        "`mesos cluster init` and `join` set 10secs. Not given, or 0secs: instances wait until "
-        "their agent is unreachable."),
+        "Not given, or 0secs: 10secs, once a mesos-marathon has subscribed."),
     ALIAS(
         agent_reregister_timeout, "slave_reregister_timeout", FLAG_DURATION, "10mins", FLAG_CLUSTER,
         "How long agents may take to come back, to a new master or after their connection broke."),

@@ -71,7 +71,7 @@ def list_ready(service):
 
 def test_each_stateless_shape_runs_again(hub, cluster):
     machines, images = [hub.add() for _ in range(3)], save_images(cluster.path("images"), plain={})
-    masters = Masters(cluster, [{"ip": netns.SUBNET + "1"}] * 3, agent_silence_timeout="10secs")
+    masters = Masters(cluster, [{"ip": netns.SUBNET + "1"}] * 3)
     master = masters.wait_whole()
     services = Services(cluster, master, master_flag=masters.list, mesos_role="services", mesos_user=OWNER, election_timeout="2secs")
 

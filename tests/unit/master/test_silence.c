@@ -33,7 +33,7 @@ static void subscribe(void)
     master_silence_note_subscriber(service.base.framework);
 }
 
-static void begin(int64_t timeout_s)
+static void begin_without_service(int64_t timeout_s)
 {
     struct master_options options;
     master_options_init(&options);
@@ -41,6 +41,11 @@ static void begin(int64_t timeout_s)
     world_begin(&w, &options);
     for (size_t i = 0; i < AGENTS; i++)
         connect_agent(i, false);
+}
+
+static void begin(int64_t timeout_s)
+{
+    begin_without_service(timeout_s);
     subscribe();
 }
 
@@ -79,12 +84,26 @@ static void a_silent_agent_gets_no_offers_until_it_answers(void **state)
     assert_true(master_agent(w.master, "M-S0")->active);
 }
 
-static void without_the_flag_nobody_is_presumed_dead(void **state)
+static void a_service_needs_no_flag(void **state)
 {
     (void)state;
     begin(0);
+    after(15); // the ping that was due before it subscribed
     ends[0].mute = true;
-    assert_string_equal(after(70), "1 awaited, 0 dead");
+    assert_string_equal(after(16), "0 awaited, 1 dead");
+    world_fail_over(&w);
+    subscribe();
+    for (size_t i = 1; i < AGENTS; i++)
+        connect_agent(i, true);
+    assert_string_equal(after(13), "0 awaited, 1 dead");
+}
+
+static void without_a_service_or_the_flag_nobody_is_presumed_dead(void **state)
+{
+    (void)state;
+    begin_without_service(0);
+    ends[0].mute = true;
+    world_pass(&w, 70);
     assert_true(master_agent(w.master, "M-S0")->active);
 }
 
@@ -135,7 +154,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_silent_agent_gets_no_offers_until_it_answers, end),
-        cmocka_unit_test_teardown(without_the_flag_nobody_is_presumed_dead, end),
+        cmocka_unit_test_teardown(a_service_needs_no_flag, end),
+        cmocka_unit_test_teardown(without_a_service_or_the_flag_nobody_is_presumed_dead, end),
         cmocka_unit_test_teardown(a_master_that_hears_few_agents_doubts_itself, end),
         cmocka_unit_test_teardown(a_new_leader_waits_while_agents_keep_returning, end),
         cmocka_unit_test_teardown(a_master_that_is_behind_blames_nobody, end),

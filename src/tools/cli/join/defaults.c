@@ -112,8 +112,8 @@ const struct cluster_default cluster_defaults[] = {
      .effect = "Each master saves the whole cluster there every hour, with its keys, and keeps the "
                "last 24 backups."},
     {"master", "agent_silence_timeout", "10secs",
-     .effect = "Stateless apps are replaced when their node has been silent for 10 seconds. The "
-               "former instance may still run until that node returns."},
+     .effect = "A node that has been silent for 10 seconds gets no new tasks, also while no "
+               "mesos-marathon runs."},
 };
 
 const size_t cluster_default_count = ARRAY_COUNT(cluster_defaults);
