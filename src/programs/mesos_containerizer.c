@@ -676,15 +676,15 @@ static void set_rlimits(struct order_reader reader)
     }
 }
 
-// Without root the score cannot go below the one that systemd gave to the user's session. The
-// process then keeps the agent's.
+// Without CAP_SYS_RESOURCE the score cannot go below the one that the agent was given. The process
+// then keeps the agent's.
 static void set_oom_score(int proc, const char *score)
 {
     static const char file[] = "/proc/self/oom_score_adj";
     int fd = openat(proc, file + strlen("/proc/"), O_WRONLY | O_CLOEXEC);
     if (fd < 0)
         contain_fail("Failed to open", file);
-    if (write(fd, score, strlen(score)) < 0 && (errno != EACCES || geteuid() == 0))
+    if (write(fd, score, strlen(score)) < 0 && errno != EACCES)
         contain_fail("Failed to write", file);
     close(fd);
 }

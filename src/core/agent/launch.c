@@ -188,6 +188,8 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     spec->environment = agent_environment_make(executor, spec->arena);
     LIST_FOREACH (&executor->queued, struct agent_task, link, task) {
         spec->has_checks |= task->info->check != NULL || task->info->health_check != NULL;
+        spec->has_oom_bias = executor->is_generated && task->info->has_meseta_oom_bias;
+        spec->oom_bias_mb = task->info->meseta_oom_bias;
         if (gpu_is_share(resources_scalar(task->resources, "gpus")))
             spec->shared_gpu = arena_printf(spec->arena, "%lld %s",
                                             (long long)gpu_share_read_label(task->info->labels).id,

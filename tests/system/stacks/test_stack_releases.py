@@ -2,6 +2,7 @@
 """Later releases of a stack: one digest for each image, and instances that count only once they are ready."""
 
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -360,6 +361,29 @@ def test_a_service_with_a_volume_starts_first_if_it_says_so(team):
     assert "keeps failing" in team.deploy(site, "--wait", "--watch=1", status=1, COMMAND="exit 1")
     assert team.list_tasks("site").keys() >= old.keys()
     team.run("delete", "site", "--yes", "--wait")
+
+
+@pytest.mark.cgroups
+def test_the_kernel_takes_a_job_before_a_database_without_a_limit(team):
+    text = "name: big\nservices: {db: {image: base, init: true, command: [sh, -c, '${COMMAND}']}}"
+    team.deploy(text, "--wait", COMMAND="busybox dd if=/dev/zero bs=300M count=1 | sleep 1000")
+    number = team.lab.mesos("ann", "job", "submit", "-q", "--mem=32", "--", "sh", "-c", "exec sleep 7531").strip()
+
+    def find_process(words):
+        """Returns its MB, and its rank among the kernel's victims."""
+        for path in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (path / "cmdline").read_text("latin-1").replace("\0", " ").startswith(words):
+                    return int((path / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") >> 20, int((path / "oom_score").read_text())
+        return 0, 0
+
+    try:
+        database = "busybox dd if=/dev/zero bs=300M"
+        harness.wait_for(lambda: find_process(database)[0] >= 300 and find_process("sleep 7531")[1], 30, "both processes")
+        assert find_process("sleep 7531")[1] > find_process(database)[1]
+    finally:
+        team.lab.mesos("ann", "job", "cancel", number)
+        team.run("delete", "big", "--yes", "--wait")
 
 
 def test_a_wait_never_succeeds_on_a_crash_loop(team):

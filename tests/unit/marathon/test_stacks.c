@@ -106,6 +106,25 @@ static void test_a_second_deploy_keeps_the_order_of_the_first(void **state)
     world_close(w);
 }
 
+static void test_jobs_are_killed_before_apps(void **state)
+{
+    struct world world, *w = &world;
+    open_cluster(w, state);
+    w->options.auto_mem_limit = UINT64_C(4) << 30;
+    world_crash(w);
+    as(w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'}}", 201, "");
+    world_pass(w, 2);
+    assert_int_equal(w->tasks[0].info->meseta_oom_bias, 4096);
+    as(w, "ann", "PUT", "/v2/apps/auto", "{'cmd':'x','autoMem':true}", 201, "");
+    as(w, "ann", "PUT", "/v2/apps/fixed", "{'cmd':'x','mem':2000}", 201, "");
+    as(w, "zoe", "PUT", "/v2/apps/burst", "{'cmd':'x','resourceLimits':{'mem':999}}", 201, "");
+    world_pass(w, 5);
+    assert_int_equal(world_task(w, "/auto", 0)->info->meseta_oom_bias, -128);
+    assert_int_equal(world_task(w, "/fixed", 0)->info->meseta_oom_bias, -2000);
+    assert_false(world_task(w, "/burst", 0)->info->has_meseta_oom_bias);
+    close_cluster(w);
+}
+
 static void test_an_owners_limit_holds(void **state)
 {
     static const char app[] = "{'cmd':'x','cpus':0.1,'autoMem':true,'resourceLimits':{'mem':9999}}";
@@ -371,6 +390,7 @@ int main(void)
         cmocka_unit_test(test_a_step_runs_once_and_its_failure_stops_the_rest),
         cmocka_unit_test(test_a_second_deploy_keeps_the_order_of_the_first),
         cmocka_unit_test(test_only_its_own_deploys_expire_a_stacks_history),
+        cmocka_unit_test(test_jobs_are_killed_before_apps),
         cmocka_unit_test(test_an_owners_limit_holds),
         cmocka_unit_test(test_a_volume_is_created_beside_another),
         cmocka_unit_test(test_bad_options_are_refused),

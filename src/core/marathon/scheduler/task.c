@@ -4,6 +4,7 @@
 
 #include "marathon/scheduler/task.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "marathon/definition/id.h"
@@ -447,6 +448,22 @@ static void add_ready_ports(const struct launch *l, Mesos__V1__Labels *labels, s
         task_add_label(labels, READY_PORTS_LABEL, arena_strdup(arena, ports.data), arena);
 }
 
+// Makes a node that runs out of memory kill jobs before apps. An app counts only with what it uses
+// beyond its `mem`. A job counts as larger by the most that `autoMem` allows, and no more, so that
+// a runaway process outside the cluster still goes first. A limit that the user has set above `mem`
+// keeps Mesos' rule.
+static void set_oom_bias(const struct launch *l, Mesos__V1__TaskInfo *task)
+{
+    const struct app *app = l->instance->app;
+    const Marathon__App *d = l->version->definition;
+    bool has_auto_mem = app->owner->is_lasting && d->auto_mem;
+    if (WIRE_GET(d->resource_limits, has_mem) && d->resource_limits->mem > d->mem && !has_auto_mem)
+        return;
+    double mb = app->owner->is_lasting ? -d->mem : (double)(app->marathon->options.auto_mem_limit >> 20);
+    if (mb != 0)
+        WIRE_SET(task, meseta_oom_bias, (int32_t)fmax(INT32_MIN, fmin(mb, INT32_MAX)));
+}
+
 Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
                                struct arena *arena)
 {
@@ -465,6 +482,7 @@ Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID 
     task->health_check = app_health_make(l, arena);
     task->check = task_check_make(l, arena);
     task_add_limits(task, app->resource_limits, arena);
+    set_oom_bias(l, task);
     task->labels = task_labels(app->labels, app->n_labels, 2, arena);
     add_ready_ports(l, task->labels, arena);
     task->discovery = task_discovery(l, 0, l->version->spec.port_count, arena);

@@ -5,6 +5,7 @@
 // container ends with that reason.
 
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +17,8 @@
 #include "container/order_write.h"
 
 #define OOM_GRACE_NS NS_PER_S
+
+enum { OOM_SCORE_MIN = -999 }; // at -1000, not even a container's own limit would kill a process
 
 // Version 2 would kill processes to meet a limit below their use, so that is refused.
 static int lower(struct cgroup *cgroup, uint64_t bytes, struct error *err)
@@ -186,19 +189,30 @@ static int watch(struct container *container, struct error *err)
 
 // ---- the process ----
 
-// Sets the OOM score of a container that may use more than it requested. The kernel kills such
-// containers early when the machine runs out of memory, small requests first.
+// Returns an oom_score_adj, which is in thousandths of the machine's memory. Without a bias, Mesos'
+// rule holds: a container that may use more than it requested is killed early, small requests first.
+static int find_oom_score(const struct container *container, double machine)
+{
+    const struct container_spec *spec = container->spec;
+    double asked = fmin((double)spec->limits.mem_bytes, machine);
+    if (spec->has_oom_bias) {
+        double bias = fmax(spec->oom_bias_mb * 1024.0 * 1024, -asked);
+        return (int)fmax(OOM_SCORE_MIN, fmin(ceil(bias * 1000 / machine), 1000));
+    }
+    bool is_burstable = spec->is_command_task || container_is_nested(container);
+    if (!is_burstable || spec->limits.mem_max_bytes <= spec->limits.mem_bytes)
+        return 0;
+    return 1000 - (int)(asked * 1000 / machine);
+}
+
 static void put_oom_score(const struct container *container, struct buf *order)
 {
-    const struct container_limits *limits = &container->spec->limits;
-    bool is_burstable = container->spec->is_command_task || container_is_nested(container);
     uint64_t machine = machine_memory_bytes();
-    if (!is_burstable || limits->mem_max_bytes <= limits->mem_bytes || machine == 0)
-        return;
-    uint64_t asked = limits->mem_bytes < machine ? limits->mem_bytes : machine;
+    int score = machine > 0 ? find_oom_score(container, (double)machine) : 0;
     char text[32];
-    snprintf(text, sizeof(text), "%d", 1000 - (int)((double)asked * 1000 / (double)machine));
-    order_put_text(order, ORDER_OOM_SCORE, text);
+    snprintf(text, sizeof(text), "%d", score);
+    if (score != 0)
+        order_put_text(order, ORDER_OOM_SCORE, text);
 }
 
 static int enter(struct container *container, struct buf *order, struct error *err)
