@@ -17,12 +17,19 @@ struct restriction {
     struct map agents, users;
 };
 
+struct account_limit {
+    const allowance_message *allowance;
+    struct map users;
+};
+
 struct member_limits {
     struct arena *arena;                  // of the rest
     const char *framework_id, *stream_id; // of the sender
     struct map allowances;                // user -> allowance_message
     size_t restriction_count;
     struct restriction *restrictions;
+    size_t account_count;
+    struct account_limit *accounts;
 };
 
 void master_member_limits_free(struct master *m)
@@ -34,6 +41,8 @@ void master_member_limits_free(struct master *m)
         map_free(&limits->restrictions[i].agents);
         map_free(&limits->restrictions[i].users);
     }
+    for (size_t i = 0; i < limits->account_count; i++)
+        map_free(&limits->accounts[i].users);
     map_free(&limits->allowances);
     arena_free(limits->arena);
 }
@@ -59,6 +68,13 @@ int master_take_member_limits(struct framework *f,
         struct restriction *made = &limits->restrictions[limits->restriction_count++];
         WIRE_FOREACH (one, agent_ids, id)
             map_put(&made->agents, id, made);
+        WIRE_FOREACH (one, users, user)
+            map_put(&made->users, user, made);
+    }
+    limits->accounts = arena_calloc(arena, given->n_accounts + 1, sizeof(*limits->accounts));
+    WIRE_FOREACH (given, accounts, one) {
+        struct account_limit *made = &limits->accounts[limits->account_count++];
+        made->allowance = WIRE_COPY(arena, allowance_message, one->allowance);
         WIRE_FOREACH (one, users, user)
             map_put(&made->users, user, made);
     }
@@ -117,12 +133,16 @@ static double sum_named(Mesos__V1__Resource *const *resources, size_t count, con
     return sum;
 }
 
-static double sum_held(const struct master *m, const char *user, const char *name)
+// `account` is NULL for the user's own frameworks.
+static double sum_held(const struct master *m, const char *user,
+                       const struct account_limit *account, const char *name)
 {
     double sum = 0;
     MAP_FOREACH (&m->frameworks, entry) {
         const struct framework *f = entry->value;
-        if (strcmp(f->info->user, user) == 0 && !master_counts_as_service(f))
+        bool counts = account != NULL ? map_has(&account->users, f->info->user)
+                                      : strcmp(f->info->user, user) == 0;
+        if (counts && !master_counts_as_service(f))
             sum += (double)resources_scalar_of(f->used, name, false);
     }
     return sum;
@@ -139,18 +159,14 @@ static bool is_new_executor(const struct framework *f, const struct agent *a,
     return true;
 }
 
-const char *master_check_member_limits(const struct framework *f, const struct agent *a,
-                                       Mesos__V1__TaskInfo *const *tasks, size_t count,
-                                       const Mesos__V1__ExecutorInfo *executor)
+// Checks the tasks against the account's allowance, or without an account against the user's.
+static const char *check_allowance(const struct master *m, const char *user,
+                                   const struct account_limit *account,
+                                   Mesos__V1__TaskInfo *const *tasks, size_t count,
+                                   const Mesos__V1__ExecutorInfo *new_executor)
 {
-    const struct master *m = f->master;
-    const char *user = find_user(f);
-    if (user == NULL)
-        return NULL;
-    if (is_closed(a, user))
-        return arena_printf(m->scratch, "The node is in a partition that is not for the user '%s'",
-                            user);
-    const allowance_message *own = map_get(&m->member_limits->allowances, user);
+    const allowance_message *own =
+        account != NULL ? account->allowance : map_get(&m->member_limits->allowances, user);
     own = own != NULL ? own : map_get(&m->member_limits->allowances, "*");
     if (own == NULL)
         return NULL;
@@ -166,17 +182,38 @@ const char *master_check_member_limits(const struct framework *f, const struct a
         double needed = 0;
         if (!kinds[at].is_limited)
             continue;
-        if (is_new_executor(f, a, executor))
-            needed = sum_named(executor->resources, executor->n_resources, name);
+        if (new_executor != NULL)
+            needed = sum_named(new_executor->resources, new_executor->n_resources, name);
         for (size_t i = 0; i < count; i++)
             needed += sum_named(tasks[i]->resources, tasks[i]->n_resources, name);
-        double left = (double)kinds[at].most - sum_held(m, user, name);
+        double left = (double)kinds[at].most - sum_held(m, user, account, name);
         if (needed > 0 && needed > left)
             return arena_printf(m->scratch,
-                                "This needs %s:%.10g, but the limit of the user '%s' leaves "
+                                "This needs %s:%.10g, but the limit of the %s '%s' leaves "
                                 "%s:%.10g. Request less, or end other work. `mesos queue shares` "
                                 "shows the limit",
-                                name, needed / 1000, user, name, left > 0 ? left / 1000 : 0);
+                                name, needed / 1000, account != NULL ? "account" : "user",
+                                account != NULL ? own->user : user, name,
+                                left > 0 ? left / 1000 : 0);
     }
     return NULL;
+}
+
+const char *master_check_member_limits(const struct framework *f, const struct agent *a,
+                                       Mesos__V1__TaskInfo *const *tasks, size_t count,
+                                       const Mesos__V1__ExecutorInfo *executor)
+{
+    const struct master *m = f->master;
+    const char *user = find_user(f), *why = NULL;
+    if (user == NULL)
+        return NULL;
+    if (is_closed(a, user))
+        return arena_printf(m->scratch, "The node is in a partition that is not for the user '%s'",
+                            user);
+    if (!is_new_executor(f, a, executor))
+        executor = NULL;
+    for (size_t i = 0; why == NULL && i < m->member_limits->account_count; i++)
+        if (map_has(&m->member_limits->accounts[i].users, user))
+            why = check_allowance(m, user, &m->member_limits->accounts[i], tasks, count, executor);
+    return why != NULL ? why : check_allowance(m, user, NULL, tasks, count, executor);
 }

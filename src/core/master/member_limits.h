@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Applies the queue's limits and partitions to members' frameworks. The service computes what is
-// left for each user, and sends that in a REQUEST. The master stores none of it: a message is valid
-// until the next message, or until its framework subscribes again or is removed.
+// left for each user and account, and sends that in a REQUEST. The master stores none of it: a
+// message is valid until the next message, or until its framework subscribes again or is removed.
 
 #pragma once
 

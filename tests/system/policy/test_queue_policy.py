@@ -80,3 +80,20 @@ def test_apps_and_frameworks_count_for_their_user(secure):
         assert "TASK_FINISHED" in execute(secure, "bob", 3)
     finally:
         secure.mesos("ann", "app", "delete", "many", "--yes")
+
+
+def test_two_members_frameworks_share_their_accounts_limit(secure):
+    users = ",".join(shell(secure, who, "id -un").strip() for who in ("ann", "bob"))
+    secure.mesos("ada", "queue", "account", "lab", "--users=" + users, "--max-cpus=2")
+    try:
+        for who in "ann", "bob":
+            wait_for(lambda who=who: "leaves cpus:2." in execute(secure, who, 2.5), 30, "the master to know the limit")
+        shell(secure, "ann", """rm -f stop
+            mesos-execute --name=x --command="until test -e $PWD/stop; do sleep 0.1; done" --resources='cpus:1.5;mem:32' >log 2>&1 &
+            await 'grep TASK_RUNNING log'""")
+        told = execute(secure, "bob", 1.5)
+        assert "TASK_RUNNING" not in told and "the account 'lab' leaves cpus:0.5." in told, told
+        assert "TASK_FINISHED" in execute(secure, "bob", 0.5)
+    finally:
+        shell(secure, "ann", "touch stop; await 'grep TASK_FINISHED log'")
+        secure.mesos("ada", "queue", "account", "lab", "--delete")

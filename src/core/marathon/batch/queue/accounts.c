@@ -167,14 +167,19 @@ void accounts_lower_terms(const struct share *share, struct terms *terms)
                 terms->most[i] = (*at)->terms.most[i];
 }
 
+void account_lower_allowance(const struct order *order, struct account *account,
+                             struct amounts *left)
+{
+    if (!has_limits(account))
+        return;
+    count_holdings(order, account);
+    terms_lower_allowance(&account->terms, &account->held, left);
+}
+
 void accounts_lower_allowance(const struct share *share, struct amounts *left)
 {
-    ACCOUNTS_FOREACH (share, at) {
-        if (!has_limits(*at))
-            continue;
-        count_holdings(share->order, *at);
-        terms_lower_allowance(&(*at)->terms, &(*at)->held, left);
-    }
+    ACCOUNTS_FOREACH (share, at)
+        account_lower_allowance(share->order, *at, left);
 }
 
 const struct account *accounts_find_excess(const struct share *share, const struct want *before,

@@ -36,6 +36,9 @@ const char *account_of_run(const struct run *run);
 // Returns a warning if the run names an undefined account although its user has one; or NULL.
 const char *account_warn_unknown(const struct run *run, struct arena *arena);
 
+// Lowers `left` to what the account's limits leave.
+void account_lower_allowance(const struct order *order, struct account *account,
+                             struct amounts *left);
 // These three apply the limits of the user's accounts.
 void accounts_lower_terms(const struct share *share, struct terms *terms);
 void accounts_lower_allowance(const struct share *share, struct amounts *left);

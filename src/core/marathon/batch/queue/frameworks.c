@@ -6,7 +6,7 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
-#include "marathon/batch/queue/queue_parts.h"
+#include "marathon/batch/queue/accounts.h"
 #include "marathon/instances/holding.h"
 
 #define TELL_NS NS_PER_S        // the least time between two messages about changed use
@@ -15,6 +15,7 @@
 
 typedef Mesos__V1__Scheduler__Call__MemberLimits limits_message;
 typedef Mesos__V1__Scheduler__Call__MemberLimits__Allowance allowance_message;
+typedef Mesos__V1__Scheduler__Call__MemberLimits__Account account_message;
 typedef Mesos__V1__Scheduler__Call__MemberLimits__Restriction restriction_message;
 
 // ---- counting ----
@@ -41,22 +42,50 @@ static void count_holdings(struct marathon *m)
 
 // ---- telling the master ----
 
-static void add_allowance(const struct marathon *m, const struct share *share,
-                          limits_message *limits, struct arena *arena)
+// The allowance includes what the frameworks hold, since the master counts that itself. Returns NULL
+// if nothing is limited.
+static allowance_message *make_allowance(const char *name, struct amounts left,
+                                         struct amounts by_frameworks, struct arena *arena)
 {
-    const struct amounts left = shares_find_allowance(m, share->name);
     allowance_message *one =
         WIRE_NEW(arena, allowance_message, mesos__v1__scheduler__call__member_limits__allowance);
-    const int64_t *held = share->by_frameworks.of;
-    one->user = TEXT(share->name);
+    const int64_t *held = by_frameworks.of;
+    one->user = TEXT(name);
     if (left.of[ROOM_CPUS] != INT64_MAX)
         WIRE_SET(one, cpus, amount_bound(left.of[ROOM_CPUS] + held[ROOM_CPUS]));
     if (left.of[ROOM_MEM] != INT64_MAX)
         WIRE_SET(one, mem, amount_bound(left.of[ROOM_MEM] + held[ROOM_MEM]));
     if (left.of[ROOM_GPUS] != INT64_MAX)
         WIRE_SET(one, gpus, amount_bound(left.of[ROOM_GPUS] + held[ROOM_GPUS]));
-    if (one->has_cpus || one->has_mem || one->has_gpus)
+    return one->has_cpus || one->has_mem || one->has_gpus ? one : NULL;
+}
+
+static void add_allowance(const struct marathon *m, const struct share *share,
+                          limits_message *limits, struct arena *arena)
+{
+    allowance_message *one = make_allowance(share->name, shares_find_allowance(m, share->name),
+                                            share->by_frameworks, arena);
+    if (one != NULL)
         WIRE_PUSH(limits, allowances, one);
+}
+
+static void add_account(const struct marathon *m, struct account *account, limits_message *limits,
+                        struct arena *arena)
+{
+    account_message *one =
+        WIRE_NEW(arena, account_message, mesos__v1__scheduler__call__member_limits__account);
+    struct amounts left = {{INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX}}, by_frameworks = {0};
+    WIRE_RESERVE(arena, one, users, account->user_count);
+    for (size_t i = 0; i < account->user_count; i++) {
+        const struct share *user = account->users[i];
+        by_frameworks = amounts_sum(by_frameworks, user->by_frameworks);
+        if (holding_limits_user(m, user->name))
+            WIRE_PUSH(one, users, TEXT(user->name));
+    }
+    account_lower_allowance(order_of(m), account, &left);
+    one->allowance = make_allowance(account->name, left, by_frameworks, arena);
+    if (one->allowance != NULL && one->n_users > 0)
+        WIRE_PUSH(limits, accounts, one);
 }
 
 static void add_restriction(const struct marathon *m, const struct partition *partition,
@@ -90,12 +119,15 @@ static void tell_master(struct marathon *m)
             !marathon_acts_as_0_4(m))
             add_allowance(m, share, limits, arena);
     }
+    WIRE_RESERVE(arena, limits, accounts, order->accounts.count);
+    MAP_FOREACH (&order->accounts, entry)
+        add_account(m, entry->value, limits, arena);
     WIRE_RESERVE(arena, limits, restrictions, partitions_defined(m)->count);
     MAP_FOREACH (partitions_defined(m), entry)
         if (((const struct partition *)entry->value)->users.count > 0)
             add_restriction(m, entry->value, limits, arena);
     bool had_rules = order->frameworks.have_rules;
-    order->frameworks.have_rules = limits->n_allowances + limits->n_restrictions > 0;
+    order->frameworks.have_rules = limits->n_allowances + limits->n_accounts + limits->n_restrictions > 0;
     if (!had_rules && !order->frameworks.have_rules)
         return;
     Mesos__V1__Scheduler__Call__Request request = MESOS__V1__SCHEDULER__CALL__REQUEST__INIT;
