@@ -512,6 +512,39 @@ static void test_an_admins_file_keeps_the_automatic_volume_of_root(void **state)
     roster = roster_free(roster);
 }
 
+static void delete_redis(struct cluster *c)
+{
+    send(c, "DELETE", "/v2/apps/redis", "", 200, "");
+    pass(c, 30);
+}
+
+static void test_an_automatic_volume_outlasts_a_change_of_admins(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin_with_db(&c);
+    w->agents[0].attributes = OCI_ATTRIBUTE ":true";
+    set_roster(w, "admin");
+    w->options.roster = roster;
+    restart(&c);
+    w->login = "ann";
+    const char *mount = start_image(&c, "/redis");
+    for (int i = 0; i < 2; i++) {
+        delete_redis(&c);
+        w->login = i == 0 ? "zoe" : "master:m";
+        assert_string_equal(start_image(&c, "/redis"), mount);
+    }
+    delete_redis(&c);
+    set_roster(w, "member"); // an admin's app must not run as a member unasked
+    w->login = "zoe";
+    send(&c, "POST", "/v2/apps",
+         "{'id':'/redis','container':{'runtime':'oci','docker':{'image':'i'}}}", 201,
+         "does not get the volume 'ann.redis-");
+    send(&c, "GET", "/v2/apps/redis", "", 200, "\"user\":\"zoe\"");
+    finish(&c);
+    roster = roster_free(roster);
+}
+
 static void test_members_have_only_their_own(void **state)
 {
     (void)state;
@@ -823,6 +856,7 @@ int main(void)
         cmocka_unit_test(test_bad_requests_change_nothing),
         cmocka_unit_test(test_an_admins_file_keeps_the_volume_of_root),
         cmocka_unit_test(test_an_admins_file_keeps_the_automatic_volume_of_root),
+        cmocka_unit_test(test_an_automatic_volume_outlasts_a_change_of_admins),
         cmocka_unit_test(test_members_have_only_their_own),
         cmocka_unit_test(test_a_member_gets_half_of_a_nodes_disk),
         cmocka_unit_test(test_an_admin_limits_a_users_volumes),

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/log.h"
 #include "marathon/apps/deployed.h"
 #include "marathon/definition/id.h"
@@ -135,15 +136,36 @@ void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon_
             add_volume(arena, next, one->container_path, one->volume);
 }
 
-// The image's paths are not known yet, so a name with any hash counts.
-bool image_volumes_are_left(const struct marathon *m, const char *id, const Marathon__App *next)
+// The image's paths are not known yet, so a name with any hash counts. `stems` is a cache by user.
+static bool is_name_of(struct arena *arena, struct map *stems, const char *name, const char *id,
+                       const char *user)
+{
+    char *stem = map_get(stems, user);
+    if (stem == NULL) {
+        stem = make_name(arena, id, doc_filled(user), "");
+        stem[strlen(stem) - NAME_HASH_SIZE] = '\0';
+        map_put(stems, user, stem);
+    }
+    return text_starts_with(name, stem) && ascii_is_hex(name + strlen(stem), NAME_HASH_SIZE);
+}
+
+void image_volumes_find_left(const struct marathon *m, const char *id, const Marathon__App *next,
+                             struct map *left)
 {
     if (!wants_volumes(next))
-        return false;
+        return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    char *stem = make_name(arena, id, NULL, "");
-    stem[strlen(stem) - NAME_HASH_SIZE] = '\0';
-    return volumes_have_stem(m, stem, NAME_HASH_SIZE, NULL);
+    struct map stems = MAP_INIT;
+    MAP_FOREACH (volumes_all(m), entry) {
+        const char *user = volumes_find_user(m, entry->key);
+        if (text_is_equal(user, m->options.user) && is_name_of(arena, &stems, entry->key, id, ""))
+            map_put(left, "", TEXT(entry->key));
+        // ann's apps /db and /ann/db have the same stem.
+        else if (is_name_of(arena, &stems, entry->key, id, user) &&
+                 app_find(m, arena_printf(arena, "/%s%s", owner_namespace(arena, user), id)) == NULL)
+            map_put(left, user, TEXT(entry->key));
+    }
+    map_free(&stems);
 }
 
 int image_volumes_check(const Marathon__App *next, struct error *err)

@@ -20,7 +20,9 @@ bool image_volumes_are_needed(const struct app *app, const struct version *versi
 bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Gives the app's next definition the volumes that were added to its current one.
 void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next);
-// Whether a removed app of this id, which had no `user`, has left a volume that `next` would get.
-bool image_volumes_are_left(const struct marathon *m, const char *id, const Marathon__App *next);
+// Finds the volumes that earlier apps of this id have left, if `next` wants such volumes. Adds each
+// app's user to `left`, or "" if it had none, with the name of one of its volumes.
+void image_volumes_find_left(const struct marathon *m, const char *id, const Marathon__App *next,
+                             struct map *left);
 // Returns -EINVAL if several instances would share a volume that nobody has asked for.
 int image_volumes_check(const Marathon__App *next, struct error *err);

@@ -9,6 +9,7 @@
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
 #include "marathon/scheduler/member.h"
+#include "marathon/volumes/volume.h"
 
 enum { NAMED_MAX = 50 };
 
@@ -59,12 +60,39 @@ static void add_others_groups(struct rest_call *c, const char *user, struct map 
     }
 }
 
+static bool has_left_volume(const struct rest_call *c, const struct change *change,
+                            const char *user)
+{
+    struct map left = MAP_INIT;
+    image_volumes_find_left(c->marathon, change->id, change->definition, &left);
+    bool has = map_has(&left, user);
+    map_free(&left);
+    return has;
+}
+
+// Returns the account for the request's new apps: that of the admin whose earlier app has left a
+// volume for one of them, or else the asker's own. May return NULL.
+static const char *find_heir(struct rest_call *c, const struct change *changes, size_t count)
+{
+    const char *own = member_find_admins_user(c), *heir = NULL;
+    for (size_t i = 0; heir == NULL && i < count; i++) {
+        struct map left = MAP_INIT;
+        if (names_no_user(&changes[i]) && app_find(c->marathon, changes[i].id) == NULL)
+            image_volumes_find_left(c->marathon, changes[i].id, changes[i].definition, &left);
+        MAP_FOREACH (&left, entry)
+            if (heir == NULL || text_is_equal(entry->key, own))
+                heir = member_keep_user(c, doc_filled(entry->key), NULL);
+        map_free(&left);
+    }
+    return heir != NULL ? heir : own;
+}
+
 // Only one owner's apps share private networks and volumes. So a new app stays without a user if
 // another app of its top-level group does.
 void rights_choose_users(struct rest_call *c, const struct change *changes, size_t count)
 {
     struct map unnamed = MAP_INIT; // top-level groups, as keys
-    const char *own = NULL;
+    const char *heir = find_heir(c, changes, count), *own = NULL;
     for (size_t i = 0; i < count; i++) {
         if (!names_no_user(&changes[i]))
             continue;
@@ -74,8 +102,9 @@ void rights_choose_users(struct rest_call *c, const struct change *changes, size
         if (app != NULL && !is_of_package(next))
             next->user =
                 TEXT(member_keep_user(c, app_user(app), definition_maker(app->current.definition)));
-        else if (!is_of_package(next) && !image_volumes_are_left(c->marathon, changes[i].id, next))
-            user = member_choose_user(c, next);
+        else if (heir != NULL && !is_of_package(next) && !has_left_volume(c, &changes[i], "") &&
+                 !member_needs_default_user(c, next))
+            user = arena_strdup(c->arena, heir);
         if (user != NULL)
             own = user;
         else if (definition_user(next) == NULL)
@@ -214,6 +243,24 @@ static void warn_of_takeover(struct rest_call *c, const struct change *change)
                                 definition_maker(next));
 }
 
+static void warn_of_left_volume(struct rest_call *c, const struct change *change)
+{
+    const struct app *app = app_find(c->marathon, change->id);
+    const Marathon__App *next = change->definition;
+    if (next == NULL || (app != NULL && text_is_equal(app_user(app), definition_user(next))))
+        return;
+    struct map left = MAP_INIT;
+    image_volumes_find_left(c->marathon, change->id, next, &left);
+    if (!map_has(&left, definition_user(next) != NULL ? definition_user(next) : ""))
+        MAP_FOREACH (&left, entry)
+            rest_warn(c,
+                      "%s: it does not get the volume '%s', which an app of this id had as '%s'. "
+                      "To use that data, give it that `user`, and mount the volume by its name",
+                      change->id, (const char *)entry->value,
+                      volumes_find_user(c->marathon, entry->value));
+    map_free(&left);
+}
+
 bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count)
 {
     struct groups groups = {0};
@@ -226,7 +273,9 @@ bool rights_check_handovers(struct rest_call *c, const struct change *changes, s
     if (!is_good)
         return false;
     warn_of_unnamed(c, changes, count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         warn_of_takeover(c, &changes[i]);
+        warn_of_left_volume(c, &changes[i]);
+    }
     return true;
 }

@@ -154,8 +154,7 @@ static const char *find_label(const Mesos__V1__TaskInfo *task)
 
 // ---- an admin's work without a user ----
 
-// Returns the Unix account of the admin who asks. Root, guests and most logins have none.
-static const char *find_admins_user(const struct rest_call *c)
+const char *member_find_admins_user(const struct rest_call *c)
 {
     const struct marathon *m = c->marathon;
     if (c->request->rights != MARATHON_ADMIN || c->request->user == NULL)
@@ -172,7 +171,7 @@ const char *member_keep_user(const struct rest_call *c, const char *present, con
         return NULL;
     struct standing standing = roster_find_standing(c->marathon->options.roster, present);
     bool is_admins = standing.rank == RANK_ADMIN && text_is_equal(standing.user, present);
-    return text_is_equal(present, find_admins_user(c)) || (is_admins && maker == NULL)
+    return text_is_equal(present, member_find_admins_user(c)) || (is_admins && maker == NULL)
                ? arena_strdup(c->arena, present)
                : NULL;
 }
@@ -187,11 +186,10 @@ static bool may_have_data(const struct marathon *m, const struct version *versio
     return volumes_have_owner(m, &version->spec, m->options.user);
 }
 
-const char *member_choose_user(struct rest_call *c, const Marathon__App *definition)
+bool member_needs_default_user(struct rest_call *c, const Marathon__App *definition)
 {
-    const char *user = find_admins_user(c);
-    if (user == NULL || definition_maker(definition) != NULL) // it may be a member's file
-        return NULL;
+    if (definition_maker(definition) != NULL) // it may be a member's file
+        return true;
     struct version version = {.definition = (Marathon__App *)(uintptr_t)definition,
                               .health = health_plan_new(definition, 0)};
     spec_read(c->arena, definition, &version.spec);
@@ -199,7 +197,14 @@ const char *member_choose_user(struct rest_call *c, const Marathon__App *definit
     bool needs_admins = privileges_find_in_task(make_sample(c, &version), NULL) != NULL ||
                         may_have_data(c->marathon, &version);
     version_clear(&version);
-    return needs_admins ? NULL : arena_strdup(c->arena, user);
+    return needs_admins;
+}
+
+const char *member_choose_user(struct rest_call *c, const Marathon__App *definition)
+{
+    const char *user = member_find_admins_user(c);
+    return user == NULL || member_needs_default_user(c, definition) ? NULL
+                                                                    : arena_strdup(c->arena, user);
 }
 
 // ---- node access ----

@@ -30,9 +30,12 @@ void member_warn_of_takeover(struct rest_call *c, const char *id, const char *ma
 // These two choose the user of an admin's definition that names none. NULL: it stays without one.
 // Work that runs as `present`, which may be NULL, keeps that user if it is an admin's account.
 const char *member_keep_user(const struct rest_call *c, const char *present, const char *maker);
-// New work runs as the admin who asks, unless it needs the privileges or the data of the service's
-// user. `definition` is normalized.
+// New work runs as the admin who asks, unless it needs the service's user.
 const char *member_choose_user(struct rest_call *c, const Marathon__App *definition);
+// Whether new work needs that user's privileges or data. `definition` is normalized.
+bool member_needs_default_user(struct rest_call *c, const Marathon__App *definition);
+// Returns the Unix account of the admin who asks. Root, guests and most logins have none.
+const char *member_find_admins_user(const struct rest_call *c);
 
 // These do nothing unless a member asks. But a project's definition is checked whoever asks.
 // Makes her the user of a definition that names none, and names her in its labels unless it is a

@@ -52,8 +52,6 @@ const struct map *volumes_all(const struct marathon *m);              // the key
 const char *volumes_find_user(const struct marathon *m, const char *name); // it must exist
 // Whether one of the volumes that it mounts exists, and is that user's.
 bool volumes_have_owner(const struct marathon *m, const struct spec *spec, const char *user);
-// Whether the user has a volume whose name is `stem` and so many hexadecimal digits.
-bool volumes_have_stem(const struct marathon *m, const char *stem, size_t digits, const char *user);
 bool volumes_allow_agent(const struct marathon *m, const struct spec *spec, const char *agent_id);
 // Whether its owner's limit lets the version's first task create its volumes on that agent.
 bool volumes_may_create(const struct marathon *m, const struct version *version,

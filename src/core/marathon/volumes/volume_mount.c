@@ -2,7 +2,6 @@
 //
 // Whether and where a task can mount its named volumes.
 
-#include "base/ascii.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/volume.h"
@@ -124,15 +123,14 @@ bool volumes_have_owner(const struct marathon *m, const struct spec *spec, const
     return false;
 }
 
-bool volumes_have_stem(const struct marathon *m, const char *stem, size_t digits, const char *user)
+const struct map *volumes_all(const struct marathon *m)
 {
-    MAP_FOREACH (&m->volumes->by_name, entry) {
-        const struct volume *v = entry->value;
-        if (text_starts_with(v->name, stem) && ascii_is_hex(v->name + strlen(stem), digits) &&
-            volume_allows_user(m, v, user))
-            return true;
-    }
-    return false;
+    return &m->volumes->by_name;
+}
+
+const char *volumes_find_user(const struct marathon *m, const char *name)
+{
+    return find(m, name)->user;
 }
 
 static int64_t count_copies(const struct marathon *m, const char *user)
