@@ -3,8 +3,8 @@
 // The last good definition serves until a new one is ready. A task whose command begins with "bad"
 // fails at once.
 
+#include "member_stories.h"
 #include "model/id_range.h"
-#include "stories.h"
 
 #define STRATEGY(members) ",'upgradeStrategy':{" members "}"
 #define VOLUME(members) ",'container':{'volumes':[{'containerPath':'d'," members "}]}"
@@ -273,6 +273,30 @@ static void test_a_stop_brings_back_an_instance_that_has_ended_first(void **stat
     world_close(w);
 }
 
+static void test_a_new_user_keeps_the_good_definition_unless_she_is_a_member(void **state)
+{
+    (void)state;
+    for (int is_member = 0; is_member < 2; is_member++) {
+        struct world world, *w = &world;
+        begin_with_room(w);
+        set_roster(w, "member");
+        w->options.roster = roster;
+        world_crash(w);
+        w->login = "zoe";
+        deploy(w, "good", ",'user':'root'");
+        play(w, 10);
+        deploy(w, "bad", is_member ? ",'user':'ann'" : ",'user':'nobody'");
+        play(w, 10);
+        end_all(w, "good", TASK(FAILED));
+        play(w, 10);
+        assert_int_equal(count(w, "good"), !is_member);
+        for (size_t i = 0; i < w->task_count; i++)
+            assert_int_equal(text_is_equal(w->tasks[i].info->command->user, "root"),
+                             text_is_equal(w->tasks[i].info->command->value, "good"));
+        close_cluster(w);
+    }
+}
+
 static void test_a_stopped_release_that_gets_ready_is_good(void **state)
 {
     (void)state;
@@ -331,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_a_service_that_waits_for_a_step_outlives_its_node),
         cmocka_unit_test(test_a_missing_image_takes_no_instance_that_crashes),
         cmocka_unit_test(test_a_stop_brings_back_an_instance_that_has_ended_first),
+        cmocka_unit_test(test_a_new_user_keeps_the_good_definition_unless_she_is_a_member),
         cmocka_unit_test(test_a_stopped_release_that_gets_ready_is_good),
         cmocka_unit_test(test_a_crash_loop_does_not_keep_its_fix_out),
         cmocka_unit_test(test_an_old_program_need_not_pass_the_new_readiness_check),

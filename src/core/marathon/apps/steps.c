@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "auth/roster.h"
 #include "base/log.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
@@ -49,13 +50,18 @@ static int64_t find_running(const struct app *app, const struct change *change)
     return 0;
 }
 
-// Returns whether instances of `good` can take the places of those of `next`.
-static bool may_take_places(const Marathon__App *good, const Marathon__App *next)
+// Returns whether instances of `good` can take the places of those of `next`. A member who is given
+// an app could scale it, so she gets no definition of another user with it.
+static bool may_take_places(const struct marathon *m, const Marathon__App *good,
+                            const Marathon__App *next)
 {
+    const char *user = definition_user(next);
+    if (m->options.roster != NULL && user != NULL && !text_is_equal(definition_user(good), user) &&
+        roster_is_members_owner(m->options.roster, user))
+        return false;
     return good->run_once == NULL && next->run_once == NULL &&
            rollout_is_daemon(good) == rollout_is_daemon(next) &&
-           volumes_have_persistent(good) == volumes_have_persistent(next) &&
-           text_is_equal(definition_user(good), definition_user(next));
+           volumes_have_persistent(good) == volumes_have_persistent(next);
 }
 
 // A rollback restores the step that the app was in, but no goodness that has ended since.
@@ -93,7 +99,7 @@ static void choose_former(struct app *app, struct change *change)
         return;
     }
     own->former->part = 0; // nobody has approved the definition that is being replaced
-    if (may_be_good && may_take_places(app->current.definition, change->definition))
+    if (may_be_good && may_take_places(app->marathon, app->current.definition, change->definition))
         former_keep_ready(app);
     else
         former_distrust(app);
@@ -185,7 +191,7 @@ static void recover_good(struct app *app)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *text = former != NULL ? former->text : find_serving(app);
     const Marathon__App *good = app_parse(text, arena);
-    if (good == NULL || !may_take_places(good, now))
+    if (good == NULL || !may_take_places(app->marathon, good, now))
         return;
     if (former == NULL &&
         WIRE_GET(good->container, n_volumes) < WIRE_GET(now->container, n_volumes))
