@@ -386,6 +386,16 @@ def test_the_kernel_takes_a_job_before_a_database_without_a_limit(team):
         team.run("delete", "big", "--yes", "--wait")
 
 
+def test_a_service_that_stops_first_serves_again_in_a_broken_release(team):
+    text = "name: solo\nservices: {worker: {image: base, init: true, command: [sh, -c, '${COMMAND}']}}"
+    team.deploy(text, "--wait", COMMAND="echo good >/tmp/release; exec sleep 1000")
+    assert "keeps failing" in team.deploy(text, "--wait", "--watch=5", status=1, COMMAND="exit 1")
+    harness.wait_for(lambda: team.lab.run("ann", "mesos", "app", "exec", "solo/worker", "cat", "/tmp/release").stdout == "good\n", 30,
+                     "the good release")
+    assert "deployment_stuck" in team.lab.run("ann", "mesos", "status", "-o", "json").stdout
+    team.run("delete", "solo", "--yes", "--wait")
+
+
 def test_a_wait_never_succeeds_on_a_crash_loop(team):
     loop = "name: loop\nservices: {db: {image: base, command: [sh, -c, '${COMMAND}'], volumes: [data:/data]}}\nvolumes: {data: {}}"
     team.deploy(loop, "--wait", COMMAND="trap exit TERM; sleep 1000 & wait")

@@ -3,6 +3,7 @@
 // The last good definition serves until a new one is ready. A task whose command begins with "bad"
 // fails at once.
 
+#include "marathon/inspection.h"
 #include "member_stories.h"
 #include "model/id_range.h"
 
@@ -92,6 +93,18 @@ static void lose_good_node(struct world *w)
     while (!runs(w, task, "good"))
         task++;
     world_lose_agent(w, task->agent);
+}
+
+static const char *show_troubles(struct world *w)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct inspection *inspection = inspection_new(w->core);
+    inspection_begin(inspection);
+    while (!inspection_go_on(inspection, w->now))
+        continue;
+    inspection_put_json(inspection, &(struct marathon_request){0}, 0, &text);
+    inspection_free(inspection);
+    return arena_strdup(w->arena, text.data);
 }
 
 // Makes the app's record that of release 0.6.0, which had no former definition in the last part.
@@ -273,6 +286,87 @@ static void test_a_stop_brings_back_an_instance_that_has_ended_first(void **stat
     world_close(w);
 }
 
+#define STOPS_FIRST STRATEGY("'minimumHealthCapacity':0,'maximumOverCapacity':0")
+
+// Returns for how many of the seconds all instances were good ones.
+static unsigned count_good_seconds(struct world *w, unsigned seconds, size_t all)
+{
+    unsigned good = 0;
+    for (unsigned i = 0; i < seconds; i++) {
+        play(w, 1);
+        good += count(w, "good") == all;
+        assert_in_range(world_count(w, NULL), 0, all);
+    }
+    return good;
+}
+
+static void test_the_good_definition_serves_between_the_tries_of_a_stop_first_update(void **state)
+{
+    (void)state;
+    static const struct service rows[] = {
+        {STOPS_FIRST, 1},
+        {STACK STRATEGY("'minimumHealthCapacity':0.5,'maximumOverCapacity':0,'awaitHealth':false"), 1},
+        {",'restartPolicy':{'condition':'onFailure'}" STACK STOPS_FIRST, 1},
+        {",'sticky':{'waitSeconds':1}", 1},
+        {",'requirePorts':true,'portDefinitions':[{'port':31005}]" STOPS_FIRST, 1},
+        {",'instances':3" STOPS_FIRST, 3},
+    };
+    for (const struct service *row = rows; row < rows + ARRAY_COUNT(rows); row++) {
+        struct world world, *w = &world;
+        begin_with_room(w);
+        deploy(w, "good", row->members);
+        play(w, 10);
+        deploy(w, "bad", row->members);
+        play(w, 10);
+        assert_int_equal(count(w, "good"), row->all);
+        assert_in_range(count_good_seconds(w, 700, row->all), 680, 700);
+        assert_non_null(strstr(show_troubles(w), "its new instances crash"));
+        end_all(w, "good", TASK(FAILED));
+        play(w, 5);
+        assert_int_equal(count(w, "good"), row->all);
+        world_store(w);
+        world_crash(w);
+        assert_in_range(count_good_seconds(w, 100, row->all), 80, 100);
+        assert_int_equal(world_get(w, "/v2/deployments")->count, 1);
+        world_pass(w, 120); // what the release lacked is there now, so it fails no more
+        assert_int_equal(count(w, "bad"), row->all);
+        assert_int_equal(world_get(w, "/v2/deployments")->count, 0);
+        world_close(w);
+    }
+}
+
+static void test_no_old_program_gets_data_that_a_newer_one_has_had(void **state)
+{
+    (void)state;
+    static const char *const rows[] = {VOLUME("'volume':'v'"), VOLUME("'persistent':{'size':1}"),
+                                       VOLUME("'hostPath':'/srv','mode':'RW'") STOPS_FIRST};
+    for (size_t row = 0; row < 2 * ARRAY_COUNT(rows); row++) {
+        struct world world, *w = &world;
+        bool has_begun = row % 2 == 1;
+        begin_with_room(w);
+        deploy(w, "good", rows[row / 2]);
+        play(w, 10);
+        if (has_begun) {
+            deploy(w, "bad", rows[row / 2]);
+            play(w, 20);
+            assert_int_equal(count(w, "good"), 0);
+        }
+        deploy(w, "typo", rows[row / 2]);
+        for (int turn = 0; turn < 1000; turn++) {
+            w->holds_tasks = count(w, "good") == 0;
+            world_turn(w, 1);
+            for (struct world_task *task = w->tasks; task < w->tasks + w->task_count; task++)
+                if (runs(w, task, "typo"))
+                    task->reason = REASON(CONTAINER_LAUNCH_FAILED);
+            end_all(w, "typo", TASK(FAILED));
+        }
+        assert_int_equal(count(w, "good"), !has_begun);
+        world_get(w, "/v2/apps/web");
+        assert_int_equal(strstr(w->answer.body.data, "may have changed its data") != NULL, has_begun);
+        world_close(w);
+    }
+}
+
 static void test_a_new_user_keeps_the_good_definition_unless_she_is_a_member(void **state)
 {
     (void)state;
@@ -355,6 +449,8 @@ int main(void)
         cmocka_unit_test(test_a_service_that_waits_for_a_step_outlives_its_node),
         cmocka_unit_test(test_a_missing_image_takes_no_instance_that_crashes),
         cmocka_unit_test(test_a_stop_brings_back_an_instance_that_has_ended_first),
+        cmocka_unit_test(test_the_good_definition_serves_between_the_tries_of_a_stop_first_update),
+        cmocka_unit_test(test_no_old_program_gets_data_that_a_newer_one_has_had),
         cmocka_unit_test(test_a_new_user_keeps_the_good_definition_unless_she_is_a_member),
         cmocka_unit_test(test_a_stopped_release_that_gets_ready_is_good),
         cmocka_unit_test(test_a_crash_loop_does_not_keep_its_fix_out),

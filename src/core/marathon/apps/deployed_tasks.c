@@ -138,6 +138,8 @@ void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *ta
 void deployed_take_state(struct instance *i)
 {
     struct app *app = i->app;
+    if (i->state == INSTANCE_PROVISIONED)
+        former_note_launch(i);
     if (i->state != INSTANCE_PROVISIONED || !app->current.spec.publishes ||
         app->inactive_count == 0)
         return;
@@ -319,9 +321,13 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
                      !i->is_stopping;
     if (is_fault && (is_pod || must_stay || status->state != TASK(FINISHED)))
         note_failure(i, status);
+    if (outcome_of(i, status).is_unstartable)
+        former_note_unstarted(i);
     if (is_fault && !i->is_stopping) {
         watch_note_failure(i, status);
         former_note_failure(i);
+        if (watch_is_looping(i->app))
+            former_fall_back(i);
     }
     if (is_fault || i->is_killing)
         move_note_failure(i);

@@ -5,7 +5,11 @@
 #include "marathon/apps/census.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/rollout.h"
+#include "marathon/definition/volume.h"
 #include "marathon/state/asker.h"
+
+#define FIRST_PAUSE_NS (10 * NS_PER_S) // between two tries of a change that has fallen back
+#define PAUSE_MAX_NS (900 * NS_PER_S)
 
 enum { EARLY_FAILURE_MS = 10000 }; // of a task's life
 
@@ -98,7 +102,7 @@ bool steps_remain(const struct app *app)
 static bool is_held_back(const struct app *app)
 {
     const struct deployed *own = deployed(app);
-    if (own->change != NULL && own->plan == PLAN_NONE)
+    if ((own->change != NULL && own->plan == PLAN_NONE) || former_awaits_try(app))
         return true;
     return own->plan != PLAN_RESTART && own->former->is_good && !steps_remain(app);
 }
@@ -221,6 +225,8 @@ void former_settle(struct app *app)
         steps_set_former(app, NULL, 0);
         return;
     }
+    if (former_awaits_try(app))
+        app_wake(app, former->fallback.next_try);
     if (!former->is_good || count_waiting(app) == 0 || former_share_out(app).former == 0) {
         former->has_cut_delay = false;
     } else if (is_barred(app)) {
@@ -230,4 +236,71 @@ void former_settle(struct app *app)
         former->has_cut_delay = true;
         app_reset_delay(app); // the new definition's failures have caused that back-off
     }
+}
+
+// ---- falling back ----
+
+static bool has_newer_program(const struct instance *i)
+{
+    return deployed(i->app)->former != NULL && !has_former_definition(i) && !i->only_pulls;
+}
+
+void former_note_launch(const struct instance *i)
+{
+    if (has_newer_program(i))
+        deployed(i->app)->former->fallback.start_count++;
+}
+
+void former_note_unstarted(const struct instance *i)
+{
+    if (!has_newer_program(i))
+        return;
+    struct fallback *fallback = &deployed(i->app)->former->fallback;
+    fallback->start_count = above(fallback->start_count, 1);
+}
+
+static bool may_have_new_data(struct app *app)
+{
+    const struct fallback *fallback = &deployed(app)->former->fallback;
+    if (fallback->has_all_starts && fallback->start_count == 0)
+        return false;
+    return volumes_have_state(app->current.definition) ||
+           volumes_have_state(steps_former_version(app)->definition);
+}
+
+void former_fall_back(const struct instance *i)
+{
+    struct app *app = i->app;
+    struct former *former = deployed(app)->former;
+    if (former == NULL || !former->is_good || former->kept > 0 || instance_is_outdated(i) ||
+        deployed(app)->plan != PLAN_RESTART || app->current.spec.is_daemon || former_awaits_try(app))
+        return;
+    struct census c = app_census(app);
+    if (c.old > 0 || c.ready > 0)
+        return;
+    if (may_have_new_data(app)) {
+        app_note_once(app, "its new definition kept failing, and may have changed its data. So "
+                           "the former one starts only after `mesos app rollback`");
+        return;
+    }
+    struct fallback *fallback = &former->fallback;
+    int64_t pause_ns = former_has_fallen_back(app) ? 2 * fallback->pause_ns : FIRST_PAUSE_NS;
+    fallback->pause_ns = pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS;
+    fallback->next_try = app->marathon->now.mono + fallback->pause_ns;
+    fallback->configured_at = app->current.configured_at;
+    app_note_once(app, "its new definition kept failing, so the last good one was started between "
+                       "the tries");
+}
+
+bool former_has_fallen_back(const struct app *app)
+{
+    const struct deployed *own = deployed(app);
+    return own->former != NULL && own->former->is_good && own->plan == PLAN_RESTART &&
+           own->former->fallback.configured_at == app->current.configured_at;
+}
+
+bool former_awaits_try(const struct app *app)
+{
+    return former_has_fallen_back(app) &&
+           app->marathon->now.mono < deployed(app)->former->fallback.next_try;
 }

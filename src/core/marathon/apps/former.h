@@ -10,15 +10,29 @@
 //   waits for its turn                  all
 //   is in one of its steps              those beyond that step's share
 //   replaces instances                  as many as are missing from `kept`
+//   has fallen back                     all, until the next try
 //   was stopped, after its last pause   all
 //
 // Only the change lowers `kept`, by the app's upgradeStrategy. A crash or a lost node does not.
+//
+// A change that stops first keeps none. If its new instances then keep failing, it *falls back*: the
+// good definition serves between the tries, which get rarer. An old program may damage data that a
+// newer one has written. So an app with state falls back only while no newer program has begun.
 
 #pragma once
 
 #include "marathon/apps/deployed.h"
 
 enum { FORMER_LAST_PART = INT32_MAX }; // a `part` that no pause follows
+
+// Not stored, so a new leader tries at once, and assumes that a newer program has begun.
+struct fallback {
+    int64_t configured_at; // of the definition that has failed; 0: none
+    int64_t pause_ns;
+    int64_t next_try;    // monotonic
+    bool has_all_starts; // this leader has seen the change begin
+    size_t start_count;  // launches of newer definitions, without those that could not start
+};
 
 struct former {
     char *text; // as app_store wrote it
@@ -28,6 +42,7 @@ struct former {
     size_t kept;        // how many instances must still have it; 0 unless it is good
     bool has_failed;    // the app's last failure was an early one of this definition. Not stored
     bool has_cut_delay; // for the instances that are missing now. Not stored
+    struct fallback fallback;
     struct version version; // its definition is parsed when an instance first needs it
 };
 
@@ -63,3 +78,11 @@ void former_distrust(struct app *app);                 // it is not good any mor
 void former_note_failure(const struct instance *i);    // of a task of any definition
 void former_note_final_exit(const struct instance *i); // by its `restartPolicy`
 void former_settle(struct app *app);                   // call after the app was settled
+
+// ---- falling back; likewise ----
+void former_note_launch(const struct instance *i);
+void former_note_unstarted(const struct instance *i); // its program has not begun
+// Call when a task fails, and the current definition is in a crash loop.
+void former_fall_back(const struct instance *i);
+bool former_has_fallen_back(const struct app *app); // from the current definition, at any time
+bool former_awaits_try(const struct app *app);

@@ -612,6 +612,8 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return app->instance_count == 0;
     if (type != PLAN_SCALE && type != PLAN_RESTART)
         return true;
+    if (former_awaits_try(app))
+        return false;
     if (app_runs_once(app))
         return once_state(app) == ONCE_SUCCEEDED && app->instance_count == 0;
     if (app->current.spec.is_daemon)

@@ -90,7 +90,8 @@ static void choose_former(struct app *app, struct change *change)
         *own->former = (struct former){.text = app_store(app),
                                        .version.time = app->current.time,
                                        .version.configured_at = app->current.configured_at,
-                                       .role = mem_strdup(app->current.spec.role)};
+                                       .role = mem_strdup(app->current.spec.role),
+                                       .fallback.has_all_starts = true};
     } else if (!change->is_restart &&
                plan_has_digest(app, change, own->former->version.configured_at) &&
                plan_is_scaling_only(steps_former_version(app)->definition, change->definition)) {

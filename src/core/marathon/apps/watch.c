@@ -11,6 +11,7 @@
 #include "marathon/agents/partitions.h"
 #include "marathon/apps/census.h"
 #include "marathon/apps/change.h"
+#include "marathon/apps/former.h"
 #include "marathon/apps/once.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
@@ -96,6 +97,11 @@ void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *s
     describe_end(&outcome, cause, all->how, sizeof(all->how));
     if (i->incarnation <= 1 && i->version == i->configured_at && outcome.kind != OUTCOME_FINISHED)
         watch_of(i->app)->failed_release = i->configured_at;
+}
+
+bool watch_is_looping(const struct app *app)
+{
+    return get_mishaps(app)->count >= MISHAPS_MIN;
 }
 
 bool watch_has_failed_release(const struct app *app)
@@ -206,6 +212,8 @@ static size_t count_wanted(const struct app *app, const struct look *look)
 // Forgets the mishaps once the tasks that followed them have lasted.
 static void review_mishaps(const struct app *app, struct look *look)
 {
+    if (former_has_fallen_back(app) && look->fresh_ready == 0)
+        return; // the instances that last are old ones
     struct mishaps *all = get_mishaps(app);
     int64_t quiet_ns = app->marathon->now.mono - all->last_at - app->delay_ns;
     bool has_lasted = look->unproven == 0;
@@ -223,7 +231,7 @@ static struct look look_at_app(const struct app *app)
 {
     note_long_delay(app);
     const struct mishaps *mishaps = get_mishaps(app);
-    struct look look = {.is_looping = mishaps->count >= MISHAPS_MIN};
+    struct look look = {.is_looping = watch_is_looping(app)};
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         look_at_instance(i, proof_ms(mishaps), &look);
     review_mishaps(app, &look);

@@ -41,6 +41,7 @@ struct watch {
 
 // Call for an end that counts against the app, before its back-off grows.
 void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status);
+bool watch_is_looping(const struct app *app); // its current definition keeps failing
 // Returns whether a stack's service has only crashed since its definition was released. Its
 // deployment may have finished all the same, in the seconds before the first crash.
 bool watch_has_failed_release(const struct app *app);

@@ -46,6 +46,27 @@ bool volumes_stay(const Marathon__App *app)
     return volumes_bind_to_node(app);
 }
 
+// A path of the host may be on a shared file system. A relative path is in the sandbox.
+static bool writes_to_volume(const Marathon__App *definition)
+{
+    WIRE_FOREACH (definition->container, volumes, one)
+        if (one->host_path != NULL && one->host_path[0] == '/' && !text_is_equal(one->mode, "RO"))
+            return true;
+    WIRE_FOREACH (definition, volumes, one)
+        if (one->host != NULL)
+            return true;
+    const Marathon__Docker *docker = WIRE_GET(definition->container, docker);
+    WIRE_FOREACH (docker, parameters, one)
+        if (text_starts_with(one->key, "volume") || text_is_equal(one->key, "mount"))
+            return true;
+    return false;
+}
+
+bool volumes_have_state(const Marathon__App *app)
+{
+    return volumes_stay(app) || writes_to_volume(app);
+}
+
 // Returns the name in the sandbox for a persistent volume at an absolute path, or NULL if the entry
 // is something else. Stored volumes are found by this name, so the rule must never change.
 static char *name_in_sandbox(struct arena *arena, const Marathon__Volume *volume)

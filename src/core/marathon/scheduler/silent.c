@@ -11,27 +11,6 @@
 
 // ---- which instances get stand-ins ----
 
-// A path of the host may be on a shared file system. A relative path is in the sandbox.
-static bool writes_to_volume(const Marathon__App *definition)
-{
-    WIRE_FOREACH (definition->container, volumes, one)
-        if (one->host_path != NULL && one->host_path[0] == '/' && !text_is_equal(one->mode, "RO"))
-            return true;
-    WIRE_FOREACH (definition, volumes, one)
-        if (one->host != NULL)
-            return true;
-    const Marathon__Docker *docker = WIRE_GET(definition->container, docker);
-    WIRE_FOREACH (docker, parameters, one)
-        if (text_starts_with(one->key, "volume") || text_is_equal(one->key, "mount"))
-            return true;
-    return false;
-}
-
-static bool has_state(const Marathon__App *definition)
-{
-    return volumes_stay(definition) || writes_to_volume(definition);
-}
-
 static bool owner_forbids_stand_ins(const struct version *version)
 {
     return version->spec.keeps_unreachable || version->spec.inactive_ns > 0 ||
@@ -49,8 +28,8 @@ static bool takes_stand_in(const struct instance *i)
     const struct kept_version *kept =
         instance_is_outdated(i) ? app_version_at(i->app, i->version) : NULL;
     const Marathon__App *own = app_parse(WIRE_GET(kept, text), arena);
-    return i->reservation == NULL && !has_state(current->definition) &&
-           (own == NULL || !has_state(own));
+    return i->reservation == NULL && !volumes_have_state(current->definition) &&
+           (own == NULL || !volumes_have_state(own));
 }
 
 // May free the instance.

@@ -141,14 +141,22 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
     return most;
 }
 
+static bool has_current_task(const struct app_view *view)
+{
+    for (size_t i = 0; i < view->task_count; i++)
+        if (view->tasks[i].is_current)
+            return true;
+    return false;
+}
+
 // `most` is the result of count_failures.
 static bool has_kept_failing(const struct newcomer *n, const struct app_view *view, uintptr_t most,
                              double patience)
 {
     if (cli_now() - n->failed_at < patience)
         return false;
-    if (most == 0) // an unchanged service may not start again for minutes
-        return n->is_looping && view->task_count == 0 && cli_stack_has_app(view->shown);
+    if (most == 0) // a service may not start again for minutes
+        return n->is_looping && !has_current_task(view) && cli_stack_has_app(view->shown);
     // An old Marathon gives each launch a new instance.
     return most > FAILURES_FORGIVEN ||
            (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
