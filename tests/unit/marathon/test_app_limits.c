@@ -100,6 +100,33 @@ static void test_an_update_at_the_limit_gets_one_extra_instance(void **state)
     close_cluster(&w);
 }
 
+static void test_an_update_without_headway_gives_its_extra_instance_back(void **state)
+{
+    static const char *const changes[] = {"{'cmd':'y','readinessChecks':[{'portName':'default'}]}",
+                                          "{'cmd':'y','upgradeStrategy':{'minReadySeconds':3000}}"};
+    for (size_t row = 0; row < ARRAY_COUNT(changes); row++) {
+        struct world w;
+        open_cluster(&w, state);
+        limit(&w, 2);
+        add_app(&w, "ann", 2);
+        w.probe_status = 503;
+        change(&w, changes[row]);
+        world_pass(&w, 850);
+        assert_int_equal(world_count(&w, "/ann"), 3);
+        world_pass(&w, 100);
+        for (int round = 0; round < 2; round++) {
+            assert_int_equal(world_count(&w, "/ann"), 2);
+            assert_false(w.tasks[0].is_killed || w.tasks[1].is_killed);
+            as(&w, "ann", "GET", "/v2/queue", "", 200, "limit on CPUs");
+            world_crash(&w);
+            world_pass(&w, 20);
+        }
+        limit(&w, 3);
+        assert_int_equal(world_count(&w, "/ann"), 3);
+        close_cluster(&w);
+    }
+}
+
 static void test_an_update_never_exceeds_the_limit_on_gpus(void **state)
 {
     struct world w;
@@ -201,6 +228,7 @@ int main(void)
         cmocka_unit_test(test_an_app_stops_at_its_users_limit),
         cmocka_unit_test(test_an_app_above_the_limit_keeps_its_size),
         cmocka_unit_test(test_an_update_at_the_limit_gets_one_extra_instance),
+        cmocka_unit_test(test_an_update_without_headway_gives_its_extra_instance_back),
         cmocka_unit_test(test_an_update_never_exceeds_the_limit_on_gpus),
         cmocka_unit_test(test_an_app_counts_in_the_order_of_jobs),
         cmocka_unit_test(test_a_limit_of_0_4_counts_only_batch_jobs_until_an_admin_chooses),

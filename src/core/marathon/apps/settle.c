@@ -29,6 +29,7 @@
 
 enum { VACANCY_LOOK_S = 5 }; // at agents that could not take the successors of their instances
 enum { BARRED_LOOK_S = 5 };  // at a change that waits for a member to be added again
+enum { EXTRA_MS = 900000 };  // for which an update without headway may exceed its user's limits
 
 // ---- which instances to kill first ----
 
@@ -467,6 +468,36 @@ static void replace(struct marathon *m, struct app *app)
         app_add_instances(app, least(missing, high - total));
 }
 
+static bool is_unproven(const struct instance *i)
+{
+    return is_launched_fresh(i) &&
+           (!instance_is_ready(i) || instance_trial_left_ms(i, &i->app->current) > 0);
+}
+
+// Returns for how long the update's extra instance may still exceed its user's limits.
+static int64_t find_extra_left_ms(const struct app *app)
+{
+    int64_t headway_at = deployed(app)->change->action->begun_at;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (is_launched_fresh(i) && !is_unproven(i) && i->started_at > headway_at)
+            headway_at = i->started_at;
+    return headway_at + EXTRA_MS - marathon_now_ms(app->marathon);
+}
+
+// Ends that instance when its time is over. The update then waits for room within the limits.
+static void limit_extra(struct marathon *m, struct app *app)
+{
+    bool is_limited = deployed(app)->plan == PLAN_RESTART && holding_limits_user(m, app_user(app));
+    int64_t left_ms = is_limited ? find_extra_left_ms(app) : INT64_MAX;
+    holding_deny_extra(app, left_ms <= 0);
+    if (!is_limited || !app_exceeds_limits(app))
+        return;
+    if (left_ms > 0)
+        app_wake(app, m->now.mono + left_ms * NS_PER_MS);
+    else if (app_count_alive(app) - app_census(app).waiting > app->current.spec.instances)
+        stop_some(m, app, 1, is_unproven);
+}
+
 // Call while a change cannot begin. Replaces the instances that are lost with their nodes, and ends
 // the surplus if those return.
 static void keep_old(struct marathon *m, struct app *app)
@@ -552,6 +583,7 @@ void app_settle(struct marathon *m, struct app *app)
     replace_inherited(app);
     neighbours_settle(app);
     sticky_settle(app);
+    limit_extra(m, app);
     own->reuses_gpus = must_reuse_gpus(app);
     bool awaits_image = prepull_settle(app);
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;

@@ -12,6 +12,7 @@ struct holding {
     char *user;          // whom it is counted for; NULL: nobody
     struct amounts held; // by its tasks
     struct amounts grant;
+    bool denies_extra; // its update may exceed the limits no longer
 };
 
 bool holding_counts_user(const struct marathon *m, const char *user)
@@ -206,7 +207,8 @@ static size_t count_allowed(const struct app *app, struct allowance room)
 {
     if (room.count > 0 || !room.fits_whole)
         return room.count;
-    size_t most = (size_t)app->current.spec.instances + (!room.lacks_gpus || is_drained(app));
+    bool is_denied = room.lacks_gpus || WIRE_GET(app->holding, denies_extra);
+    size_t most = (size_t)app->current.spec.instances + (!is_denied || is_drained(app));
     size_t count = count_tasks(app);
     return most > count ? most - count : 0;
 }
@@ -225,6 +227,24 @@ bool app_lacks_extra_gpus(const struct app *app)
 {
     const struct allowance room = judge_limits(app, &app->current, (struct amounts){0});
     return room.lacks_gpus && room.fits_whole && count_tasks(app) <= app->current.spec.instances;
+}
+
+void holding_deny_extra(struct app *app, bool is_denied)
+{
+    if (app->holding != NULL)
+        app->holding->denies_extra = is_denied;
+}
+
+bool app_exceeds_limits(const struct app *app)
+{
+    const struct holding *h = app->holding;
+    if (h == NULL || h->user == NULL)
+        return false;
+    const struct amounts left = app->marathon->fleet->listener->find_allowance(app->marathon, h->user);
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        if (left.of[i] < 0 && h->held.of[i] > h->grant.of[i])
+            return true;
+    return false;
 }
 
 const char *app_tell_limit(const struct app *app)

@@ -33,5 +33,8 @@ size_t app_count_allowed(const struct app *app, const struct version *version);
 size_t app_count_allowed_beside(const struct app *app, struct amounts promised);
 // Returns whether an update must stop an instance first, because of its user's limit on GPUs.
 bool app_lacks_extra_gpus(const struct app *app);
+bool app_exceeds_limits(const struct app *app); // by what it holds beyond its grant
+// Sets whether an update's extra instance must stay within the limits too.
+void holding_deny_extra(struct app *app, bool is_denied);
 // Returns which limit the app's instances wait for, as a clause, or NULL.
 const char *app_tell_limit(const struct app *app);
