@@ -333,7 +333,7 @@ static void test_a_reservation_that_a_crash_kept_from_the_master_is_made_again(v
     world_close(&w);
 }
 
-// The volumes, the role and the host ports cannot change; all else can.
+// The volumes and the role cannot change; all else can.
 static void test_changes(void **state)
 {
     (void)state;
@@ -342,7 +342,6 @@ static void test_changes(void **state)
         int status;
     } rows[] = {
         {"{\"container\":{\"type\":\"MESOS\"}}", 422},
-        {"{\"portDefinitions\":[{\"port\":0},{\"port\":0}]}", 422},
         {"{\"upgradeStrategy\":{\"maximumOverCapacity\":1}}", 422},
         {"{\"unreachableStrategy\":{\"inactiveAfterSeconds\":1,\"expungeAfterSeconds\":1}}", 422},
         {"{\"labels\":{\"a\":\"b\"},\"cmd\":\"y\"}", 200},

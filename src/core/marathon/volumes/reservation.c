@@ -364,14 +364,6 @@ void reservation_give(struct reservation *r, struct instance *i)
 
 // ---- changes of apps ----
 
-static bool has_same_ports(const struct spec *a, const struct spec *b)
-{
-    bool is_same = a->port_count == b->port_count;
-    for (size_t i = 0; is_same && i < a->port_count; i++)
-        is_same = a->ports[i].host_port == b->ports[i].host_port;
-    return is_same;
-}
-
 static bool has_same_volumes(const struct spec *a, const struct spec *b)
 {
     bool is_same = a->volume_count == b->volume_count;
@@ -402,7 +394,6 @@ static const char *find_difference(const struct app *app, const struct spec *b)
     }
     return !has_volumes && !has_same_volumes(a, b)      ? "persistent volumes"
            : !has_role && strcmp(a->role, b->role) != 0 ? "'role'"
-           : !has_same_ports(a, b)                      ? "ports of the host"
                                                         : NULL;
 }
 
