@@ -556,8 +556,20 @@ void marathon_restore_framework(struct marathon *m, const char *framework_id)
 {
     mem_free(m->framework_id);
     m->framework_id = mem_strdup(framework_id);
-    marathon_keep(m, &stored_framework, "");
     restore_ask_first(m); // it had no framework to ask about
+}
+
+const char *marathon_confirm_framework(struct marathon *m, const struct json_tree *tasks)
+{
+    uint32_t incarnation;
+    if (tasks != NULL)
+        JSON_TREE_FOREACH (tasks, task)
+            if (!doc_is(task, "framework_id", m->framework_id) &&
+                doc_is(task, "state", "TASK_RUNNING") &&
+                instance_of_task(m, json_tree_text(task, "id"), &incarnation) != NULL)
+                return json_tree_text(task, "framework_id");
+    marathon_keep(m, &stored_framework, "");
+    return NULL;
 }
 
 void marathon_note_loss(struct marathon *m)

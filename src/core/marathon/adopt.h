@@ -31,6 +31,9 @@ const struct json_tree *adopt_describe(struct app *app, const struct json_tree *
 bool marathon_lacks_framework(const struct marathon *m);
 // Puts the framework's id back. Call after marathon_recover, and before the first step.
 void marathon_restore_framework(struct marathon *m, const char *framework_id);
+// Stores that id, unless the state's tasks run in another framework, whose id it then returns.
+// `tasks` is the master's list for all frameworks, or NULL if the master refuses that.
+const char *marathon_confirm_framework(struct marathon *m, const struct json_tree *tasks);
 // Call after marathon_take_over, unless Marathon's work is adopted.
 void marathon_note_loss(struct marathon *m);
 // Names a former framework that was not taken over, and may have volumes. A new app with volumes

@@ -446,6 +446,7 @@ static int require_id(struct marathon_server *server, struct error *err)
                 "as --take_over_framework asks",
                 id);
     marathon_restore_framework(server->core, id);
+    server->doubts_framework = true;
     return 0;
 }
 

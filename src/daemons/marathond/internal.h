@@ -78,6 +78,7 @@ struct marathon_server {
     struct look *look;                 // the query about guarantees, while it is in flight
     struct task_list *task_list;       // the query about tasks, while it is in flight
     bool lacks_task_list;              // that query fails, which has been logged
+    bool doubts_framework;             // its id is from a flag, and that query has to confirm it
     struct look *listing;              // likewise, the query about agents
     struct node_query *node_query;     // likewise, the query about all nodes
     struct node_holds *node_holds;     // the requests that wait for it; NULL until first used

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/adopt.h"
 #include "marathond/query.h"
 
 enum { NEWEST_COUNT = 1000 };
@@ -36,6 +37,22 @@ static void parse(struct query *q, const char *text, size_t size, struct error *
                    list->tasks == NULL ? &list->tasks : &list->agents, err);
 }
 
+// With a wrong id, the service would find none of its tasks, and start each a second time.
+static void confirm_framework(struct task_list *list, const struct json_tree *tasks)
+{
+    struct marathon_server *server = list->query.server;
+    const char *right = marathon_confirm_framework(server->core, tasks);
+    if (right != NULL) {
+        log_error("The state's tasks run in another framework. Start once with "
+                  "--take_over_framework=%s",
+                  right);
+        server_give_up(server);
+        return;
+    }
+    server->doubts_framework = false;
+    task_list_ask(server, list->is_whole);
+}
+
 static void on_answer(struct query *q, const char *why)
 {
     struct task_list *list = CONTAINER_OF(q, struct task_list, query);
@@ -46,6 +63,11 @@ static void on_answer(struct query *q, const char *why)
     }
     server->task_list = NULL;
     bool is_refused = why != NULL && why[0] != '\0';
+    if (server->doubts_framework && (why == NULL || is_refused)) {
+        confirm_framework(list, why == NULL ? json_tree_get(list->tasks, "tasks") : NULL);
+        query_end(q);
+        return;
+    }
     if (is_refused && !server->lacks_task_list)
         log_warning("Cannot ask the master whether it has tasks that are newer than the state: %s",
                     why);
@@ -69,9 +91,11 @@ void task_list_ask(void *ctx, bool is_whole)
     list->is_whole = is_whole;
     list->arena = arena_new(0, 0);
     AUTO_BUF struct buf target = BUF_INIT;
-    buf_printf(&target,
-               "/tasks?limit=%d&volume_ids=true&framework_id=", is_whole ? -1 : NEWEST_COUNT);
-    text_percent_encode(&target, marathon_framework_id(server->core));
+    buf_printf(&target, "/tasks?limit=%d&volume_ids=true", is_whole || server->doubts_framework ? -1 : NEWEST_COUNT);
+    if (!server->doubts_framework) {
+        buf_puts(&target, "&framework_id=");
+        text_percent_encode(&target, marathon_framework_id(server->core));
+    }
     query_send(&list->query, "GET /tasks", target.data, NULL);
 }
 

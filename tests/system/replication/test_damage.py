@@ -196,11 +196,14 @@ def test_a_service_without_its_framework_id_runs_nothing_twice(cluster, master):
         db.execute("DELETE FROM entries WHERE key = 'framework'")
     service.launch()
     expect_refusal(service, "Start once with --take_over_framework=ID")
+    service.flags["take_over_framework"] = framework_id[:-1] + "7"
+    service.launch()
+    expect_refusal(service, "Start once with --take_over_framework=" + framework_id)
     service.flags["take_over_framework"] = framework_id
     for name in "first", "second":  # the second start has no flag
         service.start()
         service.change("POST", "/v2/apps", {"id": name, "cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32}, 201)
-        [framework] = master.state()["frameworks"]
+        [framework] = [one for one in master.state()["frameworks"] if one["tasks"]]
         assert framework["id"] == framework_id
         assert [task["state"] for task in framework["tasks"] if task["id"] == task_id] == ["TASK_RUNNING"]
         assert [task["id"] for task in service.tasks("db")] == [task_id]
