@@ -88,7 +88,7 @@ struct container_spec {
     bool has_checks;       // that task has a check or a health check of its own
     bool has_grace_at_oom; // see task_start.h
     bool has_oom_bias;     // see TaskInfo.meseta_oom_bias
-    int32_t oom_bias_mb;
+    int32_t oom_bias_mb;   // likewise
     bool has_own_output;   // see task_output.h
     bool has_lease;        // see lease.h
     // The helper may start this task before the executor (task_start.h); or NULL.

@@ -91,7 +91,8 @@ void task_list_ask(void *ctx, bool is_whole)
     list->is_whole = is_whole;
     list->arena = arena_new(0, 0);
     AUTO_BUF struct buf target = BUF_INIT;
-    buf_printf(&target, "/tasks?limit=%d&volume_ids=true", is_whole || server->doubts_framework ? -1 : NEWEST_COUNT);
+    buf_printf(&target, "/tasks?limit=%d&volume_ids=true",
+               is_whole || server->doubts_framework ? -1 : NEWEST_COUNT);
     if (!server->doubts_framework) {
         buf_puts(&target, "&framework_id=");
         text_percent_encode(&target, marathon_framework_id(server->core));

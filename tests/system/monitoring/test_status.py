@@ -382,7 +382,8 @@ def test_may_stop_counts_no_instance_on_a_silent_agent(cluster):
     agents = [cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="n%d" % n) for n in (2, 3)]
     service = Marathon(cluster, master).start()
     status = Status(cluster, master)
-    app = {"id": "/web", "cmd": "sleep 600", "cpus": 0.1, "mem": 16, "instances": 2, "constraints": [["hostname", "UNIQUE"]]}
+    app = {"id": "/web", "cmd": "sleep 600", "cpus": 0.1, "mem": 16, "instances": 2, "constraints": [["hostname", "UNIQUE"]],
+           "unreachableStrategy": "disabled"}
     service.change("POST", "/v2/apps", app, 201)
     agents[0].process.send_signal(signal.SIGSTOP)
     try:

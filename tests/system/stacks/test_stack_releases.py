@@ -366,21 +366,23 @@ def test_a_service_with_a_volume_starts_first_if_it_says_so(team):
 @pytest.mark.cgroups
 def test_the_kernel_takes_a_job_before_a_database_without_a_limit(team):
     text = "name: big\nservices: {db: {image: base, init: true, command: [sh, -c, '${COMMAND}']}}"
-    team.deploy(text, "--wait", COMMAND="busybox dd if=/dev/zero bs=300M count=1 | sleep 1000")
-    number = team.lab.mesos("ann", "job", "submit", "-q", "--mem=32", "--", "sh", "-c", "exec sleep 7531").strip()
+    team.deploy(text, "--wait", COMMAND=f"busybox dd count={os.getpid()} if=/dev/zero bs=300M | sleep 1000")
+    database, job = f"busybox dd count {os.getpid()} ", f"sleep 1000 {os.getpid()} "  # dd splits its arguments in place
+    number = team.lab.mesos("ann", "job", "submit", "-q", "--mem=32", "--", *job.split()).strip()
 
     def find_process(words):
         """Returns its MB, and its rank among the kernel's victims."""
         for path in pathlib.Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
                 if (path / "cmdline").read_text("latin-1").replace("\0", " ").startswith(words):
-                    return int((path / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") >> 20, int((path / "oom_score").read_text())
+                    pages = int((path / "statm").read_text().split()[1])
+                    return pages * os.sysconf("SC_PAGE_SIZE") >> 20, int((path / "oom_score").read_text())
         return 0, 0
 
     try:
-        database = "busybox dd if=/dev/zero bs=300M"
-        harness.wait_for(lambda: find_process(database)[0] >= 300 and find_process("sleep 7531")[1], 30, "both processes")
-        assert find_process("sleep 7531")[1] > find_process(database)[1]
+        harness.wait_for(lambda: find_process(database)[0] >= 300 and find_process(job)[1], 30,
+                         lambda: team.run("info", "big") + team.lab.mesos("ann", "job", "info", number))
+        assert find_process(job)[1] > find_process(database)[1]
     finally:
         team.lab.mesos("ann", "job", "cancel", number)
         team.run("delete", "big", "--yes", "--wait")

@@ -303,15 +303,19 @@ static unsigned count_good_seconds(struct world *w, unsigned seconds, size_t all
 static void test_the_good_definition_serves_between_the_tries_of_a_stop_first_update(void **state)
 {
     (void)state;
-    static const struct service rows[] = {
+    static const struct row {
+        const char *members;
+        size_t all;
+    } rows[] = {
         {STOPS_FIRST, 1},
-        {STACK STRATEGY("'minimumHealthCapacity':0.5,'maximumOverCapacity':0,'awaitHealth':false"), 1},
+        {STACK STRATEGY("'minimumHealthCapacity':0.5,'maximumOverCapacity':0,'awaitHealth':false"),
+         1},
         {",'restartPolicy':{'condition':'onFailure'}" STACK STOPS_FIRST, 1},
         {",'sticky':{'waitSeconds':1}", 1},
         {",'requirePorts':true,'portDefinitions':[{'port':31005}]" STOPS_FIRST, 1},
         {",'instances':3" STOPS_FIRST, 3},
     };
-    for (const struct service *row = rows; row < rows + ARRAY_COUNT(rows); row++) {
+    for (const struct row *row = rows; row < rows + ARRAY_COUNT(rows); row++) {
         struct world world, *w = &world;
         begin_with_room(w);
         deploy(w, "good", row->members);
@@ -362,7 +366,8 @@ static void test_no_old_program_gets_data_that_a_newer_one_has_had(void **state)
         }
         assert_int_equal(count(w, "good"), !has_begun);
         world_get(w, "/v2/apps/web");
-        assert_int_equal(strstr(w->answer.body.data, "may have changed its data") != NULL, has_begun);
+        assert_int_equal(strstr(w->answer.body.data, "may have changed its data") != NULL,
+                         has_begun);
         world_close(w);
     }
 }

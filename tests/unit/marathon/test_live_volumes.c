@@ -181,6 +181,35 @@ static void test_a_volume_that_was_wiped_since_the_backup(void **state)
     story_end(&s);
 }
 
+// The wipe has never reached the first node, and the second is away at the restore.
+static void test_a_volume_from_after_a_forgotten_wipe_is_named_when_it_returns(void **state)
+{
+    (void)state;
+    for (int is_live = 0; is_live < 2; is_live++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 2);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        story_save(&s);
+        const char *wiped = live_volume(w);
+        unsigned first = world_task(w, "/db", 0)->agent;
+        w->agents[first].is_inactive = true;
+        change(&s, "DELETE", "/v2/apps/db/tasks?wipe=true", NULL, 200);
+        const char *newer = live_volume(w);
+        assert_int_not_equal(world_task(w, "/db", 0)->agent, first);
+        if (!is_live)
+            change(&s, "PUT", "/v2/apps/db", "{'instances':0}", 200);
+        world_lose_agent(w, 1 - first);
+        story_restore(&s);
+        w->agents[first].is_inactive = false;
+        story_pass(&s, 100);
+        assert_string_equal(live_volume(w), wiped);
+        world_return_agent(w, 1 - first);
+        story_pass(&s, 100);
+        choose(&s, newer);
+        story_end(&s);
+    }
+}
+
 static void test_a_destroyed_volume_has_a_way_out(void **state)
 {
     (void)state;
@@ -858,6 +887,7 @@ int main(void)
         cmocka_unit_test(test_the_way_to_a_former_framework_names_its_price),
         cmocka_unit_test(test_an_app_that_was_created_again_since_the_backup),
         cmocka_unit_test(test_a_volume_that_was_wiped_since_the_backup),
+        cmocka_unit_test(test_a_volume_from_after_a_forgotten_wipe_is_named_when_it_returns),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),
         cmocka_unit_test(test_a_definition_that_lacks_a_volume),
         cmocka_unit_test(test_a_definition_with_other_host_ports),

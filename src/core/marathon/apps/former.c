@@ -273,7 +273,8 @@ void former_fall_back(const struct instance *i)
     struct app *app = i->app;
     struct former *former = deployed(app)->former;
     if (former == NULL || !former->is_good || former->kept > 0 || instance_is_outdated(i) ||
-        deployed(app)->plan != PLAN_RESTART || app->current.spec.is_daemon || former_awaits_try(app))
+        deployed(app)->plan != PLAN_RESTART || app->current.spec.is_daemon ||
+        former_awaits_try(app))
         return;
     struct census c = app_census(app);
     if (c.old > 0 || c.ready > 0)

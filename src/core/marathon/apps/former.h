@@ -15,9 +15,10 @@
 //
 // Only the change lowers `kept`, by the app's upgradeStrategy. A crash or a lost node does not.
 //
-// A change that stops first keeps none. If its new instances then keep failing, it *falls back*: the
-// good definition serves between the tries, which get rarer. An old program may damage data that a
-// newer one has written. So an app with state falls back only while no newer program has begun.
+// A change that stops first keeps none. If its new instances then keep failing, it *falls back*:
+// the good definition serves between the tries, which get rarer. An old program may damage data
+// that a newer one has written. So an app with state falls back only while no newer program has
+// begun.
 
 #pragma once
 

@@ -162,7 +162,8 @@ void image_volumes_find_left(const struct marathon *m, const char *id, const Mar
             map_put(left, "", TEXT(entry->key));
         // ann's apps /db and /ann/db have the same stem.
         else if (is_name_of(arena, &stems, entry->key, id, user) &&
-                 app_find(m, arena_printf(arena, "/%s%s", owner_namespace(arena, user), id)) == NULL)
+                 app_find(m, arena_printf(arena, "/%s%s", owner_namespace(arena, user), id)) ==
+                     NULL)
             map_put(left, user, TEXT(entry->key));
     }
     map_free(&stems);

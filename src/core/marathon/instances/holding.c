@@ -240,7 +240,8 @@ bool app_exceeds_limits(const struct app *app)
     const struct holding *h = app->holding;
     if (h == NULL || h->user == NULL)
         return false;
-    const struct amounts left = app->marathon->fleet->listener->find_allowance(app->marathon, h->user);
+    const struct amounts left =
+        app->marathon->fleet->listener->find_allowance(app->marathon, h->user);
     for (size_t i = 0; i < ROOM_KINDS; i++)
         if (left.of[i] < 0 && h->held.of[i] > h->grant.of[i])
             return true;

@@ -459,7 +459,8 @@ static void set_oom_bias(const struct launch *l, Mesos__V1__TaskInfo *task)
     bool has_auto_mem = app->owner->is_lasting && d->auto_mem;
     if (WIRE_GET(d->resource_limits, has_mem) && d->resource_limits->mem > d->mem && !has_auto_mem)
         return;
-    double mb = app->owner->is_lasting ? -d->mem : (double)(app->marathon->options.auto_mem_limit >> 20);
+    double mb =
+        app->owner->is_lasting ? -d->mem : (double)(app->marathon->options.auto_mem_limit >> 20);
     if (mb != 0)
         WIRE_SET(task, meseta_oom_bias, (int32_t)fmax(INT32_MIN, fmin(mb, INT32_MAX)));
 }

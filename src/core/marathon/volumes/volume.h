@@ -48,7 +48,7 @@ bool volumes_hold_reservation(const struct marathon *m, const char *id);
 // Returns false after it has refused the definition. `id` names it in messages.
 bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
                        Marathon__Volume *const *entries, size_t count);
-const struct map *volumes_all(const struct marathon *m);              // the keys are their names
+const struct map *volumes_all(const struct marathon *m); // the keys are their names
 const char *volumes_find_user(const struct marathon *m, const char *name); // it must exist
 // Whether one of the volumes that it mounts exists, and is that user's.
 bool volumes_have_owner(const struct marathon *m, const struct spec *spec, const char *user);

@@ -190,7 +190,8 @@ static int watch(struct container *container, struct error *err)
 // ---- the process ----
 
 // Returns an oom_score_adj, which is in thousandths of the machine's memory. Without a bias, Mesos'
-// rule holds: a container that may use more than it requested is killed early, small requests first.
+// rule holds: a container that may use more than it requested is killed early, small requests
+// first.
 static int find_oom_score(const struct container *container, double machine)
 {
     const struct container_spec *spec = container->spec;

@@ -42,8 +42,8 @@ static void count_holdings(struct marathon *m)
 
 // ---- telling the master ----
 
-// The allowance includes what the frameworks hold, since the master counts that itself. Returns NULL
-// if nothing is limited.
+// The allowance includes what the frameworks hold, since the master counts that itself. Returns
+// NULL if nothing is limited.
 static allowance_message *make_allowance(const char *name, struct amounts left,
                                          struct amounts by_frameworks, struct arena *arena)
 {
@@ -127,7 +127,8 @@ static void tell_master(struct marathon *m)
         if (((const struct partition *)entry->value)->users.count > 0)
             add_restriction(m, entry->value, limits, arena);
     bool had_rules = order->frameworks.have_rules;
-    order->frameworks.have_rules = limits->n_allowances + limits->n_accounts + limits->n_restrictions > 0;
+    order->frameworks.have_rules =
+        limits->n_allowances + limits->n_accounts + limits->n_restrictions > 0;
     if (!had_rules && !order->frameworks.have_rules)
         return;
     Mesos__V1__Scheduler__Call__Request request = MESOS__V1__SCHEDULER__CALL__REQUEST__INIT;
