@@ -82,6 +82,7 @@ void master_unreachable_add(struct master *m, const char *id,
         map_put(&m->unreachable_at, u->address, u);
     }
     u->since_ns = entry->nanoseconds;
+    u->noted_at = m->now.mono;
     watch_age(m);
 }
 

@@ -55,6 +55,10 @@ static void send_unknown(struct framework *f, const char *task_id, const char *a
         status->unreachable_time = WIRE_NEW(m->scratch, Mesos__V1__TimeInfo, mesos__v1__time_info);
         status->unreachable_time->nanoseconds = since_ns;
     }
+    if (state == STATE(UNREACHABLE) && framework_is_service(f->info)) { // see model/lease.h
+        const struct unreachable_agent *u = map_get(&m->unreachable, agent_id);
+        status->timestamp = (double)(since_ns + (m->now.mono - u->noted_at)) / (double)NS_PER_S;
+    }
     master_framework_send_update(f, status);
 }
 

@@ -294,6 +294,7 @@ struct recovered_agent {
 struct unreachable_agent {
     char *id;
     int64_t since_ns;  // wall clock
+    int64_t noted_at;  // monotonic: when this master marked it, or loaded that mark
     struct list tasks; // task.by_agent: its unreachable tasks
     char *hostname;    // NULL if an earlier release marked it
     char *pid;         // NULL if that is not known

@@ -9,8 +9,9 @@
 //      Jobs that it launches with such an offer get LEASE_VARIABLE.
 //   3. When the lease ends, these tasks are *paused*: frozen with their executors.
 //   4. The service gives a task up only when a master says that its agent has been unreachable for
-//      LEASE_WAIT_S, or unknown for as long. A new leader counts from its own silence, so it
-//      outwaits the leases of the former one.
+//      LEASE_WAIT_S, or unknown for as long. No wall clock measures that: the timestamp of a
+//      master's answer is `unreachable_time` plus the monotonic time for which that master has
+//      known of it. So a new leader outwaits the leases of the former one.
 //   5. A new lease does not thaw a paused task. Its agent sends LEASE_PAUSED to the service, which
 //      answers LEASE_RESUME unless it has given the task up. A kill ends a paused task unthawed.
 //

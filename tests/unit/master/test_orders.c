@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "model/framework.h"
 #include "scene.h"
 
 #define EVENT(NAME) MESOS__V1__SCHEDULER__EVENT__TYPE__##NAME
@@ -287,6 +288,56 @@ static void test_a_teardown_on_a_silent_link(void **state)
     send_receipt(c);
 }
 
+// ---- what a service is told of a task that may still run ----
+
+static void subscribe_service(struct scene *c, struct stream *s)
+{
+    *s = (struct stream){0};
+    stream_subscribe(&c->w, s,
+                     "{\"type\":\"SUBSCRIBE\",\"subscribe\":{\"framework_info\":{\"user\":\"u\","
+                     "\"name\":\"s\",\"capabilities\":[{\"type\":\"PARTITION_AWARE\"}],"
+                     "\"labels\":{\"labels\":[{\"key\":\"" FRAMEWORK_SERVICE_LABEL "\"}]}}}}");
+}
+
+// Returns NULL if the master does not answer.
+static const Mesos__V1__TaskStatus *ask_about_task(struct scene *c, struct stream *s)
+{
+    stream_call(&c->w, s,
+                "\"type\":\"RECONCILE\",\"reconcile\":{\"tasks\":[{\"task_id\":{\"value\":\"t\"}"
+                "%s}]}",
+                ON_AGENT);
+    const Mesos__V1__Scheduler__Event *event = stream_next(s, EVENT(UPDATE));
+    return event != NULL ? event->update->status : NULL;
+}
+
+static int64_t ask_for_silence_s(struct scene *c, struct stream *s)
+{
+    const Mesos__V1__TaskStatus *status = ask_about_task(c, s);
+    assert_int_equal(status->state, MESOS__V1__TASK_STATE__TASK_UNREACHABLE);
+    return (int64_t)(status->timestamp - (double)status->unreachable_time->nanoseconds / 1e9 + .5);
+}
+
+static void test_no_wall_clock_measures_a_silence(void **state)
+{
+    struct scene *c = *state;
+    static struct stream s;
+    subscribe_service(c, &s);
+    end_break(&c->w, &c->e);
+    world_pass(&c->w, 200);
+    int64_t before = ask_for_silence_s(c, &s);
+    c->w.now.wall += 3600 * NS_PER_S;
+    world_pass(&c->w, 10);
+    assert_int_equal(ask_for_silence_s(c, &s), before + 10);
+    c->w.now.wall -= 7200 * NS_PER_S;
+    world_pass(&c->w, 10);
+    assert_int_equal(ask_for_silence_s(c, &s), before + 20);
+    c->w.now.wall += 7200 * NS_PER_S; // the next leader's clock is ahead
+    fail_over(c);
+    subscribe_service(c, &s);
+    world_pass(&c->w, 10);
+    assert_int_equal(ask_for_silence_s(c, &s), 10);
+}
+
 // ---- agents that will not return ----
 
 static void set_up_anew(struct scene *c)
@@ -418,6 +469,7 @@ int main(void)
         TEST(test_shutdowns),
         TEST(test_a_teardown_outlives_masters),
         TEST(test_a_teardown_on_a_silent_link),
+        TEST(test_no_wall_clock_measures_a_silence),
         cmocka_unit_test(test_an_unreachable_agent_is_given_up),
         TEST(test_an_operator_hears_what_the_agent_did),
         TEST(test_a_master_that_ends_answers_who_waits),

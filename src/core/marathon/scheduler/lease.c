@@ -27,11 +27,11 @@ void lease_add_to_task(Mesos__V1__TaskInfo *task, struct arena *arena)
 }
 
 // A status that was read late proves only what was true when it was sent.
-bool lease_has_ended(const struct instance *i, const Mesos__V1__TaskStatus *status)
+int64_t lease_find_wait_ms(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    int64_t now = marathon_now_ms(i->marathon), sent = status_time_ms(status);
-    int64_t known_until = sent != 0 && sent < now ? sent : now;
-    return i->has_lease && known_until - i->unreachable_at >= LEASE_WAIT_S * INT64_C(1000);
+    int64_t sent = status_time_ms(status);
+    int64_t known_until = sent != 0 ? sent : marathon_now_ms(i->marathon);
+    return i->unreachable_at + LEASE_WAIT_S * INT64_C(1000) - known_until;
 }
 
 // An unreachable task stays paused until its return is stored. Its agent repeats the message.

@@ -220,18 +220,18 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
 static void await_lease(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     int64_t since = WIRE_GET(status->unreachable_time, nanoseconds) / NS_PER_MS;
-    if (since > i->unreachable_at) { // its agent has come and gone meanwhile
+    if (since != 0 && since != i->unreachable_at) { // its agent has come and gone meanwhile
         i->unreachable_at = since;
         instance_keep(i);
     }
-    if (lease_has_ended(i, status)) {
+    int64_t left_ms = lease_find_wait_ms(i, status);
+    if (i->has_lease && left_ms <= 0) {
         log_info("The lease of instance %s on %s has ended, and it is given up", i->id, i->host);
         instance_set_state(m, i, INSTANCE_INACTIVE);
         return;
     }
     m->reconciler->missed_at = m->now.mono;
     i->is_unanswered = true;
-    int64_t left_ms = i->unreachable_at + LEASE_WAIT_S * INT64_C(1000) - marathon_now_ms(m);
     int64_t pause_ns = left_ms > 0 ? left_ms * NS_PER_MS : ASK_FIRST_NS;
     const struct timer *timer = &m->reconciler->ask_timer;
     if (!timer_is_set(timer) || (i->has_lease && timer->deadline > m->now.mono + pause_ns))
