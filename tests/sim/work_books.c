@@ -92,14 +92,12 @@ void work_books_free(struct services *s)
 
 // ---- the rules ----
 
-// Returns whether the service may start `next` although `task` may still run.
-static bool is_given_up(const struct work_task *task, const struct work_task *next)
+// Returns whether the service may start another task although `task` may still run: the master has
+// said that it is gone or lost, or that it knows no such task. Silence is no reason, since these
+// agents take no leases.
+static bool is_given_up(const struct work_task *task)
 {
-    // The master has said that it is gone or lost, or that it knows no such task.
-    if (task->is_told_lost)
-        return true;
-    // Its framework was removed. Silence is no reason, since these agents take no leases.
-    return strcmp(task->framework_id, next->framework_id) != 0;
+    return task->is_told_lost;
 }
 
 static bool is_of_same_element(const struct work_task *a, const struct work_task *b)
@@ -121,7 +119,7 @@ static void check_launch(struct services *s, const struct work_task *task)
             continue;
         }
         mark(s->sim, MARK_ELEMENT_LAUNCHED_AGAIN);
-        REQUIRE(s->sim, other->is_told_over || is_given_up(other, task),
+        REQUIRE(s->sim, other->is_told_over || is_given_up(other),
                 "task %s is launched, and %s may still run", task->id, other->id);
     }
 }
@@ -182,8 +180,7 @@ static void check_beside(struct services *s, const struct exec_task *live, void 
     if (!other->has_begun || !is_of_same_element(other, task) || other->launch == task->launch)
         return;
     mark(s->sim, MARK_ELEMENT_BESIDE_GIVEN_UP);
-    REQUIRE(s->sim,
-            other->launch < task->launch ? is_given_up(other, task) : is_given_up(task, other),
+    REQUIRE(s->sim, other->launch < task->launch ? is_given_up(other) : is_given_up(task),
             "the tasks %s and %s run at once", other->id, task->id);
 }
 
@@ -193,7 +190,7 @@ static void check_attempt(struct services *s, const struct work_task *task)
     MAP_FOREACH (&s->work_tasks, entry) {
         const struct work_task *other = entry->value;
         if (is_of_same_element(other, task) && other->launch < task->launch && other->has_begun)
-            REQUIRE(s->sim, other->attempt != task->attempt || is_given_up(other, task),
+            REQUIRE(s->sim, other->attempt != task->attempt || is_given_up(other),
                     "task %s repeats attempt %ld, which %s has made", task->id, task->attempt,
                     other->id);
     }

@@ -543,10 +543,10 @@ bool marathon_lacks_framework(const struct marathon *m)
 {
     if (m->framework_id[0] != '\0')
         return false;
-    // A framework that a master has removed leaves only scheduled and inactive instances.
+    // A framework that a master has removed leaves only scheduled, inactive and marked instances.
     MAP_FOREACH (instances_all(m), entry) {
         const struct instance *i = entry->value;
-        if (i->state != INSTANCE_SCHEDULED && i->state != INSTANCE_INACTIVE)
+        if (i->state != INSTANCE_SCHEDULED && i->state != INSTANCE_INACTIVE && !i->is_torn_down)
             return true;
     }
     return false;

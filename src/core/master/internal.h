@@ -269,6 +269,7 @@ void master_orders_deliver(struct agent *a);
 // Call it when the agent disconnects or is removed, while it still has its tasks.
 void master_orders_lose_agent(struct agent *a);
 // These four end orders: the agent has reported the effect, or the id names a new task.
+bool master_orders_await_teardown(struct master *m, const char *agent_id); // of any framework
 void master_orders_task_ended(const struct task *t);
 void master_orders_executor_ended(const struct executor *e);
 void master_orders_take_receipt(struct agent *a, const char *framework_id);

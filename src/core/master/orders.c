@@ -205,6 +205,17 @@ void master_orders_take_receipt(struct agent *a, const char *framework_id)
     master_orders_review_soon(a->master);
 }
 
+bool master_orders_await_teardown(struct master *m, const char *agent_id)
+{
+    if (m->orders.teardowns.count == 0)
+        return false;
+    struct order_walk walk = order_walk(m, agent_id);
+    for (size_t i = 0; i < walk.count; i++)
+        if (walk.orders[i]->what.kind == ORDER(TEARDOWN))
+            return true;
+    return false;
+}
+
 void master_order_teardown_on(struct agent *a, const char *framework_id)
 {
     Meseta__Registry__Order what = describe(ORDER(TEARDOWN), a->id, framework_id, "");

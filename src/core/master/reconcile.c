@@ -85,6 +85,8 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
     const struct agent *a = agent_id != NULL ? master_agent(m, agent_id) : NULL;
     if (agent_id != NULL && a == NULL && u == NULL && framework_is_service(f->info))
         note_missed(m, agent_id);
+    if (a != NULL && framework_is_service(f->info) && master_orders_await_teardown(m, agent_id))
+        return; // the task may still run under the service's former framework
     // A task from before a reboot or a cleanup may have run.
     if (a != NULL && a->was_cleaned_up)
         send_unknown(f, task_id, agent_id, STATE(GONE), CODE_UNKNOWN_AFTER_CLEANUP,

@@ -15,7 +15,8 @@
 //   5. A new lease does not thaw a paused task. Its agent sends LEASE_PAUSED to the service, which
 //      answers LEASE_RESUME unless it has given the task up. A kill ends a paused task unthawed.
 //
-// A task without a lease is never given up for silence.
+// A task without a lease is never given up for silence. Nor is a task of a framework that the
+// service has lost: the master calls it gone only when its agent has confirmed the teardown.
 
 #pragma once
 

@@ -156,10 +156,10 @@ static void test_a_teardown_is_not_blamed_on_the_agent(void **state)
     create(&w, "j", "", "");
     const char *run = start(&w, "j");
     turn(&w, 3);
-    marathon_forget_framework(w.core, w.now);
-    turn(&w, 1);
+    world_tear_down(&w);
+    turn(&w, 3);
     expect_at(&w, run,
-              "{'status':'FAILED','message':'the service lost its framework, as by a teardown'}");
+              "{'status':'FAILED','message':'The service lost its framework, as by a teardown'}");
     world_close(&w);
 }
 

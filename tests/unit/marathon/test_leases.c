@@ -108,6 +108,29 @@ static void test_an_unknown_agent_is_outwaited(void **state)
     world_close(&w);
 }
 
+static void test_a_teardown_starts_no_attempt_beside_the_former(void **state)
+{
+    for (unsigned is_away = 0; is_away < 2; is_away++) {
+        struct world w;
+        struct world_task *task = begin(&w, state, true, ",'taskKillGracePeriodSeconds':30");
+        w.agents[task->agent].is_away = is_away;
+        world_tear_down(&w);
+        turn(&w, 3);
+        for (unsigned hour = 0; is_away && hour < 3; hour++)
+            let_pass(&w, 3600);
+        if (is_away) {
+            EXPECT(&w, 1, "R");
+            world_end_task(&w, task, TASK(GONE));
+            turn(&w, 3);
+        }
+        let_pass(&w, 25);
+        assert_int_equal(w.task_count, 1);
+        let_pass(&w, 30);
+        assert_int_equal(w.task_count, 2);
+        world_close(&w);
+    }
+}
+
 static void test_only_a_task_that_was_not_given_up_is_resumed(void **state)
 {
     struct world w;
@@ -218,6 +241,7 @@ int main(void)
         TWICE(test_a_cancelled_job_completes_while_it_may_run),
         TWICE(test_only_the_masters_word_ends_a_lease),
         TWICE(test_an_unknown_agent_is_outwaited),
+        TWICE(test_a_teardown_starts_no_attempt_beside_the_former),
         TWICE(test_only_a_task_that_was_not_given_up_is_resumed),
         TWICE(test_a_stopped_run_forbids_the_next_while_it_may_run),
         cmocka_unit_test(test_a_job_that_is_newer_than_the_backup_is_resumed),

@@ -320,8 +320,8 @@ static void test_a_requeued_task_is_killed_when_it_returns(void **state)
     act(&w, "1", "requeue", "");
     turn(&w, 5);
     expect_element(&w, 1, "{'state':'RUNNING'}");
-    marathon_forget_framework(w.core, w.now);
-    turn(&w, 1);
+    world_tear_down(&w);
+    turn(&w, 3);
     expect_element(
         &w, 1,
         "{'state':'NODE_FAIL','message':'The service lost its framework, as by a teardown'}");

@@ -141,6 +141,9 @@ void world_pass(struct world *w, double seconds); // likewise
 // The core goes, with what it had not stored, and comes back.
 void world_crash(struct world *w);
 void world_connect(struct world *w); // after marathon_disconnected
+// The master removes the framework, and the service subscribes anew. Tasks of agents that are away
+// run on.
+void world_tear_down(struct world *w);
 
 // Returns the status; w->json is the body.
 int world_ask(struct world *w, const char *method, const char *path, const char *body);

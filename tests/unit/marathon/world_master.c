@@ -572,6 +572,22 @@ void world_lose_agent(struct world *w, unsigned agent)
             send_status(w, &w->tasks[i], w->tasks[i].id, TASK(UNREACHABLE), NULL);
 }
 
+void world_tear_down(struct world *w)
+{
+    w->is_connected = false;
+    for (size_t i = 0; i < w->task_count; i++) {
+        if (!w->tasks[i].is_over && !w->agents[w->tasks[i].agent].is_away)
+            finish(w, &w->tasks[i], TASK(GONE));
+        w->tasks[i].is_end_known = true;
+    }
+    for (size_t i = 0; i < w->agent_count; i++)
+        w->agents[i].is_offered = false;
+    marathon_disconnected(w->core, w->now);
+    marathon_forget_framework(w->core, w->now);
+    world_store(w);
+    world_connect(w);
+}
+
 void world_send_state(struct world *w, const struct world_task *task, Mesos__V1__TaskState state)
 {
     send_status(w, task, task->id, state, NULL);

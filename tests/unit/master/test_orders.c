@@ -294,9 +294,9 @@ static void subscribe_service(struct scene *c, struct stream *s)
 {
     *s = (struct stream){0};
     stream_subscribe(&c->w, s,
-                     "{\"type\":\"SUBSCRIBE\",\"subscribe\":{\"framework_info\":{\"user\":\"u\","
+                     "{\"framework_info\":{\"user\":\"u\","
                      "\"name\":\"s\",\"capabilities\":[{\"type\":\"PARTITION_AWARE\"}],"
-                     "\"labels\":{\"labels\":[{\"key\":\"" FRAMEWORK_SERVICE_LABEL "\"}]}}}}");
+                     "\"labels\":{\"labels\":[{\"key\":\"" FRAMEWORK_SERVICE_LABEL "\"}]}}}");
 }
 
 // Returns NULL if the master does not answer.
@@ -336,6 +336,22 @@ static void test_no_wall_clock_measures_a_silence(void **state)
     subscribe_service(c, &s);
     world_pass(&c->w, 10);
     assert_int_equal(ask_for_silence_s(c, &s), 10);
+}
+
+static void test_a_task_is_not_gone_before_its_agent_has_the_teardown(void **state)
+{
+    struct scene *c = *state;
+    static struct stream s;
+    assert_int_equal(stream_call(&c->w, &c->s, TEARDOWN), 202);
+    subscribe_service(c, &s);
+    assert_null(ask_about_task(c, &s));
+    end_break(&c->w, &c->e);
+    world_pass(&c->w, 200);
+    assert_int_equal(ask_about_task(c, &s)->state, MESOS__V1__TASK_STATE__TASK_UNREACHABLE);
+    come_back(c, RUNS("c1"));
+    assert_null(ask_about_task(c, &s));
+    send_receipt(c);
+    assert_int_equal(ask_about_task(c, &s)->state, MESOS__V1__TASK_STATE__TASK_GONE);
 }
 
 // ---- agents that will not return ----
@@ -470,6 +486,7 @@ int main(void)
         TEST(test_a_teardown_outlives_masters),
         TEST(test_a_teardown_on_a_silent_link),
         TEST(test_no_wall_clock_measures_a_silence),
+        TEST(test_a_task_is_not_gone_before_its_agent_has_the_teardown),
         cmocka_unit_test(test_an_unreachable_agent_is_given_up),
         TEST(test_an_operator_hears_what_the_agent_did),
         TEST(test_a_master_that_ends_answers_who_waits),

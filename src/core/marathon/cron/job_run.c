@@ -374,10 +374,8 @@ static void give_task_up(struct marathon *m, struct job_run *run, struct instanc
         try_again(run, i, false);
         return;
     }
-    const char *why = i->is_torn_down ? "the service lost its framework, as by a teardown"
-                                      : "its agent was away for too long";
     instance_remove(m, i);
-    fail(run, why);
+    fail(run, "its agent was away for too long");
 }
 
 static void settle_run(struct job_run *run)

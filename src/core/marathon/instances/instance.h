@@ -57,7 +57,7 @@ struct instance {
     bool only_pulls;    // its task only pulls the image (apps/prepull.h)
     bool is_killing;    // the master was asked to end the task
     bool has_ended;     // its task has, and cannot come back
-    bool is_torn_down;  // its task went with our framework. Not stored: it only words the cause
+    bool is_torn_down;  // its task is of a framework that we have lost
     bool is_condemned;  // the kill is for failing one of our health checks
     bool is_reclaimed;  // its task has a definition that the restored state lacks
     int64_t killed_at;  // ms since 1970: when the master was first asked

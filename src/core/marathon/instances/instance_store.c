@@ -59,6 +59,8 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_BOOL(&w, "silent", true);
         if (i->has_lease)
             JSON_KEY_BOOL(&w, "lease", true);
+        if (i->is_torn_down)
+            JSON_KEY_BOOL(&w, "tornDown", true);
         if (i->is_doubted)
             JSON_KEY_BOOL(&w, "doubted", true);
         if (i->is_reclaimed)
@@ -136,6 +138,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->is_reclaimed = json_tree_is_true(json, "reclaimed");
     i->is_silent = json_tree_is_true(json, "silent");
     i->has_lease = json_tree_is_true(json, "lease");
+    i->is_torn_down = json_tree_is_true(json, "tornDown");
     i->has_check = json_tree_is_true(json, "check");
     i->has_image_check = json_tree_is_true(json, "imageCheck");
     i->awaits_port = json_tree_is_true(json, "awaitsPort");

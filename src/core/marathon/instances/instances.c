@@ -84,8 +84,14 @@ void instances_forget_tasks(struct marathon *m)
 {
     MAP_FOREACH (&m->fleet->instances, entry) {
         struct instance *i = entry->value;
-        i->is_torn_down = i->state != INSTANCE_SCHEDULED;
-        instance_forget_task(m, i);
+        if (!i->app->owner->has_progress || i->state == INSTANCE_SCHEDULED ||
+            i->state == INSTANCE_INACTIVE) {
+            instance_forget_task(m, i);
+            continue;
+        }
+        i->is_torn_down = true;
+        i->has_lease = false; // the masters of a former cluster may still renew it
+        instance_keep(i);
     }
 }
 

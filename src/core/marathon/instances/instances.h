@@ -36,7 +36,8 @@ void instances_end_step(struct marathon *m);
 void instances_want_offers(struct marathon *m); // and makes a step due for that
 // `others_wait`: an owner has work that waits outside the queue.
 void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait);
-void instances_forget_tasks(struct marathon *m); // the master has ended them all
+// The framework is lost. A job keeps its task until the master says that the agent has ended it.
+void instances_forget_tasks(struct marathon *m);
 // Takes the result of a health or readiness check, as marathon_take_probe does.
 void instances_take_probe(struct marathon *m, const char *id, int status, const char *type,
                           const char *body);

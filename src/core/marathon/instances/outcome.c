@@ -45,7 +45,7 @@ static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *sta
 {
     if (may_be_lost_in_reboot(i, status))
         return false;
-    if (status_tells_of_removal(status))
+    if (status_tells_of_removal(status) || i->is_torn_down)
         return false;
     if (was_drained_undelivered(i, status))
         return true;
@@ -137,6 +137,8 @@ int64_t outcome_linger_ms(bool has_grace, int64_t grace_seconds)
 static bool may_linger(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     const Marathon__App *app = i->app->current.definition;
+    if (i->is_torn_down)
+        return true;
     // We were away, so an agent that we hold for unreachable may have returned meanwhile.
     if (status_tells_of_removal(status))
         return true;
@@ -207,6 +209,10 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
         .has_memory_report = status_has_memory_report(status),
         .message = status->message != NULL ? status->message : "",
     };
+    if (i->is_torn_down && outcome.is_lost) {
+        outcome.message = "The service lost its framework, as by a teardown";
+        outcome.message_code = CODE_FRAMEWORK_LOST;
+    }
     read_exit(status, &outcome);
     read_mark(i, &outcome);
     return outcome;

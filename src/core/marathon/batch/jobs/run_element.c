@@ -427,7 +427,7 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct outcome outcome = outcome_of(i, status);
     int64_t end = find_end(i, status);
     struct cause cause = fate_cause_of_end(i, status, &outcome, end);
-    if (outcome.is_lost && outcome.kind != OUTCOME_KILLED)
+    if (outcome.is_lost && outcome.kind != OUTCOME_KILLED && !i->is_torn_down)
         end = find_loss(i, end);
     bool is_first_failure = e->state == ELEMENT_RUNNING && outcome.kind != OUTCOME_FINISHED;
     if (outcome.may_linger) {
@@ -515,12 +515,7 @@ static void take_absence(struct run *run, const struct element *now, const struc
     struct cause cause = fate_cause_of_absence(away);
     if (now->state == ELEMENT_RUNNING) {
         struct element *e = take_first_cause(run, away->position, ELEMENT_NODE_FAIL, &cause);
-        if (away->is_torn_down) { // one text, so it need not count towards MESSAGES_MAX
-            run_set_note(run, &e->message, "The service lost its framework, as by a teardown");
-            element_set_code(e, CODE_FRAMEWORK_LOST);
-        } else {
-            set_message(run, e, "Its agent was away for too long");
-        }
+        set_message(run, e, "Its agent was away for too long");
         take_end_time(e, away, find_loss(away, marathon_now_ms(run->marathon)), true);
     } else if (fate_is_open(now) && take_later_cause(run, away->position, &cause)) {
         AUTO_FREE char *why =
