@@ -68,15 +68,13 @@ static _Noreturn void end_like(int status)
     _exit(128 + WTERMSIG(status));
 }
 
-// Returns a signalfd for the children's ends (SIGCHLD), the lease's (SIGALRM) and the agent's
-// (SIGTERM), or -1. The signals are blocked, so none is missed. So is SIGXFSZ, which a log at its
-// size limit would send.
+// Returns a signalfd for the children's ends (SIGCHLD) and the agent's (SIGTERM), or -1. The
+// signals are blocked, so none is missed. So is SIGXFSZ, which a log at its size limit would send.
 static int watch(bool watches_agent)
 {
     sigset_t signals;
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);
-    sigaddset(&signals, SIGALRM);
     sigaddset(&signals, SIGXFSZ);
     if (watches_agent)
         sigaddset(&signals, SIGTERM);
@@ -128,9 +126,8 @@ static _Noreturn void stay(const struct stay *how)
             (void)kill_children();
         pid_t pid = waitpid(-1, &status, is_watching ? WNOHANG : 0);
         if (pid == 0) {
-            // Wait until a child, the lease or the agent has ended.
+            // Wait until a child or the agent has ended.
             struct signalfd_siginfo news;
-            supervise_lease_check();
             output_copy_until(watch_fd);
             (void)read(watch_fd, &news, sizeof(news));
             continue;
@@ -218,6 +215,7 @@ pid_t supervise_fork(const struct supervision *how)
                           MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         task_note = page != MAP_FAILED ? page : NULL;
     }
+    supervise_lease_watch();
     struct inner_end *end = how->processes != NULL ? begin_namespace(how->processes) : NULL;
     pid_t child = fork();
     if (child > 0)

@@ -2,7 +2,9 @@
 
 #include "supervise_lease.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -44,17 +46,27 @@ void supervise_lease_take(const struct order_record *record)
     (void)freeze_while_over();
 }
 
-void supervise_lease_check(void)
+static void *keep_watch(void *unused)
 {
-    static timer_t timer;
-    static bool has_timer;
+    for (;;)
+        (void)clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME,
+                              &(struct timespec){.tv_sec = freeze_while_over()}, NULL);
+    return unused;
+}
+
+// The thread blocks all signals, which leaves them to the supervisor's signalfd.
+void supervise_lease_watch(void)
+{
+    pthread_t thread;
+    sigset_t all, before;
     if (lease_fd < 0)
         return;
-    const struct itimerspec due = {.it_value.tv_sec = freeze_while_over()};
-    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGALRM};
-    has_timer = has_timer || timer_create(CLOCK_BOOTTIME, &event, &timer) == 0;
-    if (has_timer)
-        (void)timer_settime(timer, TIMER_ABSTIME, &due, NULL);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    errno = pthread_create(&thread, NULL, keep_watch, NULL);
+    if (errno != 0)
+        contain_fail("Failed to start the thread that watches the lease", NULL);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 void supervise_lease_close(void)

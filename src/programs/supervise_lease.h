@@ -9,6 +9,7 @@
 
 // Takes ORDER_LEASE. It returns only while the lease holds, so no program begins without one.
 void supervise_lease_take(const struct order_record *record);
-// Returns once the lease holds, and has SIGALRM sent at its end. Call it after each signal.
-void supervise_lease_check(void);
+// Starts a thread for that, since the supervisor may hang in a write of the container's output.
+// Call it before a pid namespace is entered, after which the kernel refuses threads.
+void supervise_lease_watch(void);
 void supervise_lease_close(void); // in the supervisor's child
