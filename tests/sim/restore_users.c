@@ -70,7 +70,8 @@ struct reply restore_ask(struct restores *r, const char *method, const char *tar
     };
     struct marathon_answer answer;
     // The shell would hold the request until the list has come. This one may be refused instead.
-    bool needs_nodes = text_starts_with(target, "/v2/volumes");
+    bool needs_nodes = text_starts_with(target, "/v2/volumes") ||
+                       text_ends_with(target, "/release") || text_ends_with(target, "/requeue");
     if (needs_nodes)
         marathon_awaits_nodes(host->core, &request, service_now(r->all));
     marathon_request(host->core, &request, &answer, service_now(r->all));

@@ -370,8 +370,13 @@ def test_commands_tell_of_a_job_that_a_restore_holds(cluster):
     wait_for(lambda: b"$ mesos job info run:" + number.encode() in mesos.run(["status"]).stdout, 30, "the warning")
     remedy = b" ".join(mesos.run(["status"]).stdout.split())
     assert b"also those that a user holds" in remedy and b"only an admin can release" in remedy
-    done = mesos.run(["job", "release", number])
-    assert done.returncode == 0 and b"first tasks may still return" in done.stderr
+    slurm.agents[0].kill()
+    wait_for(lambda: slurm.master.metrics()["master/slaves_active"] == 0, what="the agent's absence")
+    assert b"may still run on n1" in mesos.run(["job", "release", number]).stderr
+    assert slurm.shell("squeue -h -o %r -j " + number) == "JobHeldRestore\n"
+    slurm.agents[0].start()
+    wait_for(lambda: mesos.run(["job", "release", number]).returncode == 0, 30, "the release")
+    assert slurm.shell("squeue -h -o %r -j " + number) == "Dependency\n"
 
 
 def test_two_databases_on_an_agent_get_their_newer_tasks_back(cluster, master, agent):

@@ -250,7 +250,7 @@ static void release_too_early(struct story *s, void **state, unsigned nodes)
         w->agents[i].is_away = false;
     change(s, "POST", "/v1/runs/1/actions/release", NULL, 200);
     story_pass(s, 30);
-    assert_int_equal(w->refused_ids, nodes);
+    assert_int_equal(w->refused_ids, s->is_backup ? 0 : nodes);
     assert_int_equal(w->task_count, nodes);
     assert_int_equal(count_killed(w), 0);
 }
@@ -269,32 +269,36 @@ static void test_an_early_release_kills_no_task(void **state)
     story_end(&s);
 }
 
-// A new master does not know the tasks of an agent that is away, so it refuses no id.
-static void test_a_release_gives_no_id_of_an_absent_agents_task(void **state)
+// The task that is newer than the backup is the element's second, so the master would refuse no id.
+static void test_nothing_starts_again_while_an_agent_is_away(void **state)
 {
-    struct story s;
-    struct world *w = begin(&s, state, 2);
-    change(&s, "POST", "/v1/runs", "{'hold':true,'run':{'cmd':'x','cpus':0.1}}", 201);
-    story_save(&s);
-    change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
-    w->agents[w->tasks[0].agent].is_away = true;
-    for (size_t restores = 1; restores <= 2; restores++) {
+    for (unsigned returns = 0; returns < 2; returns++) {
+        struct story s;
+        struct world *w = begin(&s, state, 2);
+        change(&s, "POST", "/v1/runs", "{'hold':true,'run':" RETRIED "}", 201);
+        story_save(&s);
+        change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+        struct world_agent *agent = &w->agents[fail_newest(&s)->agent];
+        agent->is_away = true;
+        s.forgotten = 1;
         story_restore(&s);
         story_restart(&s);
-        story_pass(&s, 3);
-        change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
-        assert_int_equal(w->task_count, restores + 1);
-        for (size_t at = 0; at < restores; at++)
-            assert_string_not_equal(w->tasks[restores].id, w->tasks[at].id);
-        if (restores > 1)
-            continue;
-        w->agents[w->tasks[0].agent].is_away = false;
+        story_pass(&s, 1000);
+        change(&s, "POST", "/v1/runs/1/actions/release", NULL, 409);
+        assert_non_null(strstr(w->answer.body.data, agent->name));
+        if (!returns) {
+            change(&s, "POST", "/v1/runs/1/actions/cancel", NULL, 200);
+            change(&s, "POST", "/v1/runs/1/actions/requeue", NULL, 409);
+        } else {
+            agent->is_away = false;
+            change(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
+            assert_string_equal(show_elements(&s), "R");
+        }
         story_pass(&s, 30);
-        assert_true(w->tasks[0].is_killed && !w->tasks[1].is_killed);
-        w->agents[w->tasks[1].agent].is_away = true;
-        s.forgotten = 1;
+        assert_int_equal(w->task_count, 2);
+        assert_int_equal(count_killed(w), 0);
+        story_end(&s);
     }
-    story_end(&s);
 }
 
 // ---- jobs ----
@@ -450,28 +454,6 @@ static void test_a_newer_run_in_another_role_is_active(void **state)
     story_end(&s);
 }
 
-static void test_an_early_release_warns(void **state)
-{
-    struct story s;
-    struct world *w = begin(&s, state, 1);
-    change(&s, "POST", "/v1/runs", ARRAY, 201);
-    story_save(&s);
-    story_restore(&s);
-    assert_non_null(strstr(show(&s, "/v1/runs?embed=elements"), "\"heldByRestore\":true"));
-    ask(&s, "POST", "/v1/runs/1/actions/release", "{'indices':'1'}", 200);
-    assert_non_null(w->answer.warning);
-    assert_non_null(strstr(w->answer.warning, "may still return"));
-    ask(&s, "POST", "/v1/runs/1/actions/hold", "{'indices':'1'}", 200);
-    ask(&s, "POST", "/v1/runs/1/actions/release", "{'indices':'1'}", 200);
-    assert_null(w->answer.warning);
-    story_pass(&s, 900);
-    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
-    assert_null(w->answer.warning);
-    ask(&s, "POST", "/v1/runs/1/actions/hold", NULL, 200);
-    assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldByRestore"));
-    story_end(&s);
-}
-
 static bool warns_of_hold(struct story *s)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -606,8 +588,9 @@ static void test_an_admins_hold_and_a_restores_are_both_kept(void **state)
     change(&s, "POST", "/v1/runs/1/actions/hold", "{'releasable':true}", 200);
     assert_null(strstr(show(&s, "/v1/runs?embed=elements"), "heldBy"));
     assert_string_equal(show_elements(&s), "RHHH");
-    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 200);
-    assert_non_null(strstr(w->answer.warning, "may still return"));
+    w->agents[0].is_away = true;
+    story_pass(&s, 1);
+    ask(&s, "POST", "/v1/runs/1/actions/release", NULL, 409);
     story_end(&s);
 }
 
@@ -828,14 +811,13 @@ int main(void)
         WITH_BOTH(test_nothing_starts_over_unlisted_ranks),
         WITH(backup, test_a_cancel_reaches_a_task_that_returns_late),
         WITH_BOTH(test_an_early_release_kills_no_task),
-        WITH(backup, test_a_release_gives_no_id_of_an_absent_agents_task),
+        WITH(backup, test_nothing_starts_again_while_an_agent_is_away),
         WITH_BOTH(test_a_newer_run_of_a_job_is_active),
         WITH_BOTH(test_a_retry_of_a_job_goes_on),
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
         WITH_BOTH(test_a_job_does_not_run_again),
         WITH_BOTH(test_a_running_job_starts_no_follower_again),
         WITH_BOTH(test_a_newer_run_in_another_role_is_active),
-        WITH(backup, test_an_early_release_warns),
         WITH(backup, test_an_id_gives_no_task_of_another_user),
         WITH_BOTH(test_a_new_app_ends_no_task_of_another_user),
         WITH(backup, test_a_new_app_ends_no_late_task_of_another_user),

@@ -97,6 +97,16 @@ const struct node *nodes_find(const struct marathon *m, const char *agent_id)
     return map_get(&m->nodes->by_id, agent_id);
 }
 
+const struct node *nodes_find_away(const struct marathon *m)
+{
+    MAP_FOREACH (&m->nodes->by_id, entry) {
+        const struct node *node = entry->value;
+        if (node->state == NODE_UNREACHABLE || node->is_disconnected || node->is_lost)
+            return node;
+    }
+    return NULL;
+}
+
 uint64_t nodes_version(const struct marathon *m)
 {
     return m->nodes->version;
@@ -716,6 +726,13 @@ static bool names_fixed_port(const struct marathon_request *request)
     return false;
 }
 
+// After a restore, these requests are refused while an agent is away.
+static bool may_start_again(const struct marathon_request *request)
+{
+    return text_ends_with(request->path, "/actions/release") ||
+           text_ends_with(request->path, "/actions/requeue");
+}
+
 bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *request,
                            struct instant now)
 {
@@ -725,7 +742,7 @@ bool marathon_awaits_nodes(struct marathon *m, const struct marathon_request *re
     if (brings_work(request) || names_fixed_port(request))
         lasts_ns += SUBMISSION_NS;
     else if (!text_starts_with(request->path, "/v1/queue/") &&
-             !text_starts_with(request->path, "/v2/volumes"))
+             !text_starts_with(request->path, "/v2/volumes") && !may_start_again(request))
         return false;
     if (!can_ask(m) || now.mono < find_end(all, lasts_ns))
         return false;

@@ -35,6 +35,7 @@ bool nodes_are_answered(const struct marathon *m);
 const struct map *nodes_all(const struct marathon *m);                         // id -> struct node
 const struct node *nodes_down(const struct marathon *m, size_t *ret_count);    // for maintenance
 const struct node *nodes_find(const struct marathon *m, const char *agent_id); // or NULL
+const struct node *nodes_find_away(const struct marathon *m); // any such agent, or NULL
 struct node_user *nodes_framework_users(const struct marathon *m, size_t *ret_count);
 // Grows when the list has changed in what a plan depends on. A step follows each such change. The
 // service's own launches and ends do not count.

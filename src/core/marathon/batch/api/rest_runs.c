@@ -5,10 +5,12 @@
 #include <stdlib.h>
 
 #include "base/codes.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/batch/api/job_access.h"
 #include "marathon/batch/api/run_views.h"
 #include "marathon/batch/jobs/run_partition.h"
 #include "marathon/state/asker.h"
+#include "marathon/state/listing.h"
 #include "marathon/state/rest.h"
 #include "model/task_message.h"
 
@@ -478,6 +480,45 @@ static bool refuse_second_task(struct rest_call *c, const struct span *span, con
     return false;
 }
 
+// Whether the action ends a restore's doubt about an element, which may then start.
+static bool ends_doubt(const struct span *span, const struct action *a,
+                       const struct indices *indices)
+{
+    if (a->verb != VERB_RELEASE && a->verb != VERB_REQUEUE)
+        return false;
+    for (uint32_t at = span->begin; at < span->end; at++) {
+        const struct element *e = run_element(span->run, at);
+        bool is_doubted =
+            (e->flags & ELEMENT_IS_DOUBTED) || (e->was_doubted && e->state == ELEMENT_CANCELLED);
+        if (is_doubted && is_chosen(span, a, indices, at))
+            return true;
+    }
+    return false;
+}
+
+// Answers with an error unless the master has all agents, and so knows all tasks. Otherwise nothing
+// is launched until it has listed those once more.
+static bool refuse_for_absent_agent(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    const struct node *away = nodes_find_away(m);
+    if (!nodes_are_current(m)) {
+        marathon_answer_error(c->answer, 503, "The master has not listed its agents. Try again");
+        return true;
+    }
+    if (away != NULL) {
+        marathon_answer_error(c->answer, 409,
+                              "The job may have started after the backup, and may still run on %s, "
+                              "which is away. Start that node. If it is off for good, run `mesos "
+                              "node remove %s`",
+                              away->name, away->id);
+        return true;
+    }
+    listing_want(m, true);
+    m->listing->awaits_first = m->listing->wants_list;
+    return false;
+}
+
 // Returns false after it has answered with an error.
 static bool may_requeue(struct rest_call *c, const struct run *run)
 {
@@ -534,16 +575,13 @@ static void change_elements(struct rest_call *c, const struct span *span, const 
                             const struct indices *indices)
 {
     struct json_writer w;
-    size_t changed = 0, undoubted = 0, kept = 0;
+    size_t changed = 0, kept = 0;
     for (uint32_t at = span->begin; at < span->end; at++) {
         const struct element *e = run_element(span->run, at);
-        bool was_doubted = element_is_held_by_restore(e);
         bool is_meant = is_chosen(span, a, indices, at);
         if (is_meant && meets_admins_hold(a, e))
             kept += a->verb == (element_has_ended(e) ? VERB_REQUEUE : VERB_RELEASE);
-        bool is_changed = is_meant && apply(a, span->run, at);
-        changed += is_changed;
-        undoubted += is_changed && was_doubted;
+        changed += is_meant && apply(a, span->run, at);
         run_fold_page(span->run, at);
     }
     if (kept > 0 && changed == 0) {
@@ -553,12 +591,6 @@ static void change_elements(struct rest_call *c, const struct span *span, const 
     if (kept > 0)
         rest_warn(c, "%zu %s held, until an admin releases that hold", kept,
                   kept == 1 ? "array task stays" : "array tasks stay");
-    if (a->verb == VERB_RELEASE && undoubted > 0 && inherit_is_early(c->marathon))
-        rest_warn(c,
-                  "The state was restored less than 15 minutes ago, and that held %zu of these "
-                  "array tasks. Their first tasks may still return with an agent, and are killed "
-                  "if the array task has started again by then",
-                  undoubted);
     runs_settle(c->marathon);
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", changed);
@@ -573,7 +605,8 @@ static void act_on_elements(struct rest_call *c, const struct span *span, enum v
         return;
     if (verb == VERB_MEASURE)
         measure(c, span, &action, &indices);
-    else if (!refuse_second_task(c, span, &action, &indices))
+    else if (!refuse_second_task(c, span, &action, &indices) &&
+             !(ends_doubt(span, &action, &indices) && refuse_for_absent_agent(c)))
         change_elements(c, span, &action, &indices);
     indices_free(&indices);
 }

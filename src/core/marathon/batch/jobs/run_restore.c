@@ -279,23 +279,13 @@ void runs_note_subscribed(struct marathon *m)
     map_clear(&m->runs->twins);
 }
 
-static bool is_some_agent_away(const struct marathon *m)
-{
-    MAP_FOREACH (nodes_all(m), entry) {
-        const struct node *node = entry->value;
-        if (node->state == NODE_UNREACHABLE || node->is_disconnected)
-            return true;
-    }
-    return false;
-}
-
 // The master refuses the id of a task that it knows, and so keeps the element from running twice.
 // But a new master does not know the tasks of an agent that is away.
 uint32_t run_pass_lost_launches(const struct run *run, uint32_t position)
 {
     struct marathon *m = run->marathon;
     uint32_t launches = run_element(run, position)->launches;
-    if (run->number > m->epochs->restored_number || !is_some_agent_away(m))
+    if (run->number > m->epochs->restored_number || nodes_find_away(m) == NULL)
         return launches;
     if (!m->epochs->has_restored && m->listing->answered_count == 0)
         return launches; // the state may be a plain copy, and only the refusal would tell
