@@ -6,7 +6,7 @@
 #include "model/lease.h"
 #include "run_stories.h"
 
-static void tell_paused(struct world *w, struct world_task *task)
+static void tell(struct world *w, struct world_task *task, const char *text)
 {
     Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
     Mesos__V1__Scheduler__Event__Message message = MESOS__V1__SCHEDULER__EVENT__MESSAGE__INIT;
@@ -16,12 +16,17 @@ static void tell_paused(struct world *w, struct world_task *task)
     executor.value = task->id;
     message.agent_id = &agent;
     message.executor_id = &executor;
-    message.data = (ProtobufCBinaryData){strlen(LEASE_PAUSED), (uint8_t *)TEXT(LEASE_PAUSED)};
+    message.data = (ProtobufCBinaryData){strlen(text), (uint8_t *)TEXT(text)};
     event.message = &message;
     WIRE_SET(&event, type, MESOS__V1__SCHEDULER__EVENT__TYPE__MESSAGE);
     task->order = NULL;
     marathon_take_event(w->core, &event, w->now);
     world_turn(w, 1);
+}
+
+static void tell_paused(struct world *w, struct world_task *task)
+{
+    tell(w, task, LEASE_PAUSED);
 }
 
 static void let_pass(struct world *w, unsigned seconds)
@@ -234,6 +239,36 @@ static void test_only_the_last_unlisted_attempt_is_resumed(void **state)
     }
 }
 
+// The limit was changed before the backup or not, and was extended or removed after it.
+static void test_a_restore_keeps_the_newest_time_limit(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        struct story s;
+        struct world *w = story_begin(&s, true, 1);
+        int64_t newest = i < 2 ? 9000 : 0;
+        submit(w, ",'maxCompletionTime':600", "");
+        story_pass(&s, 3);
+        struct world_task *task = &w->tasks[0];
+        if (i % 2 == 1) {
+            assert_int_equal(post(w, "/v1/runs/1/actions/update", "{'timeLimit':700}"), 409);
+            tell(w, task, "limit 600");
+            assert_int_equal(post(w, "/v1/runs/1/actions/update", "{'timeLimit':700}"), 200);
+            story_pass(&s, 1);
+        }
+        story_save(&s);
+        task->order = "";
+        story_restore(&s);
+        assert_string_equal(task->order, "limit");
+        tell(w, task, FORMAT(w, "limit %lld", (long long)newest));
+        story_restart(&s);
+        story_pass(&s, 10);
+        assert_null(task->order);
+        assert_int_equal(json_tree_integer(world_get(w, "/v1/runs/1"), "timeLimit"), newest);
+        story_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +280,7 @@ int main(void)
         TWICE(test_only_a_task_that_was_not_given_up_is_resumed),
         TWICE(test_a_stopped_run_forbids_the_next_while_it_may_run),
         cmocka_unit_test(test_a_job_that_is_newer_than_the_backup_is_resumed),
+        cmocka_unit_test(test_a_restore_keeps_the_newest_time_limit),
         cmocka_unit_test(test_only_the_last_unlisted_attempt_is_resumed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -339,6 +339,7 @@ void run_update(struct rest_call *c, struct run *run)
     }
     if (has_new_limit && !run_can_take_limit(c, run))
         return;
+    run->doubts_limit &= !has_new_limit;
     run_replace_record(run, record, update->after != NULL);
     if (has_new_limit && run_running(run) > 0) {
         run->limit_told_at = marathon_now_ms(c->marathon);

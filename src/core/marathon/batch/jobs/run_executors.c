@@ -6,6 +6,9 @@
 // Messages may get lost, and earlier releases ignore these. So only an answer counts. A request
 // that lacks one gets a provisional reply, and the shell repeats the request for a while. A new
 // limit is sent until the executor has named it, also after a restart. Answers are not stored.
+//
+// A restored state may lack a change of the limit, and its own could end a job early. So it asks
+// the tasks from before the restore, and takes the first answer.
 
 #include "marathon/agents/nodes.h"
 #include "marathon/batch/jobs/run.h"
@@ -17,6 +20,7 @@
 #define KEPT_NS (10 * NS_PER_S) // how long answers are kept after the last question
 
 enum { MEASURED_MAX = 1000 }; // tasks in one request
+enum { LIMIT_MAX_S = 1'000'000'000 }; // that a definition can have
 
 enum topic { TOPIC_LIMIT, TOPIC_USE, TOPICS };
 enum { USE_CPU_MS, USE_MEM_KIB, USE_MAX_MEM_KIB, USE_FIGURES };
@@ -98,6 +102,15 @@ void run_drop_reports(struct run *run)
     mem_free(all);
 }
 
+static void resolve_doubt(struct run *run, int64_t limit_s)
+{
+    run->doubts_limit = false;
+    if (limit_s == run->time_limit_s || limit_s < 0 || limit_s > LIMIT_MAX_S)
+        return;
+    run_keep_limit(run, limit_s);
+    nodes_note_change(run->marathon);
+}
+
 void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Message *message)
 {
     const ProtobufCBinaryData *data = &message->data;
@@ -107,8 +120,11 @@ void runs_take_message(struct marathon *m, const Mesos__V1__Scheduler__Event__Me
     if (run_of(i->app)->reports == NULL)
         return; // nobody has asked
     struct report *report = get_report(i);
-    if (task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &report->limit_s, 1))
+    if (task_message_read(data->data, data->len, TASK_MESSAGE_LIMIT, &report->limit_s, 1)) {
         report->heard_at[TOPIC_LIMIT] = m->now.mono;
+        if (i->is_doubted && run_of(i->app)->doubts_limit)
+            resolve_doubt(run_of(i->app), report->limit_s);
+    }
     if (task_message_read(data->data, data->len, TASK_MESSAGE_ENDING, NULL, 0)) {
         report->is_ending = true;
         report->heard_at[TOPIC_LIMIT] = m->now.mono;
@@ -203,14 +219,15 @@ static bool send_limit(struct run *run)
     AUTO_FREE char *order = mem_printf(TASK_MESSAGE_LIMIT " %lld", (long long)run->time_limit_s);
     bool is_open = false;
     LIST_FOREACH (&run->app->instances, struct instance, in_app, i) {
-        if (i->staged_at > run->limit_changed_at || !goes_on(i))
+        bool may_differ = run->doubts_limit ? i->is_doubted : i->staged_at <= run->limit_changed_at;
+        if (!may_differ || !goes_on(i))
             continue;
         const struct report *report = get_report(i);
         if (report->is_ending || report->limit_s == run->time_limit_s)
             continue;
         is_open = true;
         if (has_executor(i) && run->marathon->is_subscribed)
-            instance_send_order(i, order);
+            instance_send_order(i, run->doubts_limit ? TASK_MESSAGE_LIMIT : order);
     }
     return is_open;
 }
@@ -241,7 +258,7 @@ int64_t run_find_limit_time(const struct run *run)
 
 void run_spread_limit(struct run *run)
 {
-    if (run->app == NULL || run->limit_changed_at == 0)
+    if (run->app == NULL || (run->limit_changed_at == 0 && !run->doubts_limit))
         return;
     begin_reports(run);
     MAP_FOREACH (&run->reports->by_task, entry)

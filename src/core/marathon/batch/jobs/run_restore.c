@@ -173,6 +173,8 @@ static size_t doubt(struct run *run)
         run_fold_page(run, position);
         held++;
     }
+    run->doubts_limit = true;
+    run_spread_limit(run);
     return held;
 }
 
@@ -351,6 +353,8 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     run_set_state(task.run, task.position, ELEMENT_RUNNING);
     run_change(task.run, task.position)->flags |= ELEMENT_IS_DOUBTED;
     run_note_state(i);
+    if (task.run->reports == NULL)
+        run_spread_limit(task.run);
 }
 
 // Records a task that ended after the backup. Its place, rank 0's agent, leads to its output.

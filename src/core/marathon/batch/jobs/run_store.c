@@ -111,22 +111,39 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
     return buf_take(&text);
 }
 
-void run_keep_digest(struct app *app, const char *digest)
+static struct run_origin origin_of(const struct run *run)
 {
-    struct run *run = run_of(app);
-    const struct run_origin origin = {
+    return (struct run_origin){
         .submitted_at = run->submitted_at,
         .user = run->user,
         .owner = run->owner,
         .priority_max = run->priority_max,
         .limit_changed_at = run->limit_changed_at,
-        .digest = digest,
+        .digest = run->digest,
     };
+}
+
+void run_keep_digest(struct app *app, const char *digest)
+{
+    struct run *run = run_of(app);
     mem_free(run->digest);
     run->digest = mem_strdup(digest);
+    const struct run_origin origin = origin_of(run);
     mem_free(run->stored);
     run->stored = run_store(&origin, run->given);
     run_keep(run);
+}
+
+void run_keep_limit(struct run *run, int64_t seconds)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__Submission *given = run_load_given(run, arena);
+    given->run->has_max_completion_time = seconds > 0;
+    given->run->max_completion_time = seconds;
+    struct run_origin origin = origin_of(run);
+    origin.limit_changed_at = 0; // so that one executor's word becomes no order for others
+    AUTO_FREE char *record = run_store(&origin, given);
+    run_replace_record(run, record, false);
 }
 
 struct notes {
