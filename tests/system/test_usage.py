@@ -5,6 +5,7 @@ import contextlib
 import csv
 import glob
 import os
+import signal
 import sqlite3
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import cli as command_line
 import leftovers
 import pods
 import zookeeper
+from group import CALM, Masters
 from harness import make_task, wait_for
 
 BURN = "%s -c \"import time; x = b'x' * (%%d << 20)\nwhile time.process_time() < 0.3: pass\"" % sys.executable
@@ -206,6 +208,39 @@ def test_a_report_has_the_tasks_of_all_masters(zk, cluster):
     first.restart()
     missing = wait_for(lambda: [text for text in second.get("/usage").json().get("missing", []) if "404" in text], 20, "the notice")
     assert missing[0].startswith(first.address)
+
+
+def test_a_task_that_two_leaders_record_counts_once(cluster):
+    """Each leader fails before the agent has read the acknowledgement of a task's end."""
+    group = Masters(cluster, election_timeout=CALM)
+    leader = group.wait_whole()
+    agent = cluster.start_agent(leader, master_flag=group.list)
+    scheduler = cluster.scheduler(leader, checkpoint=True, failover_timeout=600)
+    for count in range(1, 3):
+        name = "t%d" % count
+        scheduler.launch(scheduler.take_offer(), [make_task("sleep 1", task_id=name)])
+        scheduler.wait_update(name, "TASK_RUNNING")
+        scheduler.acknowledges = False
+        end = scheduler.wait_end(name)
+        agent.send_signal(signal.SIGSTOP)
+        scheduler.acknowledge(end)
+        wait_written(leader, count)
+        agent.kill()
+        leader.kill()
+        former, leader = leader, group.wait_leader()
+        former.restart()
+        agent.restart()
+        scheduler = cluster.scheduler(leader, **scheduler.framework)
+        scheduler.wait_end(name)
+        wait_written(leader, 1)
+        assert name in read_rows(former) and name in read_rows(leader)
+        group.wait_whole()
+        rows = read_rows(leader)
+        for master in group.members:
+            report = master.get("/usage?by=name,day").json()
+            assert "missing" not in report and sum(row["tasks"] for row in report["rows"]) == count
+            assert {len(row["keys"]) for row in report["rows"]} == {2}
+        assert count > 1 or report["rows"][0]["cpu_hours"] == pytest.approx(0.1 * rows[name]["seconds"] / 3600, rel=0.2)
 
 
 def test_a_short_task_counts_as_long_as_its_processor_time(cluster, master, agent):

@@ -330,6 +330,16 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
     return close_file(&f, path);
 }
 
+int ended_begin_term(const char *path, struct error *err)
+{
+    struct file f = {.err = err};
+    if (access(path, F_OK) == 0 && open_file(&f, path)) {
+        ask(&f, "CREATE TABLE IF NOT EXISTS terms(after_ms INTEGER PRIMARY KEY)", 0);
+        ask(&f, "INSERT OR IGNORE INTO terms SELECT ifnull(max(ended_ms), 0) FROM ended", 0);
+    }
+    return close_file(&f, path);
+}
+
 // ---- backups ----
 
 static int copy_pages(const char *path, const char *copy, struct error *err)
@@ -421,6 +431,8 @@ static bool is_text(int kind)
 
 enum { CLOCKS_DIFFER_MS = 60 * 1000 }; // the end of a task is in its agent's time
 
+enum { EDGE_TASKS = 200, TERMS_MAX = 50 }; // on each side of an edge; the newest terms
+
 // A set of hashes, with open addressing. 0 marks a free slot.
 struct hashes {
     uint64_t *slots;
@@ -439,6 +451,9 @@ struct ended_summing {
     struct map by_ids;  // the keys as the file has them -> the same
     struct hashes seen; // the tasks from memory
     int64_t seen_from;  // ms: the earliest end that the file may have of these, unless it is a loss
+    struct hashes edges; // 1 + the ends of the tasks at edges
+    char *name;          // of the task that is being added, if it gets its own rows; else NULL
+    size_t named_count;  // such rows
     sqlite3_stmt *text_of;
     int64_t text_id; // of the row at which `text_of` stands; 0: none
 };
@@ -537,6 +552,8 @@ static Meseta__Usage__Report__Row *get_row(struct ended_summing *s, const struct
     }
     for (size_t i = 0; i <= s->by_count; i++)
         buf_printf(&key, " %zu", starts[i]);
+    if (s->name != NULL)
+        buf_printf(&key, "/%s", s->name);
     Meseta__Usage__Report__Row *row = map_get(&s->rows, key.data);
     if (row != NULL)
         return row;
@@ -547,6 +564,10 @@ static Meseta__Usage__Report__Row *get_row(struct ended_summing *s, const struct
     row->keys = arena_calloc(s->arena, s->by_count + 1, sizeof(*row->keys));
     for (size_t i = 0; i < s->by_count; i++)
         row->keys[i] = arena_strndup(s->arena, key.data + starts[i], starts[i + 1] - starts[i]);
+    if (s->name != NULL) {
+        row->keys[row->n_keys++] = arena_strdup(s->arena, s->name);
+        s->named_count++;
+    }
     map_put(&s->rows, key.data, row);
     return row;
 }
@@ -555,8 +576,8 @@ static Meseta__Usage__Report__Row *get_row(struct ended_summing *s, const struct
 static Meseta__Usage__Report__Row *find_row(struct ended_summing *s, const struct ended_task *t,
                                             sqlite3_value **keys, int64_t day)
 {
-    if (keys == NULL)
-        return get_row(s, t, NULL, day);
+    if (keys == NULL || s->name != NULL)
+        return get_row(s, t, keys, day);
     // Each number takes five bytes, none of them NUL, and a text follows its size. So no two keys
     // give the same bytes.
     buf_clear(&s->key);
@@ -619,10 +640,23 @@ static void add_task(struct ended_summing *s, const struct ended_task *t, sqlite
     }
 }
 
+static void add_named_task(struct ended_summing *s, const struct ended_task *t,
+                           sqlite3_value **keys, const char *framework_id, const char *id)
+{
+    s->name = mem_printf("%lld %s %s", (long long)t->ended_ms, framework_id, id != NULL ? id : "");
+    add_task(s, t, keys);
+    mem_free(TAKE_PTR(s->name));
+}
+
+static bool has_too_many_rows(const struct ended_summing *s)
+{
+    return s->rows.count - s->named_count > ENDED_ROWS_MAX;
+}
+
 void ended_summing_add(struct ended_summing *s, const struct ended_task *t)
 {
     const struct ended_query *q = s->query;
-    if (s->rows.count > ENDED_ROWS_MAX)
+    if (has_too_many_rows(s))
         return;
     if (q->role != NULL && strcmp(q->role, t->texts[ENDED_ROLE]) != 0)
         return;
@@ -632,12 +666,15 @@ void ended_summing_add(struct ended_summing *s, const struct ended_task *t)
         return;
     if (t->ended_ms - CLOCKS_DIFFER_MS < s->seen_from)
         s->seen_from = t->ended_ms - CLOCKS_DIFFER_MS;
-    add_task(s, t, NULL);
+    if (q->names_edges && t->outcome != ENDED_NOT && s->named_count < EDGE_TASKS)
+        add_named_task(s, t, NULL, t->texts[ENDED_FRAMEWORK_ID], t->id);
+    else
+        add_task(s, t, NULL);
 }
 
 static void check_row_count(struct ended_summing *s)
 {
-    if (s->rows.count > ENDED_ROWS_MAX && s->file.code == 0)
+    if (has_too_many_rows(s) && s->file.code == 0)
         s->file.code = error_set(s->file.err, -E2BIG,
                                  "The report has more than %d rows: choose a shorter period, or "
                                  "fewer things to group by",
@@ -662,7 +699,12 @@ static void add_stored_task(sqlite3_context *context, int count, sqlite3_value *
         .used_mem_kib = sqlite3_value_int64(v[USED_MEM]),
         .gpu_busy = (uint16_t)sqlite3_value_int(v[BUSY]),
     };
-    if (!is_seen(s, &t, v))
+    if (is_seen(s, &t, v))
+        return;
+    if (s->edges.count > 0 && *find_slot(&s->edges, (uint64_t)end + 1) != 0)
+        add_named_task(s, &t, v + KEYS, find_text(s, sqlite3_value_int64(v[FRAMEWORK_ID])),
+                       (const char *)sqlite3_value_text(v[ID]));
+    else
         add_task(s, &t, v + KEYS);
     check_row_count(s);
     if (s->file.code < 0)
@@ -724,7 +766,31 @@ void ended_summing_free(struct ended_summing *s)
     buf_free(&s->sql);
     buf_free(&s->key);
     mem_free(s->seen.slots);
+    mem_free(s->edges.slots);
     mem_free(s);
+}
+
+static void add_edge(struct ended_summing *s, int64_t at_ms)
+{
+    sqlite3_stmt *ends = prepare(
+        &s->file,
+        "SELECT * FROM (SELECT ended_ms FROM ended WHERE ended_ms <= ?1 ORDER BY 1 DESC LIMIT ?2)"
+        " UNION SELECT * FROM (SELECT ended_ms FROM ended WHERE ended_ms > ?1 ORDER BY 1 LIMIT ?2)");
+    sqlite3_bind_int64(ends, 1, at_ms);
+    sqlite3_bind_int(ends, 2, EDGE_TASKS);
+    while (step(&s->file, ends))
+        add_hash(&s->edges, (uint64_t)sqlite3_column_int64(ends, 0) + 1);
+}
+
+static void find_edges(struct ended_summing *s)
+{
+    add_edge(s, 0);
+    add_edge(s, INT64_MAX);
+    if (ask(&s->file, "SELECT 1 FROM sqlite_master WHERE name = 'terms'", 0) == 0)
+        return;
+    sqlite3_stmt *terms = prepare(&s->file, "SELECT after_ms FROM terms ORDER BY 1 DESC");
+    for (size_t i = 0; i < TERMS_MAX && step(&s->file, terms); i++)
+        add_edge(s, sqlite3_column_int64(terms, 0));
 }
 
 static void scan(struct ended_summing *s, Meseta__Usage__Report *report)
@@ -735,6 +801,8 @@ static void scan(struct ended_summing *s, Meseta__Usage__Report *report)
     ask(f, "BEGIN", 0);
     report->oldest = (double)ask(f, "SELECT min(ended_ms) FROM ended", 0) / 1000;
     report->has_oldest = report->oldest > 0;
+    if (s->query->names_edges)
+        find_edges(s);
     s->text_of = prepare(f, "SELECT text FROM texts WHERE id = ?");
     AUTO_FREE char *sql =
         mem_printf("WITH source AS (SELECT *%s FROM ended) SELECT count(add_task(%s, %s",

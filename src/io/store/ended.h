@@ -59,6 +59,12 @@ struct ended_limits {
 int ended_add(const char *path, const struct ended_task *tasks, size_t count,
               const struct ended_limits *limits, int64_t now_ms, struct error *err);
 
+// A *term* is the time for which a master leads. If it fails before an agent has the acknowledgement
+// of a task's end, the next leader records that task too. Such a task is at the *edge* of a term in
+// both files: among its last rows in one, and among its first in the other.
+// Call this before a term's first tasks are added.
+int ended_begin_term(const char *path, struct error *err);
+
 // Opens a consistent copy, which has no name. -ENODATA: no task has been recorded.
 int ended_copy(const char *path, int *ret_fd, struct error *err);
 // Adds the tasks of another such file. Nobody else may have either file open.
@@ -71,6 +77,7 @@ struct ended_query {
     const char *by[ENDED_BY_MAX]; // of ENDED_BY_CHOICES
     size_t by_count;
     bool adds_owners;        // each row gets two more keys: its user and its role
+    bool names_edges;        // tasks at edges get their own rows, with a last key that names them
     const char *role, *user; // only tasks of these; NULL: all
     int64_t since_ms, until_ms;
 };

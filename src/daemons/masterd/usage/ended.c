@@ -43,6 +43,7 @@ struct batch {
     const char *path;
     const char *journal; // journal_name, if earlier processes may have left rows; else NULL
     uint64_t added;      // journal_added, with its tasks
+    bool begins_term;
     struct ended_limits limits;
     int64_t now_ms;
     struct ended_task *tasks;
@@ -77,6 +78,8 @@ static int write_tasks(struct batch *b)
     }
     if (r == 0 && b->journal != NULL)
         r = journal_recover(b->path, b->journal, &b->limits, b->now_ms, &b->err);
+    if (r == 0 && b->begins_term)
+        r = ended_begin_term(b->path, &b->err);
     return r < 0 ? r : ended_add(b->path, b->tasks, b->count, &b->limits, b->now_ms, &b->err);
 }
 
@@ -158,6 +161,7 @@ static void start_writing(struct timer *timer, struct instant now)
         e->writing = e->open;
         e->open = batch_new(e);
         e->writing->added = journal_added(e->journal);
+        e->writing->begins_term = e->written == 0 && e->writing->count > 0; // a process has one
         if (!e->is_recovered)
             e->writing->journal = arena_strdup(e->writing->arena, journal_name(e->journal));
     }

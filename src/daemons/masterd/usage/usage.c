@@ -2,6 +2,7 @@
 //
 // GET /usage. Each master has the tasks that ended while it led. So the one that is asked sums its
 // own file on a thread, asks the other masters for theirs with the client's login, and adds up.
+// Tasks that two masters may have come by name (store/ended.h), and count once.
 //
 // A task moves from its agent to a batch, and from there to the file. A master's part is read in
 // that order, so it misses no task that ends meanwhile. The loop only copies what is in memory,
@@ -63,7 +64,9 @@ struct report {
     struct timer timer; // ends the wait for peers
     Meseta__Usage__Report all;
     char *missing[PEERS_MAX];
-    struct map rows; // keys -> report_row
+    struct map rows;  // keys -> report_row
+    struct map named; // the keys of the named tasks that were added
+    bool keeps_names; // it is a part for a master that asks for them
 };
 
 static void drop_own(struct env_work *work)
@@ -90,12 +93,14 @@ static void end_report(void *ctx, struct http_request *r)
     }
     env_timer_cancel(report->server->env, &report->timer);
     map_free(&report->rows);
+    map_free(&report->named);
     report->server->usage_report_count--;
 }
 
 // ---- adding up ----
 
-static void add_row(struct report *report, const report_row *from)
+// `name` is NULL for a row of several tasks.
+static void add_row(struct report *report, const report_row *from, const char *name)
 {
     struct arena *arena = http_arena(report->http);
     size_t count = report->all.n_by;
@@ -103,13 +108,19 @@ static void add_row(struct report *report, const report_row *from)
     buf_puts(&key, "=");
     for (size_t i = 0; i < count; i++)
         buf_printf(&key, "%zu:%s", strlen(from->keys[i]), from->keys[i]);
-    report_row *row = map_get(&report->rows, key.data);
+    AUTO_FREE char *whole = name != NULL ? mem_printf("%s/%s", key.data, name) : NULL;
+    if (name != NULL && map_put(&report->named, whole, report) != NULL)
+        return;
+    bool is_apart = name != NULL && report->keeps_names;
+    report_row *row = is_apart ? NULL : map_get(&report->rows, key.data);
     if (row == NULL) {
         row = WIRE_NEW(arena, report_row, meseta__usage__report__row);
         row->keys = arena_calloc(arena, count + 1, sizeof(*row->keys));
         for (; row->n_keys < count; row->n_keys++)
             row->keys[row->n_keys] = arena_strdup(arena, from->keys[row->n_keys]);
-        map_put(&report->rows, key.data, row);
+        if (is_apart)
+            row->keys[row->n_keys++] = arena_strdup(arena, name);
+        map_put(&report->rows, is_apart ? whole : key.data, row);
     }
     figures_add(row, from);
 }
@@ -121,12 +132,13 @@ static void add_part(struct report *report, const Meseta__Usage__Report *part)
     Meseta__Usage__Report *all = &report->all;
     for (size_t i = 0; i < part->n_rows; i++) {
         const report_row *row = part->rows[i];
-        if (row->n_keys == all->n_by ||
-            (row->n_keys == all->n_by + 2 &&
+        bool is_named = row->n_keys == all->n_by + 1 || row->n_keys == all->n_by + 3;
+        if (row->n_keys - is_named == all->n_by ||
+            (row->n_keys - is_named == all->n_by + 2 &&
              principal_sees(who, ACTION_VIEW_FRAMEWORK, row->keys[all->n_by]) &&
              principal_sees(who, ACTION_VIEW_TASK, row->keys[all->n_by]) &&
              principal_sees(who, ACTION_VIEW_ROLE, row->keys[all->n_by + 1])))
-            add_row(report, row);
+            add_row(report, row, is_named ? row->keys[row->n_keys - 1] : NULL);
     }
     if (part->has_oldest && (!all->has_oldest || part->oldest < all->oldest)) {
         all->has_oldest = true;
@@ -154,7 +166,8 @@ static void respond_if_done(struct report *report)
     all->rows = arena_calloc(http_arena(report->http), report->rows.count + 1, sizeof(*all->rows));
     MAP_FOREACH (&report->rows, entry)
         all->rows[all->n_rows++] = entry->value;
-    qsort(all->rows, all->n_rows, sizeof(*all->rows), compare_rows);
+    if (!report->keeps_names)
+        qsort(all->rows, all->n_rows, sizeof(*all->rows), compare_rows);
     end_report(report, report->http);
     api_respond_json_message(report->http, &all->base);
 }
@@ -288,7 +301,7 @@ static void ask_peer(void *ctx, const char *address)
                                    arena_strndup(http_arena(r), address, (size_t)(colon - address)),
                                    (uint16_t)strtoul(colon + 1, NULL, 10));
     AUTO_BUF struct buf target = BUF_INIT;
-    buf_printf(&target, "/usage?since=%.3f&until=%.3f&asker=%s", report->all.since,
+    buf_printf(&target, "/usage?since=%.3f&until=%.3f&names=true&asker=%s", report->all.since,
                report->all.until, master_info(report->server->core)->id);
     static const char *const texts[] = {"by", "role", "user"};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
@@ -404,6 +417,8 @@ static void usage_endpoint(void *ctx, struct http_request *r)
         http_on_abort(r, end_report, report);
         if (asker == NULL)
             replica_walk_peers(server->replica, ask_peer, report);
+        report->keeps_names = asker != NULL && http_query(r, "names") != NULL;
+        report->own->query.names_edges = report->keeps_names || report->peer_count > 0;
         env_timer_set(server->env, &report->timer, PEER_TIMEOUT_NS);
     }
 }
