@@ -775,7 +775,8 @@ static void add_edge(struct ended_summing *s, int64_t at_ms)
     sqlite3_stmt *ends = prepare(
         &s->file,
         "SELECT * FROM (SELECT ended_ms FROM ended WHERE ended_ms <= ?1 ORDER BY 1 DESC LIMIT ?2)"
-        " UNION SELECT * FROM (SELECT ended_ms FROM ended WHERE ended_ms > ?1 ORDER BY 1 LIMIT ?2)");
+        " UNION SELECT * FROM (SELECT ended_ms FROM ended WHERE ended_ms > ?1 ORDER BY 1 LIMIT "
+        "?2)");
     sqlite3_bind_int64(ends, 1, at_ms);
     sqlite3_bind_int(ends, 2, EDGE_TASKS);
     while (step(&s->file, ends))

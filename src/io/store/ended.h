@@ -59,9 +59,9 @@ struct ended_limits {
 int ended_add(const char *path, const struct ended_task *tasks, size_t count,
               const struct ended_limits *limits, int64_t now_ms, struct error *err);
 
-// A *term* is the time for which a master leads. If it fails before an agent has the acknowledgement
-// of a task's end, the next leader records that task too. Such a task is at the *edge* of a term in
-// both files: among its last rows in one, and among its first in the other.
+// A *term* is the time for which a master leads. If it fails before an agent has the
+// acknowledgement of a task's end, the next leader records that task too. Such a task is at the
+// *edge* of a term in both files: among its last rows in one, and among its first in the other.
 // Call this before a term's first tasks are added.
 int ended_begin_term(const char *path, struct error *err);
 

@@ -19,7 +19,7 @@
 #define TICK_NS (2 * NS_PER_S)  // the pause between two orders
 #define KEPT_NS (10 * NS_PER_S) // how long answers are kept after the last question
 
-enum { MEASURED_MAX = 1000 }; // tasks in one request
+enum { MEASURED_MAX = 1000 };         // tasks in one request
 enum { LIMIT_MAX_S = 1'000'000'000 }; // that a definition can have
 
 enum topic { TOPIC_LIMIT, TOPIC_USE, TOPICS };
