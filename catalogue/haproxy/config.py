@@ -138,12 +138,13 @@ FORWARDING = """  acl is_proxy {condition}
 """
 # Apache's vhost_combined, and then the milliseconds and HAProxy's termination state. Queries may have secrets, so they are left out.
 # A client's text is cut and escaped, so that it stays in its field. The level keeps HAProxy's own messages out.
-ACCESS_LOG = """  log stdout len 4096 format raw local0 crit
+ESCAPE = r"json,regsub(\\\\/,/,g)"  # HAProxy's `json` also escapes each slash, and Apache does not
+ACCESS_LOG = f"""  log stdout len 4096 format raw local0 crit
   http-request set-log-level crit
   http-request set-var(txn.referer) req.fhdr(referer),field(1,?),bytes(0,120)
   http-request set-var(txn.agent) req.fhdr(user-agent),bytes(0,160)
-  log-format '%[var(txn.host),bytes(0,253),url_enc]:%fp %ci - - [%trg] "%HM %[var(txn.path),bytes(0,200),json] %HV" %ST %B \
-"%[var(txn.referer),json]" "%[var(txn.agent),json]" %Ta %ts'
+  log-format '%[var(txn.host),bytes(0,253),url_enc]:%fp %ci - - [%trg] "%HM %[var(txn.path),bytes(0,200),{ESCAPE}] %HV" %ST %B \
+"%[var(txn.referer),{ESCAPE}]" "%[var(txn.agent),{ESCAPE}]" %Ta %ts'
 """
 # HAProxy waits before a retry only if it stays with a server, and only balancing by a hash lets it
 # stay. So "random" is the hash of a random number, and every other retry waits a second. In that

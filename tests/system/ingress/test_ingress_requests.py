@@ -97,10 +97,10 @@ def read_the_log(site: Site) -> None:
         lines = site.secure.mesos("admin", "app", "logs", "haproxy/balancer").splitlines()
         return next((line for line in lines if "/logged" in line), "")
 
-    site.curl("https://shop.test/logged?token=secret", "-A", 'a" 1\t\x1b[0m%ci', "-e", "https://other.test/?token=secret")
+    site.curl("https://shop.test/logged?token=secret", "-A", 'a/1" \\/\\"\t\x1b[0m%ci', "-e", "https://other.test/?token=secret")
     line = wait_for(find_line, 60, "the request in the log")
-    start = rf'shop.test:{site.ingress.https_port} {CLIENT} - - \[\d\d/\w+/[\d:]+ \+0000\] "GET \\?/logged HTTP/2.0" 200 \d+ '
-    assert re.search(start, line) and r'"a\" 1\t\u001b[0m%ci"' in line and "other.test" in line and "secret" not in line, line
+    start = rf'shop.test:{site.ingress.https_port} {CLIENT} - - \[\d\d/\w+/[\d:]+ \+0000\] "GET /logged HTTP/2.0" 200 \d+ '
+    assert re.search(start + re.escape(r'"https://other.test/" "a/1\" \\/\\\"\t\u001b[0m%ci" '), line) and "secret" not in line, line
     assert "/logged" not in site.secure.run("ann", "mesos", "app", "logs", "/haproxy/balancer").stdout
 
 
