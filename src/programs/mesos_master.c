@@ -25,6 +25,7 @@
 #include "masterd/server.h"
 #include "masterd/whitelist.h"
 #include "model/validate.h"
+#include "net/launch_ports.h"
 #include "settings/check.h"
 #include "settings/compare.h"
 #include "settings/follow.h"
@@ -165,6 +166,7 @@ static void fill_core_options(const struct master_flags *flags, const struct nam
     core->registry_max_agent_age_ns = flags->registry_max_agent_age;
     core->registry_max_agent_count = flags->registry_max_agent_count;
     core->oci_ids = flags->oci_ids;
+    core->launch_ports = flags->launch_ports != NULL ? flags->launch_ports : LAUNCH_PORTS_DEFAULT;
     core->max_frameworks = flags->max_frameworks;
     core->max_completed_frameworks = flags->max_completed_frameworks;
     core->max_completed_tasks_per_framework = flags->max_completed_tasks_per_framework;

@@ -109,6 +109,7 @@ static void copy_options(struct master *m, const struct master_options *options)
     o->hostname = arena_strdup(arena, options->hostname);
     o->pid = arena_strdup(arena, options->pid);
     o->oci_ids = arena_strdup(arena, options->oci_ids);
+    o->launch_ports = arena_strdup(arena, options->launch_ports);
     o->min_allocatable_resources = arena_strdup(arena, options->min_allocatable_resources);
     o->fair_sharing_excluded = arena_strdup(arena, options->fair_sharing_excluded);
     if (options->domain != NULL)

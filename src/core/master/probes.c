@@ -309,9 +309,13 @@ void master_probes_judge(const struct agent *a)
     if (p == NULL)
         return;
     text_format(number, sizeof(number), "%u", p->port);
-    if (has_failed(&p->own_port))
-        raise_trouble(a,
-                      (struct trouble){TROUBLE_AGENT_PORT_CLOSED, .values = {p->firewall, number}});
+    if (has_failed(&p->own_port)) {
+        AUTO_BUF struct buf ports = BUF_INIT;
+        resources_put_ranges_text(a->total, "ports", &ports);
+        raise_trouble(a, (struct trouble){TROUBLE_AGENT_PORT_CLOSED,
+                                          .values = {p->firewall, number,
+                                                     a->master->options.launch_ports, ports.data}});
+    }
     if (probe_name_unreached(p->bridge) != NULL) {
         raise_trouble(
             a, (struct trouble){TROUBLE_BRIDGE_BLOCKED,

@@ -2,6 +2,9 @@
 
 #include "model/firewalls.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -11,7 +14,9 @@
 // {2} is the agent's port. No command saves iptables' rules, since those of containers are among
 // them.
 static const struct firewall {
-    const char *name, *opens_bridge, *opens_port, *opens_agent;
+    const char *name, *opens_bridge, *opens_port;
+    const char *opens_tcp[2], *dash; // the words before and after the ports; a range's separator
+    const char *reloads;             // after opens_tcp; or NULL
 } firewalls[] = {
     {"iptables",
      "sudo iptables -I INPUT -i mesos-bridge -p tcp -m multiport --dports 53,{2} -j ACCEPT && "
@@ -21,13 +26,17 @@ static const struct firewall {
      "-j ACCEPT",
      "sudo iptables -I INPUT -p udp --dport 789 -j ACCEPT && "
      "sudo iptables -I OUTPUT -p udp --dport 789 -j ACCEPT",
-     "sudo iptables -I INPUT -p tcp -m multiport --dports 31000:32000,56000:60999,{2} -j ACCEPT"},
+     {"sudo iptables -I INPUT -p tcp --dport ", " -j ACCEPT"},
+     ":",
+     NULL},
     {"ufw",
      "sudo ufw prepend allow in on mesos-bridge to any port 53,{2} proto tcp && "
      "sudo ufw prepend allow in on mesos-bridge to any port 53 proto udp && "
      "sudo ufw route prepend allow in on mesos-bridge",
      "sudo ufw allow 789/udp && sudo ufw allow out 789/udp",
-     "sudo ufw allow {2},31000:32000,56000:60999/tcp"},
+     {"sudo ufw allow ", "/tcp"},
+     ":",
+     NULL},
     {"firewalld", // the zone and its policy may exist already
      FIREWALLD "--new-zone=mesos; " FIREWALLD "--new-policy=mesos-out; " FIREWALLD
                "--zone=mesos --change-interface=mesos-bridge && " FIREWALLD
@@ -36,8 +45,9 @@ static const struct firewall {
                "--policy=mesos-out --add-egress-zone=ANY && " FIREWALLD
                "--policy=mesos-out --set-target=ACCEPT && sudo firewall-cmd --reload",
      "sudo firewall-cmd --add-port=789/udp && " FIREWALLD "--add-port=789/udp",
-     FIREWALLD "--add-port={2}/tcp --add-port=31000-32000/tcp --add-port=56000-60999/tcp && sudo "
-               "firewall-cmd --reload"},
+     {FIREWALLD "--add-port=", "/tcp"},
+     "-",
+     "sudo firewall-cmd --reload"},
     {"nftables", // with the table and the chains of Debian's /etc/nftables.conf
      NFT "input iifname mesos-bridge th dport 53 accept && " NFT
          "input iifname mesos-bridge tcp dport {2} accept && " NFT
@@ -45,8 +55,9 @@ static const struct firewall {
          "forward oifname mesos-bridge ct state established,related accept && " NFT
          "forward oifname mesos-bridge ct status dnat accept",
      NFT "input udp dport 789 accept",
-     NFT "input tcp dport {2} accept && " NFT "input tcp dport 31000-32000 accept && " NFT
-         "input tcp dport 56000-60999 accept"},
+     {NFT "input tcp dport ", " accept"},
+     "-",
+     NULL},
 };
 
 static const struct firewall *find(const char *name)
@@ -63,12 +74,36 @@ const char *firewalls_find_name(const char *name)
     return find(name)->name;
 }
 
-const char *firewalls_find_command(const struct trouble *trouble)
+// Opens each port or range in a list such as "[31000-31009, 31011-32000]", which may be NULL. Other
+// words are skipped: "any", and the end of a list that was cut.
+static void put_ranges(struct buf *out, const struct firewall *firewall, const char *list)
 {
-    if (trouble->kind == TROUBLE_AGENT_PORT_CLOSED)
-        return find(trouble->values[0])->opens_agent;
-    if (trouble->kind == TROUBLE_BRIDGE_BLOCKED)
-        return find(trouble->values[0])->opens_bridge;
-    return trouble->kind == TROUBLE_PRIVATE_PORT_CLOSED ? find(trouble->values[0])->opens_port
-                                                        : NULL;
+    AUTO_FREE char *words = mem_strdup(list != NULL ? list : "");
+    for (char *rest = words, *word, *end; (word = strsep(&rest, "[], ")) != NULL;) {
+        unsigned long first = strtoul(word, &end, 10);
+        unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+        if (*end != '\0' || first == 0 || first > last || last > UINT16_MAX)
+            continue;
+        buf_printf(out, "%s%s%lu", out->size > 0 ? " && " : "", firewall->opens_tcp[0], first);
+        if (last > first) // ufw refuses a range of one port
+            buf_printf(out, "%s%lu", firewall->dash, last);
+        buf_puts(out, firewall->opens_tcp[1]);
+    }
+}
+
+void firewalls_put_pattern(struct buf *out, const struct trouble *trouble)
+{
+    const struct firewall *firewall = find(trouble->values[0]);
+    if (firewall->dash == NULL)
+        return;
+    if (trouble->kind == TROUBLE_BRIDGE_BLOCKED) {
+        buf_puts(out, firewall->opens_bridge);
+    } else if (trouble->kind == TROUBLE_PRIVATE_PORT_CLOSED) {
+        buf_puts(out, firewall->opens_port);
+    } else if (trouble->kind == TROUBLE_AGENT_PORT_CLOSED) {
+        for (size_t i = 1; i < TROUBLE_VALUES_MAX; i++) // the agent's port, MPI's, and its tasks'
+            put_ranges(out, firewall, trouble->values[i]);
+        if (out->size > 0 && firewall->reloads != NULL)
+            buf_printf(out, " && %s", firewall->reloads);
+    }
 }

@@ -9,5 +9,6 @@
 
 // Returns this table's copy of the name. An unknown name, or NULL, gives "unknown".
 const char *firewalls_find_name(const char *name);
-// Returns the pattern of the command for a trouble whose first value names a firewall, or NULL.
-const char *firewalls_find_command(const struct trouble *trouble);
+// Writes the pattern of the command for a trouble whose first value names a firewall. For other
+// troubles, `out` stays empty.
+void firewalls_put_pattern(struct buf *out, const struct trouble *trouble);

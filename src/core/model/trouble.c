@@ -152,8 +152,10 @@ void trouble_put_command_of(struct buf *out, const char *pattern, const struct t
 
 void trouble_put_command(struct buf *out, const struct trouble *trouble)
 {
-    const char *own = firewalls_find_command(trouble);
-    trouble_put_command_of(out, own != NULL ? own : trouble_row(trouble->kind)->command, trouble);
+    AUTO_BUF struct buf own = BUF_INIT;
+    firewalls_put_pattern(&own, trouble);
+    trouble_put_command_of(out, own.size > 0 ? own.data : trouble_row(trouble->kind)->command,
+                           trouble);
 }
 
 // ---- entries ----

@@ -54,7 +54,7 @@ def list_withheld(master):
 
 
 def start_nodes(hub, cluster, count, **flags):
-    master = cluster.start_master(ip=OUTSIDE, agent_ping_timeout="2secs", max_agent_ping_timeouts=200)
+    master = cluster.start_master(ip=OUTSIDE, agent_ping_timeout="2secs", max_agent_ping_timeouts=200, launch_ports="50000-50999")
     machines = [hub.add() for _ in range(count)]
     shell(machines[0], "ip route replace default via " + OUTSIDE)
     agents = [cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}", node_features="bridge",
@@ -96,11 +96,13 @@ def test_the_node_with_the_fault_is_named(hub, cluster):
 
 
 def test_a_closed_agent_port_and_a_lost_way_out_are_named(hub, cluster):
-    master, machines, agents = start_nodes(hub, cluster, 2)
+    master, machines, agents = start_nodes(hub, cluster, 2, resources="cpus:1;mem:1024;ports:[443-443,40000-40999]")
     shell(machines[1], "iptables -I INPUT -i eth0 -p tcp --syn -j DROP")
     [problem] = wait_faults(master, "agent_port_closed n1")
     assert f"port {agents[1].flags['port']} " in problem["text"] and list_withheld(master) == {}
     shell(machines[1], problem["command"])
+    rules = [line.split() for line in shell(machines[1], "iptables -S INPUT").splitlines() if "ACCEPT" in line and "--dport " in line]
+    assert {rule[-3] for rule in rules if "-i" not in rule} == {str(agents[1].flags["port"]), "443", "40000:40999", "50000:50999"}
     wait_faults(master)
 
     shell(machines[0], "ip route delete default")

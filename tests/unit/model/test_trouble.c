@@ -241,6 +241,30 @@ static void a_value_is_one_word_and_never_a_flag(void **state)
     assert_string_equal(with("mesos job info {0}", "WORK_DIR"), "mesos job info WORK_DIR");
 }
 
+static const char *opening(const char *firewall, const char *of_mpi, const char *of_tasks)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    trouble_put_command(&out, &(struct trouble){TROUBLE_AGENT_PORT_CLOSED, "n1",
+                                                .values = {firewall, "5061", of_mpi, of_tasks}});
+    return arena_strdup(arena, out.data);
+}
+
+static void a_firewalls_command_opens_the_ports_that_are_set(void **state)
+{
+    (void)state;
+    assert_string_equal(opening("ufw", "2000-2099", "[80-80, 4000-4999]"),
+                        "sudo ufw allow 5061/tcp && sudo ufw allow 2000:2099/tcp && "
+                        "sudo ufw allow 80/tcp && sudo ufw allow 4000:4999/tcp");
+    assert_string_equal(opening("firewalld", "any", "[4000-4999, 5000-59..."),
+                        "sudo firewall-cmd --permanent --add-port=5061/tcp && sudo firewall-cmd "
+                        "--permanent --add-port=4000-4999/tcp && sudo firewall-cmd --reload");
+    assert_string_equal(opening("nftables", "1-2;id", "[9-1, 1-70000]"),
+                        "sudo nft insert rule inet filter input tcp dport 5061 accept");
+    assert_string_equal(opening("iptables", NULL, NULL),
+                        "sudo iptables -I INPUT -p tcp --dport 5061 -j ACCEPT");
+    assert_string_equal(opening("unknown", "2000-2099", NULL), "");
+}
+
 static void a_list_of_the_master_names_no_service(void **state)
 {
     (void)state;
@@ -390,6 +414,7 @@ int main(void)
         CASE(a_report_brings_no_command_of_its_own),
         CASE(each_kind_has_its_own_name_and_a_remedy),
         CASE(a_value_is_one_word_and_never_a_flag),
+        CASE(a_firewalls_command_opens_the_ports_that_are_set),
         CASE(a_value_that_is_not_whole_gives_no_command),
         CASE(a_list_of_the_master_names_no_service),
         CASE(no_command_ends_or_starts_work),
