@@ -284,8 +284,8 @@ static void put_arguments(const struct mpirun_job_spec *spec, const char *hosts,
 static bool is_in_the_way(const char *variable)
 {
     static const char *const names[] = {
-        "HYDRA_LAUNCHER",  "HYDRA_HOST_FILE=", "HYDRA_RMK=",  "HYDRA_BOOTSTRAP", "PMI_",
-        "PMIX_NAMESPACE=", "PMIX_RANK=",       "PMIX_SERVER", "MESOS_"};
+        "HYDRA_LAUNCHER", "HYDRA_HOST_FILE=", "HYDRA_RMK=", "HYDRA_BOOTSTRAP", "HYDRA_ENV=none",
+        "PMI_",           "PMIX_NAMESPACE=",  "PMIX_RANK=", "PMIX_SERVER",     "MESOS_"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (text_starts_with(variable, names[i]))
             return true;

@@ -122,6 +122,10 @@ void node_make_own_variables(struct node *node)
         return;
     words_addf(own, "SLURM_JOB_GPUS=%s", words_join(&node->numbers, ","));
     words_addf(own, SLURM_DEVICES "%zu=%s", node->rank, words_join(&node->devices, ","));
+    // MPICH's mpiexec would put its own node's GPUs over these. With this, a rank inherits the
+    // variables of its node's daemon, which has all others from srun.
+    if (node->count > 1)
+        words_add(own, "HYDRA_ENV=none");
 }
 
 // Drops the key of the job that has submitted this job. It would mislead srun.

@@ -61,6 +61,9 @@ struct words slurm_step_variables(const struct slurm_step *step)
     words_remove(&v, SLURM_OWN_JOB);
     words_remove(&v, GUEST);
     pmi_relay_remove_variables(&v); // This srun may be a task of another step.
+    // MPICH's ranks may inherit these variables, so they keep describing the step of mpiexec.
+    if (strcmp(basename(s->options.words.items[0]), "hydra_pmi_proxy") == 0)
+        return v;
     words_putf(&v, "SLURM_STEP_NODELIST=%s", slurm_hosts_fold(&hosts));
     words_putf(&v, "SLURM_STEP_TASKS_PER_NODE=%s", counts);
     words_putf(&v, "SLURM_STEP_NUM_NODES=%zu", step->count);

@@ -115,7 +115,7 @@ static void add_words(struct words *args, const char *const *words, size_t count
         words_add(args, words[i]);
 }
 
-// MPICH gives each rank the variables of the first node, so a rank has to choose its GPUs itself.
+// mpiexec knows nothing of a step's GPUs, so a rank has to choose its own.
 // The table has a word for each rank: its node, the step's GPUs there, and the places of its own.
 static void add_choice_of_gpus(const struct slurm_step *step, struct words *args)
 {

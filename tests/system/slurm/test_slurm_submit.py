@@ -127,11 +127,14 @@ srun --mpi=pmi2 --gpus-per-task=1 $SHOW | sort | xargs
 srun -n1 -w localhost srun -n1 -w 127.0.0.1 $SHOW; srun -n1 -w 127.0.0.1 srun -n1 -w localhost $SHOW
 srun -n1 -w localhost env CUDA_VISIBLE_DEVICES=2 srun -n1 -w localhost --mpi=pmi2 --wait=5 --propagate=NONE $SHOW
 CUDA_VISIBLE_DEVICES=1 srun -n2 -N2 true 2>&1 | cut -d';' -f1
+export OWN='a b' RANK='echo $SLURMD_NODENAME $CUDA_VISIBLE_DEVICES $SLURM_JOB_GPUS $SLURM_NTASKS $SLURM_STEP_NUM_TASKS $OWN'
+mpirun.mpich sh -c "$RANK" | sort -u; srun --mpi=pmi2 -n3 sh -c "$RANK" | sort -u
 END
         sbatch -Q -W -o out -N2 -n4 --gres=gpu:2 job.sh; cat out; scancel $first; ended $first""")) == [
             "0 1 1 2", "0,1", "1,2", "srun: warning: --wait has no effect on an MPI program",
             "srun: warning: --propagate has no effect on an MPI program", "2",
-            "srun: warning: CUDA_VISIBLE_DEVICES has no effect on a step with other nodes than this one"]
+            "srun: warning: CUDA_VISIBLE_DEVICES has no effect on a step with other nodes than this one",
+            "127.0.0.1 0,1 0,1 4 a b", "localhost 1,2 1,2 4 a b", "127.0.0.1 0,1 0,1 3 3 a b", "localhost 1,2 1,2 3 3 a b"]
 
 
 # ---- the queue ----

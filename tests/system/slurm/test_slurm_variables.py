@@ -62,6 +62,7 @@ DIFFERENCES = [
     ({EXTRA}, "MESOS_.*", ".*", "They are Meseta's own."),
     ({EXTRA}, "PMIX?_.*", ".*", "A step with several tasks has a PMI server without --mpi."),
     ({EXTRA}, "CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK", ".*", "The agent sets them for GPUs of any vendor."),
+    ({EXTRA}, "HYDRA_ENV", ".*", "It keeps MPICH from giving the first node's GPUs to all ranks."),
     ({EXTRA}, "CUDA_VISIBLE_DEVICES", "(?!gpus|gres|srun-nodes).*", "An empty list keeps a job off the GPUs of others."),
     ({EXTRA}, "SLURM_GPUS_ON_NODE|SLURM_STEP_GPUS", "exclusive-step", "A step shares all GPUs of its job, also those from --exclusive."),
     ({EXTRA}, "SLURM_GPUS_PER_TASK", "gpus-per-task.*", "Slurm 22.05 sets it, and srun reads it."),
