@@ -17,7 +17,7 @@ enum kind {
     LAUNCHER, // mpiexec, or one of its daemons
     HELPER,   // by which a launcher starts a daemon
     RANK,     // any other child of a launcher
-    TIMER,    // a `timeout` around a launcher, to which it would hand a signal
+    TIMER,    // a `timeout` around a launcher or its srun, to which it would hand a signal
 };
 
 struct tree {
@@ -80,8 +80,11 @@ static struct tree read_tree(void)
             tree.kinds[i] = LAUNCHER;
         else if (tree.kinds[parent] == LAUNCHER)
             tree.kinds[i] = is_helper(tree.items[i].pid) ? HELPER : RANK;
-        if (tree.kinds[i] == LAUNCHER && tree.kinds[parent] == PLAIN &&
-            tree.items[parent].is_timeout)
+        if (tree.kinds[i] != LAUNCHER)
+            continue;
+        if (is_helper(tree.items[parent].pid)) // the srun of an MPI program
+            parent = find_parent(&tree, parent);
+        if (tree.kinds[parent] == PLAIN && tree.items[parent].is_timeout)
             tree.kinds[parent] = TIMER;
     }
     return tree;

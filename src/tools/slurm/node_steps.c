@@ -449,6 +449,11 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
     }
 }
 
+static bool is_cut_short(const struct node *node, const struct node_step *step)
+{
+    return node->is_ending || node->hears_of_end || node->terminate_ms != 0 || step->kill_ms > 0;
+}
+
 void node_steps_note_exit(struct node *node, pid_t pid, int status)
 {
     for (struct node_step *step = node->steps; step != NULL; step = step->next) {
@@ -463,8 +468,7 @@ void node_steps_note_exit(struct node *node, pid_t pid, int status)
                     n++;
                 close_stream(&step->tasks[i], stream);
             }
-            bool was_told = node->is_ending || node->terminate_ms != 0 || step->kill_ms > 0;
-            if (was_told && step->role == NODE_STEP)
+            if (is_cut_short(node, step) && step->role == NODE_STEP)
                 slurm_link_send(&step->link, SLURM_CUT_SHORT, 0, NULL, 0);
             const char *text = arena_printf(step->arena, "%d", status);
             slurm_link_send(&step->link, SLURM_EXIT, step->first + (uint32_t)i, text, strlen(text));
@@ -484,6 +488,10 @@ static void remove_step(struct node *node, struct node_step **at)
     if (step->role == NODE_SCRIPT && !node->is_over) {
         node->is_over = true;
         node->status = SIGKILL;
+    }
+    if (step->held != NULL && is_cut_short(node, step)) {
+        slurm_link_send(&step->link, SLURM_CUT_SHORT, 0, NULL, 0);
+        slurm_link_flush(&step->link);
     }
     change_room(node, step, 1);
     pmi_relay_free(step->pmi);

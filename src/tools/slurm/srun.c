@@ -241,7 +241,7 @@ static int run_step(struct slurm_step *step, struct error *err)
     if (!step->is_relayed)
         slurm_run_hook(step->s, "prolog", step->job);
     if (mpiexec != NULL)
-        return slurm_become_mpiexec(step, &mpi, err);
+        return slurm_run_mpiexec(step, &mpi, err);
     r = start_tasks(step, err);
     if (!step->is_relayed)
         slurm_run_hook(step->s, "epilog", step->job);

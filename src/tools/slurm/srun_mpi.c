@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // srun with an MPI program: its own mpiexec starts it, and that starts its daemons by srun.
+// srun stays the parent of mpiexec, because that may exit with 0 after a step that was cut short.
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fd.h"
@@ -15,6 +19,8 @@
 #include "mpirun/mpirun.h"
 #include "net/launch_ports.h"
 #include "slurm/submit.h"
+
+enum { RESPONSE_MS = 60000 };
 
 static const char *find_type(const struct slurm *s)
 {
@@ -192,7 +198,65 @@ static void warn_of_options(const struct slurm_step *step)
         slurm_say(s, "warning: --propagate has no effect on an MPI program");
 }
 
-int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err)
+// Waits for mpiexec, and passes on each blocked signal that has reached neither it nor the ranks.
+// Returns its exit code. MPICH's is 0 if the ranks die of a signal that it has passed on.
+static int await_mpiexec(const struct slurm *s, pid_t pid, const sigset_t *blocked)
+{
+    int status = 0, ending = 0;
+    for (siginfo_t info; waitpid(pid, &status, WNOHANG) == 0;) {
+        int signal = sigwaitinfo(blocked, &info);
+        if (signal < 0 || signal == SIGCHLD)
+            continue;
+        bool is_typed = info.si_code == SI_KERNEL && signal != SIGHUP;
+        bool is_of_node = info.si_code == SI_USER &&
+                          info.si_pid == words_get_number(&s->environment, SLURM_PARENT);
+        if (!is_typed && !is_of_node)
+            kill(pid, signal);
+        if (signal == SIGTERM || signal == SIGINT)
+            ending = signal;
+    }
+    if (WIFSIGNALED(status))
+        return 128 + WTERMSIG(status);
+    return status == 0 && ending != 0 ? 128 + ending : WEXITSTATUS(status);
+}
+
+// Gives the step's room back. Returns whether the first node says that the job is ending.
+static bool was_cut_short(struct slurm_link *room)
+{
+    struct slurm_frame frame;
+    shutdown(room->fd, SHUT_WR);
+    while (slurm_await_frame(room, RESPONSE_MS, &frame) > 0)
+        if (frame.type == SLURM_CUT_SHORT || frame.type == SLURM_END)
+            return true;
+    return false;
+}
+
+static int supervise_mpiexec(struct slurm_step *step, const struct words *args,
+                             const struct words *variables, struct error *err)
+{
+    sigset_t blocked, usual;
+    sigfillset(&blocked);
+    sigdelset(&blocked, SIGTSTP); // a shell stops both processes
+    sigdelset(&blocked, SIGTTIN);
+    sigdelset(&blocked, SIGTTOU);
+    sigprocmask(SIG_BLOCK, &blocked, &usual);
+    signal(SIGCHLD, SIG_DFL);
+    pid_t parent = getpid(), pid = fork();
+    if (pid < 0)
+        return error_errno(err, -errno, "Cannot start %s", args->items[0]);
+    if (pid == 0) {
+        sigprocmask(SIG_SETMASK, &usual, NULL);
+        slurm_allow_many_files(false);
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
+            execve(args->items[0], (char *const *)args->items, (char *const *)variables->items);
+        slurm_say(step->s, "error: %s: %s", args->items[0], strerror(errno));
+        _exit(1);
+    }
+    int code = await_mpiexec(step->s, pid, &blocked);
+    return code == 0 && was_cut_short(&step->room) ? 128 + SIGTERM : code;
+}
+
+int slurm_run_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err)
 {
     static const char shim[] = "export SLURM_PROCID=${PMI_RANK:-$OMPI_COMM_WORLD_RANK} "
                                "SLURM_LOCALID=${MPI_LOCALRANKID:-$OMPI_COMM_WORLD_LOCAL_RANK} "
@@ -223,10 +287,5 @@ int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, 
     int r = redirect(step, "input", STDIN_FILENO, err);
     r = r == 0 ? redirect(step, "output", STDOUT_FILENO, err) : r;
     r = r == 0 ? redirect(step, "error", STDERR_FILENO, err) : r;
-    if (r != 0)
-        return r;
-    fcntl(step->room.fd, F_SETFD, 0);
-    slurm_allow_many_files(false);
-    execve(args.items[0], (char *const *)args.items, (char *const *)v.items);
-    return error_errno(err, -errno, "%s", args.items[0]);
+    return r == 0 ? supervise_mpiexec(step, &args, &v, err) : r;
 }

@@ -89,7 +89,8 @@ enum slurm_frame_type {
     // A task's PMI request from its node, or the response from srun (pmi.h). A node sends it only
     // if the step's spec has `pmi`.
     SLURM_PMI,
-    // From a node, before the SLURM_EXIT of a task that it has told to end.
+    // From a node, before the SLURM_EXIT of a task that it has told to end. Also from a first
+    // node that is ending, when an srun gives its room back.
     SLURM_CUT_SHORT,
 };
 

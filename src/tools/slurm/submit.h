@@ -160,8 +160,8 @@ bool slurm_step_has_pmi(const struct slurm_step *step);
 // Returns 1 if an mpiexec has to start `program`.
 int slurm_find_mpi(const struct slurm_step *step, const char *program, struct mpirun_mpi *ret_mpi,
                    struct error *err);
-// Replaces this process. The connection that holds the step's room stays open.
-int slurm_become_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err);
+// Returns the step's exit code, or a negative error.
+int slurm_run_mpiexec(struct slurm_step *step, const struct mpirun_mpi *mpi, struct error *err);
 
 // Turns the file of --multi-prog into a shell script that executes the program of $SLURM_PROCID.
 // `ret_program` is the first program that it names.

@@ -65,6 +65,25 @@ def test_ranks_do_not_wait_for_a_task_that_is_gone(slurm):
     assert "rank 1 exited without MPI_Finalize" in output and output.endswith("failed\n")
 
 
+@pytest.mark.parametrize("mpi", ["pmi2", "pmix"])
+def test_srun_fails_if_a_step_of_mpiexec_is_cut_short(slurm, mpi):
+    """The ranks exit with 0 on SIGTERM, as a program does that saves a checkpoint. So does their mpiexec."""
+    assert slurm.shell(r"""echo 'trap "exit 0" TERM; touch began.$SLURM_PROCID; until [ -e stop ]; do sleep 0.1; done' > step
+        echo 'trap : TERM; sh -c "echo \$\$ > pid; exec srun --mpi=$MPI $*" && touch published; echo $? > status' > job
+        try() {
+            rm -f began.* status published; id=$(submit -N2 -o out --wrap="exec sh job $1 sh step"); await "ls began.$2"
+            eval "$3"; ended $id; echo $(cat status; ls published 2>/dev/null)
+        }
+        try -N2 '0 began.1' 'scancel $id'
+        try '-N1 -r0' 0 'scancel $id'
+        try '-N1 -r1' 0 'scancel $id'
+        try '-N1 -r1' 0 '$MESOS -q job signal TERM $id'
+        try -N2 '0 began.1' 'kill $(cat pid)' | sed 's/^[1-9][0-9]*$/failed/'
+        try '-N2 --time=0:01' 0 : | sed 's/^[1-9][0-9]*$/failed/'
+        try -N2 '0 began.1' 'touch stop'""", 120, MPI=mpi, MESOS=BIN + "/mesos").splitlines() == [
+            *["143"] * 4, "failed", "failed", "0 published"]
+
+
 def test_the_pmi_port_serves_only_the_tasks(slurm):
     assert slurm.shell(r"""cat > client.py <<'END'
 import os, socket
