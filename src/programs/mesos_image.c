@@ -33,6 +33,7 @@ struct options {
     bool cached;
     bool or_stored;
     bool for_member;
+    bool remote;
     bool show;
 };
 
@@ -60,6 +61,8 @@ static const struct flag rows[] = {
              "If the registry is unreachable or busy, take the image that is there."),
     FLAG_ROW(struct options, for_member, "for_member", NULL, FLAG_BOOL, "false", 0,
              "Take nothing of a private image from the store, unless the registry agrees."),
+    FLAG_ROW(struct options, remote, "remote", NULL, FLAG_BOOL, "false", 0,
+             "Connect to localhost only for the default registry."),
     FLAG_ROW(struct options, show, "show", NULL, FLAG_BOOL, "false", 0,
              "Print what programs need to know of each image, a line of JSON."),
 };
@@ -109,6 +112,7 @@ static struct image_pull make_pull(const struct options *options, const char *na
         .configs = {options->image_config, options->docker_config},
         .takes_stored = options->or_stored,
         .is_for_member = options->for_member,
+        .is_remote = options->remote,
         .stall_timeout_s = options->stall_timeout / 1000000000,
         .say = say,
     };

@@ -258,6 +258,9 @@ static bool may_be_of_member(const struct container_spec *spec)
 bool container_has_images(struct container *container)
 {
     bool needs_proof = may_be_of_member(container->spec);
+    enum image_asker asker = container->spec->lacks_node_access ? IMAGE_FOR_GUEST
+                             : needs_proof                      ? IMAGE_FOR_MEMBER
+                                                                : IMAGE_FOR_ADMIN;
     struct images *images = container->owner->images;
     struct container_image *one;
     while ((one = find_missing(container)) != NULL) {
@@ -277,8 +280,7 @@ bool container_has_images(struct container *container)
                       container->owner->options.image_pull_timeout_ns);
         container->image_wait.on_brought = on_image;
         container->image_wait.on_progress = on_progress;
-        images_bring(images, name, one->wanted->cached, needs_proof, logins,
-                     &container->image_wait);
+        images_bring(images, name, one->wanted->cached, asker, logins, &container->image_wait);
         return false;
     }
     if (container->image_count > 0 && container->images[0].target == NULL)
@@ -379,7 +381,7 @@ int containerizer_pull_image(struct containerizer *c, const char *name, images_a
     asked->on_done = on_done;
     asked->ctx = ctx;
     list_init(&asked->wait.link);
-    images_bring(c->images, name, false, false, NULL, &asked->wait);
+    images_bring(c->images, name, false, IMAGE_FOR_ADMIN, NULL, &asked->wait);
     return 0;
 }
 

@@ -94,8 +94,14 @@ static curl_socket_t open_remote_socket(void *user, curlsocktype purpose, struct
     unsigned port = find_local_port(&to->addr);
     if (port == 0 || is_proxy_port(port))
         return socket(to->family, to->socktype, to->protocol);
-    ((struct transfer *)user)->was_kept_from_localhost = true;
+    *(bool *)user = true;
     return CURL_SOCKET_BAD;
+}
+
+void fetch_keep_from_localhost(void *curl, bool *was_kept)
+{
+    curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_remote_socket);
+    curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, was_kept);
 }
 
 void fetch_use_certificates(void *curl)
@@ -147,9 +153,7 @@ static int check_result(struct transfer *transfer, const char *uri, CURLcode res
     if (transfer->code < 0)
         return error_wrap(transfer->err, transfer->code, "Error downloading resource");
     if (result != CURLE_OK && transfer->was_kept_from_localhost)
-        return error_set(transfer->err, -EACCES,
-                         "The URL leads to the node's localhost. An admin allows that with `mesos "
-                         "project allow`");
+        return error_set(transfer->err, -EACCES, "The URL " FETCH_LEADS_TO_LOCALHOST);
     if (result != CURLE_OK) {
         return error_set(transfer->err, -EIO, "Error downloading resource: %s",
                          text[0] == '\0' ? curl_easy_strerror(result) : text);
@@ -185,10 +189,8 @@ int fetch_download(const char *uri, int64_t stall_timeout_s, bool is_remote,
     set_options(curl, uri, stall_timeout_s, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
-    if (is_remote) {
-        curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_remote_socket);
-        curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &transfer);
-    }
+    if (is_remote)
+        fetch_keep_from_localhost(curl, &transfer.was_kept_from_localhost);
     CURLcode result = use_pin(curl, uri);
     if (result == CURLE_OK)
         result = curl_easy_perform(curl);

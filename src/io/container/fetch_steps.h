@@ -38,6 +38,10 @@ int fetch_download(const char *uri, int64_t stall_timeout_s, bool is_remote,
 // Makes the CURL handle trust CURL_CA_BUNDLE, SSL_CERT_FILE and SSL_CERT_DIR. The curl tool reads
 // these variables, but libcurl does not.
 void fetch_use_certificates(void *curl);
+// Lets the CURL handle reach localhost only for a proxy. A refused connection sets `*was_kept`.
+void fetch_keep_from_localhost(void *curl, bool *was_kept);
+#define FETCH_LEADS_TO_LOCALHOST                                                                   \
+    "leads to the node's localhost. An admin allows that with `mesos project allow`"
 
 // ---- fetch_extract.c ----
 enum fetch_kind { FETCH_PLAIN, FETCH_ARCHIVE, FETCH_GZIP };

@@ -84,7 +84,7 @@ struct pull {
     char *key; // in `pulls`
     char *config;
     bool is_cached;
-    bool is_for_member;
+    enum image_asker asker;
     int64_t start; // monotonic
     struct list queue_link;
     struct list waiters; // image_wait.link
@@ -421,7 +421,7 @@ static struct image *read_image(const struct pull *pull, const char *report)
     image->misfit = brought->misfit;
     image->is_private = brought->is_private;
     char hash[2 * SHA256_DIGEST_LENGTH + 1];
-    if (image->is_private && pull->is_for_member && pull->config != NULL)
+    if (image->is_private && pull->asker != IMAGE_FOR_ADMIN && pull->config != NULL)
         image->proof = arena_strdup(arena, hash_logins(pull->config, hash));
     image->mark = (struct image_mark){brought->mark_file, brought->mark_time};
     image->layers = arena_strdup(arena, layers.data != NULL ? layers.data : "");
@@ -501,7 +501,7 @@ static int start_pull(struct pull *pull, struct error *err)
         r = program_open_memory(pull->config, strlen(pull->config), &own_config_fd, err);
     if (r < 0)
         return r;
-    const char *arguments[8 + 3 + 1] = {
+    const char *arguments[8 + 4 + 1] = {
         "mesos-image",
         "pull",
         pull->is_cached ? "--cached" : "--no-cached",
@@ -515,8 +515,10 @@ static int start_pull(struct pull *pull, struct error *err)
     if (config != NULL)
         arguments[count++] =
             arena_printf(arena, "--docker_config=file://%s", is_file ? file : "/dev/fd/3");
-    if (pull->is_for_member)
+    if (pull->asker != IMAGE_FOR_ADMIN)
         arguments[count++] = "--for_member";
+    if (pull->asker == IMAGE_FOR_GUEST)
+        arguments[count++] = "--remote";
     if (own_config_fd >= 0)
         arguments[count++] = "--image_config=file:///dev/fd/4";
     const struct program_order order = {
@@ -545,14 +547,13 @@ static void start_next(struct images *images)
 }
 
 // Finds the pull of NAME for NAME@DIGEST, so that the layers are not downloaded twice.
-static struct pull *find_unpinned(const struct images *images, const char *name, bool is_for_member,
-                                  const char *config)
+static struct pull *find_unpinned(const struct images *images, const char *name,
+                                  enum image_asker asker, const char *config)
 {
     const char *at = strchr(name, '@');
     MAP_FOREACH (&images->pulls, entry) {
         struct pull *pull = entry->value;
-        if (at == NULL || strcmp(pull->progress.digest, at + 1) != 0 ||
-            pull->is_for_member != is_for_member)
+        if (at == NULL || strcmp(pull->progress.digest, at + 1) != 0 || pull->asker != asker)
             continue;
         if (strlen(pull->name) == (size_t)(at - name) && text_starts_with(name, pull->name) &&
             strcmp(pull->config != NULL ? pull->config : "", config != NULL ? config : "") == 0)
@@ -561,15 +562,15 @@ static struct pull *find_unpinned(const struct images *images, const char *name,
     return NULL;
 }
 
-void images_bring(struct images *images, const char *name, bool is_cached, bool is_for_member,
+void images_bring(struct images *images, const char *name, bool is_cached, enum image_asker asker,
                   const char *config, struct image_wait *wait)
 {
     // The logins are part of the key, so that one task's bad login does not fail other tasks.
     AUTO_FREE char *key =
-        mem_printf("%s\n%d%d%s", name, is_cached, is_for_member, config != NULL ? config : "");
+        mem_printf("%s\n%d%d%s", name, is_cached, asker, config != NULL ? config : "");
     struct pull *pull = map_get(&images->pulls, key);
     if (pull == NULL)
-        pull = find_unpinned(images, name, is_for_member, config);
+        pull = find_unpinned(images, name, asker, config);
     if (pull == NULL) {
         pull = mem_zalloc(sizeof(*pull));
         pull->images = images;
@@ -577,7 +578,7 @@ void images_bring(struct images *images, const char *name, bool is_cached, bool 
         pull->key = TAKE_PTR(key);
         pull->config = mem_strdup(config);
         pull->is_cached = is_cached;
-        pull->is_for_member = is_for_member;
+        pull->asker = asker;
         list_init(&pull->waiters);
         list_init(&pull->queue_link);
         map_put(&images->pulls, pull->key, pull);

@@ -70,9 +70,14 @@ struct image_wait {
     // NULL.
     void (*on_progress)(struct image_wait *wait, const char *digest, const char *progress);
 };
+enum image_asker {
+    IMAGE_FOR_ADMIN,
+    IMAGE_FOR_MEMBER, // see image_pull.is_for_member
+    IMAGE_FOR_GUEST,  // a member or project without node access; see image_pull.is_remote
+};
 // Pulls an image. With `is_cached`, one that is in the store is not requested again. `config` is
 // JSON with registry logins that win over the agent's, or NULL.
-void images_bring(struct images *images, const char *name, bool is_cached, bool is_for_member,
+void images_bring(struct images *images, const char *name, bool is_cached, enum image_asker asker,
                   const char *config, struct image_wait *wait);
 void image_wait_cancel(struct image_wait *wait); // harmless if it is not waiting
 // Writes {"name","progress"} for each pull.

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """A project's work runs without a Unix account, and belongs to its people and service accounts."""
 
+import contextlib
+import http.server
 import json
 import pathlib
 import re
 import subprocess
 import tarfile
+import threading
 
 import pytest
 
-from harness import wait_for
+from harness import find_port, wait_for
 from imaged import find_programs
 from lib.node_volumes import make_tar
 from lib.oci_tasks import save_images
@@ -112,6 +115,37 @@ def test_a_team_shares_its_work(secure, cluster):
     mesos("admin", "project create shop --reuse")
     refusal(secure, "eve", "app list", **ci)
     assert "no volume" in refusal(secure, "bob", "volume info shop.data")
+
+
+def test_a_project_without_node_access_pulls_from_localhost_only_by_the_default_registry(secure, cluster):
+    class Empty(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            asked.add((self.server.server_port, self.path.split("/")[2]))
+            self.send_error(404)
+
+    asked = set()
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(http.server.HTTPServer(("127.0.0.1", find_port()), Empty)) for _ in range(2)]
+        for server in servers:
+            threading.Thread(target=server.serve_forever).start()
+            stack.callback(server.shutdown)
+        usual, other = (server.server_port for server in servers)
+        secure.start(services=True, master_flags={"allocation_interval": "50ms"}, agent_flags={
+            "image_providers": "docker", "docker_registry": f"http://127.0.0.1:{usual}", "docker_store_dir": cluster.path("store"),
+            "isolation": "filesystem/linux", "launcher": "linux", "launcher_dir": find_programs(cluster)})
+        secure.mesos("admin", "project", "create", "shop", "ann")
+        for name, image in ("usual", "usual"), ("other", f"localhost:{other}/other"):
+            app = {"id": "/shop/" + name, "user": "project:shop", "cpus": 0.1, "mem": 32, "networks": [{"mode": "host"}], "cmd": "true",
+                   "backoffSeconds": 1, "backoffFactor": 1, "container": {"docker": {"image": image}}}
+            secure.mesos("ann", "app", "deploy", "-", stdin=json.dumps(app))
+        wait_for(lambda: asked == {(usual, "usual"), (other, "other")}, 60, "both pulls")
+        secure.mesos("admin", "project", "deny", "shop")
+        wait_for(lambda: "leads to the node's localhost" in secure.mesos("ann", "app", "info", "/shop/other"), 60, "the refusal")
+        asked.clear()
+        for _ in range(2):  # both apps try again each second
+            wait_for(lambda: (usual, "usual") in asked, 60, "a pull from the default registry")
+            asked.remove((usual, "usual"))
+        assert not asked
 
 
 def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):

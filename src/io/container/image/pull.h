@@ -20,6 +20,8 @@ struct image_pull {
     const char *configs[2];
     // The pull may be for a member. She gets no part of a private image just by naming its digest.
     bool is_for_member;
+    // Its owner lacks node access, so only the default registry may be on localhost, or lead there.
+    bool is_remote;
     // If the registry is unreachable or busy, the store's image of that name will do.
     bool takes_stored;
     int64_t stall_timeout_s;

@@ -365,6 +365,13 @@ static int find_login(struct registry *r, const struct image_pull *pull, struct 
     return agents != NULL ? login_find(agents, r->image, r->arena, &r->login, err) : 0;
 }
 
+static bool is_default(const struct registry *r, const char *default_url)
+{
+    struct image_reference usual;
+    return image_reference_parse("any", default_url, r->arena, &usual, NULL) == 0 &&
+           strcmp(usual.registry, r->image->registry) == 0;
+}
+
 int registry_open(const struct image_reference *image, const struct image_pull *pull,
                   struct registry **ret_registry, struct error *err)
 {
@@ -375,6 +382,7 @@ int registry_open(const struct image_reference *image, const struct image_pull *
         .curl = curl_easy_init(),
         .name = image->registry,
         .is_plain = image->is_plain,
+        .is_remote = pull->is_remote && !is_default(r, pull->registry),
         .stall_timeout_s = pull->stall_timeout_s,
         .say = pull->say,
     };

@@ -213,11 +213,16 @@ static long try_once(struct transfer_line *line, struct transfer *t, struct erro
     buf_init(&t->refusal, ERROR_BODY_SIZE_MAX);
     struct curl_slist *headers = make_headers(t);
     set_options(&attempt, headers, text);
+    bool was_kept = false;
+    if (line->is_remote)
+        fetch_keep_from_localhost(line->curl, &was_kept);
     libcurl_keep_headers(line->curl, &line->headers);
     CURLcode result = curl_easy_perform(line->curl);
     curl_slist_free_all(headers);
     long status = 0;
     curl_easy_getinfo(line->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (result != CURLE_OK && was_kept)
+        t->code = error_set(err, -EPERM, "%s " FETCH_LEADS_TO_LOCALHOST, line->name);
     if (t->code < 0)
         return t->code;
     if (attempt.is_misplaced || (status == 416 && t->size > 0)) {

@@ -17,6 +17,7 @@ struct transfer_line {
     CURL *curl;       // keeps connections open between requests
     const char *name; // of the registry, for progress lines
     bool is_plain;    // redirects may lead to http
+    bool is_remote;   // no request may reach this machine's localhost
     int64_t stall_timeout_s;
     bool has_no_retries; // a request is tried only once
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress
