@@ -253,5 +253,8 @@ marathon_sources = files(
   'volumes/volume_seen.c',
   'volumes/volume_show.c',
 )
-marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
+# Compiled in, so that all masters and the static programs have the list.
+public_suffixes = custom_target('public-suffixes', input: ['ingress/embed_suffixes.py', '/usr/share/publicsuffix/public_suffix_list.dat'],
+  output: 'public_suffixes.h', command: [python, '@INPUT@', '@OUTPUT@'])
+marathon_lib = static_library('meseta-marathon', marathon_sources, public_suffixes, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, sources: marathon_api_headers, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])

@@ -183,6 +183,27 @@ static void test_a_wildcard_stands_for_its_domain(void **state)
     close_cluster(&w);
 }
 
+static void test_nobody_owns_a_public_suffix(void **state)
+{
+    // The last two are a name in Chinese, and one that the list has only as "*.ck".
+    static const char *const names[] = {"co.uk", "com.br", "duckdns.org", "xn--55qx5d.cn", "co.ck"};
+    struct world w;
+    open_site(&w, state);
+    w.core->options.has_owned_domains = true;
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        claim_wildcard(&w, "bob", names[i], 409, "is a public suffix");
+        claim(&w, "bob", names[i], 201, "");
+        claim(&w, "ann", FORMAT(&w, "shop.%s", names[i]), 201, "");
+        claim(&w, "bob", FORMAT(&w, "www.shop.%s", names[i]), 409, "which belongs to 'ann'");
+    }
+    claim(&w, "ann", "www.ck", 201, ""); // the list's exception
+    claim(&w, "bob", "a.www.ck", 409, "which belongs to 'ann'");
+    as(&w, "zoe", "PUT", "/v2/ingress/*.co.uk/owner/bob", "", 204, "");
+    claim_wildcard(&w, "bob", "co.uk", 201, "");
+    claim(&w, "ann", "other.co.uk", 201, "");
+    close_cluster(&w);
+}
+
 static void test_an_earlier_balancer_fails_a_route_that_it_would_disobey(void **state)
 {
     struct world w;
@@ -411,6 +432,7 @@ int main(void)
         cmocka_unit_test(test_a_name_goes_with_its_www),
         cmocka_unit_test(test_a_domain_has_one_owner),
         cmocka_unit_test(test_a_wildcard_stands_for_its_domain),
+        cmocka_unit_test(test_nobody_owns_a_public_suffix),
         cmocka_unit_test(test_an_earlier_balancer_fails_a_route_that_it_would_disobey),
         cmocka_unit_test(test_a_rollback_takes_no_name_in_another_owners_domain),
         cmocka_unit_test(test_a_projects_people_share_its_domain),

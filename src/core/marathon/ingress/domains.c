@@ -4,12 +4,32 @@
 // needs the consent of the nearest record above it, and of all records below it: browsers send a
 // domain's cookies to all its names. A wildcard stands for its domain in both directions.
 
+#include <stdlib.h>
+
+#include "base/mem.h"
 #include "base/text.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/state/asker.h"
 #include "model/project.h"
+#include "public_suffixes.h" // made by embed_suffixes.py
 
-// A top-level domain covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
+static int compare_name(const void *name, const void *row)
+{
+    return strcmp(name, *(const char *const *)row);
+}
+
+#define IS_LISTED(name, table)                                                                     \
+    (bsearch(name, table, ARRAY_COUNT(table), sizeof(*(table)), compare_name) != NULL)
+
+// Returns whether the names below the domain belong to unrelated people, as below com or co.uk.
+static bool is_public_suffix(const char *domain)
+{
+    const char *dot = strchr(domain, '.');
+    return dot == NULL || IS_LISTED(domain, suffixes) ||
+           (IS_LISTED(dot + 1, wildcard_suffixes) && !IS_LISTED(domain, exceptions));
+}
+
+// A public suffix covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
 // 0.5.0, and *.NAME, which matches that.
 const char *domain_above(const struct marathon *m, const char *name)
 {
@@ -17,7 +37,7 @@ const char *domain_above(const struct marathon *m, const char *name)
     if (dot == NULL)
         return NULL;
     bool is_covered = m->options.has_owned_domains
-                          ? strchr(dot + 1, '.') != NULL
+                          ? !is_public_suffix(dot + 1)
                           : text_starts_with(name, "www.") || name[0] == '*';
     return is_covered ? dot + 1 : NULL;
 }
@@ -82,7 +102,14 @@ static bool check_new_name(struct rest_call *c, const char *id, const struct cla
                            struct map *index)
 {
     const struct host *above = NULL;
-    const char *name = claim->host;
+    const char *name = claim->host, *domain = ingress_wildcard_domain(name);
+    if (domain != NULL && is_public_suffix(domain) && asker_is_member(c)) {
+        marathon_answer_error(c->answer, 409,
+                              "%s: '%s' is a public suffix, so '%s' would match other people's "
+                              "domains. Choose another name, or ask an admin for: %s",
+                              id, domain, name, claim_tell_remedy(claim, c->arena));
+        return false;
+    }
     if (!c->marathon->options.has_owned_domains &&
         strchr(name, '.') != NULL) // a wildcard counts even so
         above = find_record(c->marathon, arena_printf(c->arena, "*%s", strchr(name, '.')));
@@ -92,7 +119,6 @@ static bool check_new_name(struct rest_call *c, const char *id, const struct cla
         return refuse(c, id, claim, "below", above);
     if (index->count == 0)
         index_hosts(c, index);
-    const char *domain = ingress_wildcard_domain(claim->host);
     domain = domain != NULL ? domain : claim->host;
     for (const struct below *one = map_get(index, domain); one != NULL; one = one->next)
         if (!consents(c, one->host, claim))
