@@ -72,6 +72,17 @@ static struct list *choose_list(struct agent_gc *gc, const char *path)
     return &gc->results;
 }
 
+size_t agent_gc_list_results(const struct agent *agent, struct arena *arena,
+                             const char ***ret_paths)
+{
+    const char **paths = *ret_paths = arena_calloc(arena, agent->gc.count + 1, sizeof(*paths));
+    size_t count = 0;
+    LIST_FOREACH (&agent->gc.results, struct gc_entry, link, entry)
+        if (text_ends_with(entry->folder->path, EXECUTORS))
+            paths[count++] = arena_printf(arena, "%s%s", entry->folder->path, entry->names);
+    return count;
+}
+
 // ---- entries ----
 
 static const char *find_name(const char *path)

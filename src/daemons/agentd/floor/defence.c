@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A look starts a measurement when the disk has changed by a step since the *baseline*, the last
-// measurement that saw such a change. The new one is judged against it:
+// All work on the disk happens in *rounds*, one at a time on a thread. A round deletes what the loop
+// has ordered, and then measures. A look starts one when the disk has changed by a step since the
+// *baseline*, the last measurement that saw such a change. The new one is judged against it:
 //
 //   who took most of the room         below the floor    on an exhausted disk, also
 //   tasks beyond their resources      they are stopped
@@ -24,6 +25,7 @@
 #define LOOK_MAX_NS NS_PER_S
 #define REPEAT_NS (5 * NS_PER_S)      // least time between measurements of an unchanged disk
 #define COLLECTION_NS (5 * NS_PER_S)  // so long a stop waits for the removal of old sandboxes
+#define ENDING_NS (5 * NS_PER_S)      // so long a round waits for a stopped task's end
 #define REPORTED_NS (3600 * NS_PER_S) // so long a stop or a deletion is a trouble
 
 enum { PAUSE_FACTOR = 10 }; // the pause after a measurement is this many times its duration
@@ -31,23 +33,25 @@ enum { PAUSE_FACTOR = 10 }; // the pause after a measurement is this many times 
 // A task that has filled the disk.
 struct stop {
     struct arena *arena; // has this struct, too
-    struct agent_defence *owner;
-    enum { STOP_ENDING, STOP_EMPTYING, STOP_DONE } state;
     const char *sandbox; // NULL: it stays, since the task's files are elsewhere
-    int64_t freed[FLOOR_UNITS];
-    int64_t until; // monotonic
+    bool is_done;        // the task has ended, and a round has got its sandbox
+    int64_t since;       // monotonic
     struct trouble trouble;
 };
 
-struct emptying {
+struct round {
     struct env_work work;
-    struct stop *stop; // not for the thread
-    char *sandbox;
+    struct agent_defence *owner; // not for the thread
+    struct measurement *measurement; // its arena has the paths below
+    struct buf sandboxes;            // const char *: those to empty
+    struct results_order results;
+    size_t deleted_count;
 };
 
 struct agent_defence {
     struct agent_daemon *daemon;
-    struct measurement *running, *last, *baseline; // the last two may be the same
+    struct round *running;
+    struct measurement *last, *baseline; // they may be the same
     bool is_due;                                   // whatever the next look shows
     int64_t pause_until, repeat_at;                // monotonic
     int64_t below_since;                           // monotonic; 0: the disk is above its floor
@@ -56,7 +60,6 @@ struct agent_defence {
     int64_t lead[FLOOR_UNITS];
     // What all results must hold before some are deleted. 0: none may be.
     int64_t held_min[FLOOR_UNITS];
-    bool is_deleting;
     size_t deleted_count;  // tasks whose results were deleted, for the trouble
     int64_t deleted_until; // monotonic
 };
@@ -68,12 +71,9 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
 {
     struct arena *arena = arena_new(0, 0);
     struct stop *stop = arena_zalloc(arena, sizeof(*stop));
-    *stop = (struct stop){.arena = arena, .owner = f, .until = now.mono + REPORTED_NS};
+    *stop = (struct stop){.arena = arena, .since = now.mono};
     if (2 * (e->now.sandbox[unit] - e->before.sandbox[unit]) >= e->growth[unit])
         stop->sandbox = arena_strdup(arena, e->directory);
-    for (enum floor_unit one = 0; one < FLOOR_UNITS; one++)
-        stop->freed[one] =
-            e->now.transient[one] + (stop->sandbox != NULL ? e->now.sandbox[one] : 0);
     AUTO_FREE char *amount = holders_tell_amount(measure_total(e, unit), unit);
     stop->trouble = (struct trouble){
         .kind = TROUBLE_AGENT_STOPPED_FILLER,
@@ -90,50 +90,28 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
 }
 
-static void empty_on_thread(struct env_work *work)
+static bool has_ended(const struct agent_defence *f, const char *container_id)
 {
-    const char *sandbox = CONTAINER_OF(work, struct emptying, work)->sandbox;
-    if (sandbox != NULL)
-        results_empty(sandbox);
+    return !map_has(&f->daemon->agent->containers, container_id);
 }
 
-static void emptying_free(struct env_work *work)
+// Makes a round due for the stopped tasks that have ended, and forgets old stops. Returns the time
+// of the newest stop that is not done, or 0.
+static int64_t advance_stops(struct agent_defence *f, struct instant now)
 {
-    struct emptying *emptying = CONTAINER_OF(work, struct emptying, work);
-    mem_free(emptying->sandbox);
-    mem_free(emptying);
-}
-
-static void on_emptied(struct env_work *work)
-{
-    struct stop *stop = CONTAINER_OF(work, struct emptying, work)->stop;
-    stop->state = STOP_DONE;
-    stop->owner->is_due = true; // another task may take that room before a look sees it
-    emptying_free(work);
-}
-
-// Moves the stops on. Returns whether all are done.
-static bool advance_stops(struct agent_defence *f, struct instant now)
-{
-    bool are_done = true;
+    int64_t newest = 0;
     MAP_FOREACH (&f->stops, entry) {
         struct stop *stop = entry->value;
-        are_done &= stop->state == STOP_DONE;
-        if (stop->state == STOP_DONE && now.mono >= stop->until) {
+        if (!stop->is_done && has_ended(f, entry->key)) {
+            f->is_due = true;
+        } else if (!stop->is_done) {
+            newest = MAX(newest, stop->since);
+        } else if (now.mono >= stop->since + REPORTED_NS) {
             map_remove(&f->stops, entry->key);
             arena_free(stop->arena);
-        } else if (stop->state == STOP_ENDING &&
-                   !map_has(&f->daemon->agent->containers, entry->key)) {
-            struct emptying *emptying = mem_alloc(sizeof(*emptying));
-            *emptying = (struct emptying){
-                {.run = empty_on_thread, .done = on_emptied, .drop = emptying_free},
-                stop,
-                mem_strdup(stop->sandbox)};
-            stop->state = STOP_EMPTYING;
-            env_work_start(f->daemon->env, ENV_POOL_REMOVALS, &emptying->work);
         }
     }
-    return are_done;
+    return newest;
 }
 
 // ---- judging a measurement ----
@@ -157,8 +135,9 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
     MAP_FOREACH (&m->executors, entry) {
         const struct executor_files *e = entry->value;
         const struct stop *stop = map_get(&f->stops, entry->key);
-        if (stop != NULL) // what it had when it was measured is about to be free
-            level.headroom += MIN(stop->freed[unit], measure_total(e, unit));
+        if (stop != NULL) // this is about to be free
+            level.headroom +=
+                e->now.transient[unit] + (stop->sandbox != NULL ? e->now.sandbox[unit] : 0);
         else if (may_be_stopped(e, &level, unit))
             writers[count++] =
                 (struct floor_writer){e->growth[unit], e->excess[unit],
@@ -250,11 +229,37 @@ static bool judge(struct agent_defence *f, const struct measurement *m, struct i
     return is_baseline;
 }
 
-static void on_measured(struct env_work *work)
+// ---- rounds ----
+
+static void run_round(struct env_work *work)
 {
-    struct agent_defence *f = CONTAINER_OF(work, struct measurement, work)->ctx;
-    struct measurement *m = TAKE_PTR(f->running);
+    struct round *round = CONTAINER_OF(work, struct round, work);
+    const char *const *sandboxes = (const void *)round->sandboxes.data;
+    for (size_t i = 0; i < round->sandboxes.size / sizeof(*sandboxes); i++)
+        results_empty(sandboxes[i]);
+    round->deleted_count = results_delete(&round->results);
+    measurement_run(round->measurement);
+}
+
+static void round_free(struct env_work *work)
+{
+    struct round *round = CONTAINER_OF(work, struct round, work);
+    measurement_free(round->measurement);
+    buf_free(&round->sandboxes);
+    mem_free(round);
+}
+
+static void on_round_done(struct env_work *work)
+{
+    struct round *round = CONTAINER_OF(work, struct round, work);
+    struct agent_defence *f = round->owner;
+    struct measurement *m = TAKE_PTR(round->measurement);
     struct instant now = env_now(f->daemon->env);
+    f->deleted_count += round->deleted_count;
+    if (round->deleted_count > 0)
+        f->deleted_until = now.mono + REPORTED_NS;
+    round_free(&TAKE_PTR(f->running)->work);
+    m->has_failed |= measure_is_exporting(f->daemon) && !m->is_exporting; // its floor is too high
     int64_t pause = PAUSE_FACTOR * (now.mono - m->started.mono);
     f->pause_until = now.mono + (m->has_failed ? REPEAT_NS : pause);
     f->repeat_at = now.mono + MAX(pause, REPEAT_NS);
@@ -273,37 +278,41 @@ static void on_measured(struct env_work *work)
     agent_daemon_touch(f->daemon);
 }
 
+// `results` lacks its paths, and wants 0 if none are to be deleted.
+static void start_round(struct agent_defence *f, const struct results_order *results)
+{
+    struct agent_daemon *d = f->daemon;
+    struct round *round = f->running = mem_alloc(sizeof(*round));
+    *round = (struct round){.work = {.run = run_round, .done = on_round_done, .drop = round_free},
+                            .owner = f,
+                            .measurement = measurement_new(d, f->baseline),
+                            .results = *results};
+    struct arena *arena = round->measurement->arena;
+    if (results->wanted > 0) {
+        round->results.count = agent_gc_list_results(d->agent, arena, &round->results.paths);
+        f->held_min[results->unit] = 0;
+    }
+    MAP_FOREACH (&f->stops, entry) {
+        struct stop *stop = entry->value;
+        if (stop->is_done || !has_ended(f, entry->key))
+            continue;
+        stop->is_done = true;
+        const char *sandbox = arena_strdup(arena, stop->sandbox);
+        if (sandbox != NULL)
+            buf_append(&round->sandboxes, &sandbox, sizeof(sandbox));
+    }
+    f->is_due = false;
+    env_work_start(d->env, ENV_POOL_PLACES, &round->work);
+}
+
 // ---- looking ----
 
-static void on_deleted(void *ctx, size_t task_count)
+// Other sandboxes go first, and so do the copies of live exports.
+static bool may_delete_results(const struct agent_defence *f, enum floor_unit unit)
 {
-    struct agent_defence *f = ctx;
-    f->is_deleting = false;
-    f->deleted_count += task_count;
-    if (task_count > 0)
-        f->deleted_until = env_now(f->daemon->env).mono + REPORTED_NS;
-}
-
-static bool is_staging(const struct agent_defence *f)
-{
-    return f->last != NULL && f->last->staged > 0;
-}
-
-static void delete_results(struct agent_defence *f, const struct floor_level *level,
-                           enum floor_unit unit)
-{
-    const struct agent *agent = f->daemon->agent;
-    if (!level->is_exhausted || f->held_min[unit] == 0 || f->is_deleting)
-        return;
-    if (is_staging(f))
-        return; // the exports are about to free that
-    if (!f->daemon->has_leftovers_listed || f->daemon->is_collecting || agent->gc.removing > 0)
-        return; // other sandboxes go first
-    int64_t wanted = MAX(level->reserve, 2 * level->least) - level->free;
-    results_delete(f->daemon,
-                   &(struct results_order){unit, wanted, f->held_min[unit], on_deleted, f});
-    f->is_deleting = true;
-    f->held_min[unit] = 0;
+    const struct agent_daemon *d = f->daemon;
+    return f->held_min[unit] > 0 && d->has_leftovers_listed && !d->is_collecting &&
+           d->agent->gc.removing == 0 && !measure_is_exporting(d);
 }
 
 static bool needs_measurement(const struct agent_defence *f, const struct floor_level *level,
@@ -311,8 +320,7 @@ static bool needs_measurement(const struct agent_defence *f, const struct floor_
 {
     if (f->baseline == NULL || llabs(level->used - f->baseline->levels[unit].used) >= level->step)
         return now.mono >= f->pause_until || (f->baseline != NULL && level->headroom < 0);
-    // The end of a copy that shares its blocks does not show in `used`.
-    return (level->free < level->reserve || is_staging(f)) && now.mono >= f->repeat_at;
+    return level->free < level->reserve && now.mono >= f->repeat_at;
 }
 
 int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
@@ -321,33 +329,28 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     struct instant now = env_now(d->env);
     const struct disk_room room = checkup_room_of(fs);
     bool was_full = d->agent->obstacle != NULL && d->agent->obstacle_cause == CODE_DISK_FULL;
-    int64_t promised = measure_volume_sizes(d->agent), delay = LOOK_MAX_NS;
-    if (f->last != NULL)
-        promised = MAX(promised - (f->last->volume_sizes - f->last->promised), 0) - f->last->staged;
-    bool are_stops_done = advance_stops(f, now), is_due = f->is_due;
+    int64_t promised = f->last != NULL && !measure_is_exporting(d) ? f->last->promised : 0;
+    int64_t stopped_at = advance_stops(f, now), delay = LOOK_MAX_NS;
+    bool is_due = f->is_due || (f->last != NULL && now.mono >= f->pause_until &&
+                                f->last->volume_sizes != measure_volume_sizes(d->agent));
+    struct results_order results = {0};
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         const struct floor_level level = floor_level_of(&room, unit, promised, was_full);
         is_due |= needs_measurement(f, &level, unit, now);
-        if (!is_due && f->running == NULL && are_stops_done)
-            delete_results(f, &level, unit);
+        if (level.is_exhausted && may_delete_results(f, unit))
+            results = (struct results_order){unit, MAX(level.reserve, 2 * level.least) - level.free,
+                                             f->held_min[unit]};
         // A fast disk takes a byte in a nanosecond, and a file in ten microseconds.
         int64_t ns = MIN(level.headroom, LOOK_MAX_NS) * (unit == FLOOR_BYTES ? 1 : 10000);
         delay = MIN(delay, MAX(ns, LOOK_MIN_NS));
     }
-    if (is_due && f->running == NULL) {
-        f->is_due = false;
-        f->running = measurement_new(d, f->baseline);
-        f->running->work.done = on_measured;
-        f->running->ctx = f;
-        env_work_start(d->env, ENV_POOL_PLACES, &f->running->work);
-    }
+    if (f->running != NULL || (stopped_at != 0 && now.mono < stopped_at + ENDING_NS))
+        return delay;
+    if (is_due)
+        start_round(f, &(struct results_order){0});
+    else if (stopped_at == 0 && results.wanted > 0)
+        start_round(f, &results);
     return delay;
-}
-
-void agent_defence_note_export(struct agent_defence *f)
-{
-    if (f != NULL && f->running != NULL)
-        measurement_list_exports(f->running, f->daemon);
 }
 
 void agent_defence_judge(struct agent_defence *f, struct troubles *set, const char *host,

@@ -11,8 +11,6 @@ struct agent_defence *agent_defence_new(struct agent_daemon *daemon);
 void agent_defence_free(struct agent_defence *defence); // NULL is fine
 // Takes a look at the disk. Returns the time until the next one is due.
 int64_t agent_defence_look(struct agent_defence *defence, const struct statvfs *fs);
-// Call when a live export has started.
-void agent_defence_note_export(struct agent_defence *defence);
 // Call in each survey, after the disk's own troubles are raised.
 void agent_defence_judge(struct agent_defence *defence, struct troubles *set, const char *host,
                          struct instant now);

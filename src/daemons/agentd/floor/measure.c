@@ -16,16 +16,17 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agentd/floor/holders.h"
 #include "agentd/floor/results.h"
+#include "agentd/volumes/volumes.h"
 #include "api/checkup.h"
 #include "base/codes.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "env/program.h"
 
 #define LOOK_FLAGS (AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC) // so that no file server is asked
 #define RECENT_NS (3600 * NS_PER_S) // without a baseline, files changed since then are growth
@@ -49,6 +50,7 @@ struct tally {
     const struct statx *top; // only its file system counts, and it is left out itself
     const uid_t *owner;      // only this user's files count; NULL: all
     int64_t since;           // wall clock
+    int64_t deadline;        // monotonic; 0: none
     int64_t amount[FLOOR_UNITS];
     int64_t changed[FLOOR_UNITS]; // in the files that have changed since then
 };
@@ -84,6 +86,18 @@ static bool is_dots(const char *name)
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
 }
 
+int64_t measure_read_clock(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * NS_PER_S + now.tv_nsec;
+}
+
+static bool is_late(const struct tally *t)
+{
+    return t->deadline != 0 && measure_read_clock() > t->deadline;
+}
+
 // Follows no link, and enters no mount. So a volume does not count in its sandbox again.
 static void walk(struct tally *t, int at, const char *name, int depth)
 {
@@ -105,19 +119,19 @@ static void walk(struct tally *t, int at, const char *name, int depth)
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
         return;
-    for (const struct dirent *entry; (entry = readdir(stream)) != NULL;)
+    for (const struct dirent *entry; !is_late(t) && (entry = readdir(stream)) != NULL;)
         if (!is_dots(entry->d_name))
             walk(t, dirfd(stream), entry->d_name, depth + 1);
     closedir(stream);
 }
 
-int64_t measure_directory(const char *work_dir, const char *path, enum floor_unit unit)
+int64_t measure_directory(const char *path, enum floor_unit unit, int64_t deadline)
 {
     struct statx top;
-    struct tally t = {.top = &top};
-    if (statx(AT_FDCWD, work_dir, LOOK_FLAGS, LOOK_MASK, &top) == 0)
+    struct tally t = {.top = &top, .deadline = deadline};
+    if (statx(AT_FDCWD, path, LOOK_FLAGS | AT_SYMLINK_NOFOLLOW, LOOK_MASK, &top) == 0)
         walk(&t, AT_FDCWD, path, 0);
-    return t.amount[unit];
+    return is_late(&t) ? -1 : t.amount[unit];
 }
 
 static void note_place(struct measurement *m, struct executor_files *e, const char *path,
@@ -343,35 +357,13 @@ static void book_executor(const struct measurement *m, struct executor_files *e,
     e->growth[unit] = MAX(MIN(growth, own), 0) + e->volume_growth[unit];
 }
 
-// A helper's copy is its only file without a name (container/archive/staging.h).
-static int64_t measure_staged(const struct measurement *m)
-{
-    int64_t bytes = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(m->exports); i++) {
-        pid_t pid = m->exports[i];
-        AUTO_FREE char *fds = mem_printf("/proc/%d/fd", (int)pid);
-        DIR *stream = pid > 0 ? open_directory(AT_FDCWD, fds) : NULL;
-        if (stream == NULL)
-            continue;
-        struct statx file;
-        for (const struct dirent *entry; (entry = readdir(stream)) != NULL;)
-            if (statx(dirfd(stream), entry->d_name, LOOK_FLAGS, LOOK_MASK, &file) == 0 &&
-                is_on_disk(&m->top, &file) && file.stx_nlink == 0)
-                bytes += bytes_of(&file);
-        closedir(stream);
-    }
-    return bytes;
-}
-
 static void read_levels(struct measurement *m)
 {
-    int64_t before = measure_staged(m); // a copy may grow or go meanwhile
     m->has_failed |= statvfs(m->work_dir, &m->fs) < 0 || m->fs.f_blocks == 0;
-    int64_t after = measure_staged(m);
-    m->staged = MAX(before, after);
     const struct disk_room room = checkup_room_of(&m->fs);
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
-        m->levels[unit] = floor_level_of(&room, unit, m->promised - m->staged, m->was_full);
+        m->levels[unit] =
+            floor_level_of(&room, unit, m->is_exporting ? 0 : m->promised, m->was_full);
         m->growth[unit] = m->levels[unit].used - m->baseline_used[unit];
     }
 }
@@ -388,9 +380,8 @@ static void make_room(struct measurement *m)
     }
 }
 
-static void measure(struct env_work *work)
+void measurement_run(struct measurement *m)
 {
-    struct measurement *m = CONTAINER_OF(work, struct measurement, work);
     struct statfs kind;
     m->has_failed = statfs(m->work_dir, &kind) < 0 ||
                     statx(AT_FDCWD, m->work_dir, LOOK_FLAGS, LOOK_MASK, &m->top) < 0;
@@ -508,19 +499,12 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     }
 }
 
-void measurement_list_exports(struct measurement *m, const struct agent_daemon *d)
+bool measure_is_exporting(const struct agent_daemon *d)
 {
-    size_t count = 0;
     LIST_FOREACH (&d->contents->transfers, struct transfer, link, t)
-        if (t->is_live && t->program != NULL && count < ARRAY_COUNT(m->exports))
-            m->exports[count++] = program_pid(t->program);
-    while (count < ARRAY_COUNT(m->exports))
-        m->exports[count++] = 0;
-}
-
-static void on_dropped(struct env_work *work)
-{
-    measurement_free(CONTAINER_OF(work, struct measurement, work));
+        if (t->is_live)
+            return true;
+    return false;
 }
 
 struct measurement *measurement_new(const struct agent_daemon *d,
@@ -528,11 +512,11 @@ struct measurement *measurement_new(const struct agent_daemon *d,
 {
     struct agent *agent = d->agent;
     struct measurement *m = mem_zalloc(sizeof(*m));
-    m->work = (struct env_work){.run = measure, .drop = on_dropped};
     m->arena = arena_new(0, 0);
     m->work_dir = arena_strdup(m->arena, d->work_dir);
     m->started = env_now(d->env);
     m->was_full = agent->obstacle != NULL && agent->obstacle_cause == CODE_DISK_FULL;
+    m->is_exporting = measure_is_exporting(d);
     m->ended_count = agent->metrics.executors_terminated;
     m->has_baseline = baseline != NULL;
     m->baseline_time = baseline != NULL ? baseline->started.wall : m->started.wall;
@@ -550,7 +534,6 @@ struct measurement *measurement_new(const struct agent_daemon *d,
     const char *const *ids;
     for (size_t i = 0, count = containerizer_list(d->containerizer, scratch, &ids); i < count; i++)
         add_container(m, d, ids[i]);
-    measurement_list_exports(m, d);
     return m;
 }
 

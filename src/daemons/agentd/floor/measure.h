@@ -7,7 +7,6 @@
 
 #include "agent/floor.h"
 #include "agentd/daemon.h"
-#include "agentd/volumes/volumes.h"
 
 // Arrays of FLOOR_UNITS have an amount in each unit.
 struct executor_files {
@@ -34,8 +33,6 @@ struct executor_files {
 };
 
 struct measurement {
-    struct env_work work;
-    void *ctx;           // the caller's; not for the thread
     struct arena *arena; // owns the texts, and the values of both maps
     const char *work_dir;
     struct instant started;
@@ -43,17 +40,15 @@ struct measurement {
     struct map volumes;   // path -> struct volume_files
     int64_t volume_sizes; // their sum, in bytes
     bool was_full;        // the agent took no tasks for lack of room
+    bool is_exporting;    // a live export runs, and may take the volumes' unused sizes for its copy
     bool has_baseline;
     int64_t baseline_time; // wall clock
     int64_t baseline_used[FLOOR_UNITS];
     uint64_t ended_count; // executors, since the agent's start
-    // The helpers of live exports, or 0. The loop may change them while the thread runs.
-    _Atomic pid_t exports[ARCHIVES_MAX];
     // The thread fills in the following members.
     bool has_failed;
     struct statvfs fs; // after the walk
     int64_t promised;  // the volumes' unused sizes
-    int64_t staged;    // bytes in the copies of live exports; they count as headroom
     struct floor_level levels[FLOOR_UNITS];
     int64_t growth[FLOOR_UNITS];         // of the disk
     int64_t allowed_growth[FLOOR_UNITS]; // of volumes within their sizes
@@ -63,14 +58,17 @@ struct measurement {
     struct map seen; // the inodes of open files that have been counted
 };
 
-// Prepares the work, which still needs its `done`. `baseline` may be NULL, and is not kept.
-// If the disk is near its floor, the work also deletes the directories that have been fetched.
+// `baseline` may be NULL, and is not kept.
 struct measurement *measurement_new(const struct agent_daemon *daemon,
                                     const struct measurement *baseline);
+// If the disk is near its floor, this also deletes the directories that have been fetched. It blocks.
+void measurement_run(struct measurement *m);
 struct measurement *measurement_free(struct measurement *m); // NULL is fine; returns NULL
 int64_t measure_volume_sizes(const struct agent *agent);     // as `volume_sizes`
-void measurement_list_exports(struct measurement *m, const struct agent_daemon *daemon);
+bool measure_is_exporting(const struct agent_daemon *daemon);
 // All that the executor holds.
 int64_t measure_total(const struct executor_files *files, enum floor_unit unit);
-// What a directory holds on the disk of the work directory. It blocks.
-int64_t measure_directory(const char *work_dir, const char *path, enum floor_unit unit);
+// What a directory holds on its disk, or -1 once measure_read_clock() has passed a deadline other
+// than 0. It blocks.
+int64_t measure_directory(const char *path, enum floor_unit unit, int64_t deadline);
+int64_t measure_read_clock(void);

@@ -6,14 +6,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "agentd/floor/measure.h"
 #include "agentd/volumes/volumes.h"
 #include "api/file_volumes.h"
 #include "api/router.h"
@@ -184,31 +183,10 @@ static struct standing find_standing(const struct agent_daemon *d, const struct 
 
 // ---- GET /volumes ----
 
-static int64_t read_clock(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
-}
-
-// Returns the bytes that the directory takes on its disk, or -1 if the deadline has passed.
 static int64_t measure(const char *path, int64_t deadline)
 {
     AUTO_FREE char *root = mem_printf("%s/.", path); // the directory itself may be a link
-    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-    int64_t used = walk != NULL ? 0 : -1;
-    for (const FTSENT *entry; used >= 0 && (entry = fts_read(walk)) != NULL;) {
-        const struct stat *there = entry->fts_statp;
-        if (entry->fts_info == FTS_D)
-            used += there->st_blocks * 512;
-        else if (entry->fts_info == FTS_F && there->st_nlink > 0)
-            used += there->st_blocks * 512 / (int64_t)there->st_nlink;
-        if (read_clock() > deadline)
-            used = -1;
-    }
-    if (walk != NULL)
-        fts_close(walk);
-    return used;
+    return measure_directory(root, FLOOR_BYTES, deadline);
 }
 
 static int64_t find_free(const char *path)
@@ -220,7 +198,7 @@ static int64_t find_free(const char *path)
 static void list_on_thread(struct env_work *work)
 {
     struct job *job = CONTAINER_OF(work, struct job, work);
-    int64_t deadline = read_clock() + MEASURING_NS;
+    int64_t deadline = measure_read_clock() + MEASURING_NS;
     for (size_t i = 0; i < job->count; i++) {
         struct item *item = &job->items[i];
         struct error err;
@@ -230,7 +208,7 @@ static void list_on_thread(struct env_work *work)
             continue;
         }
         // A large volume leaves half of the time to those behind it.
-        int64_t now = read_clock();
+        int64_t now = measure_read_clock();
         item->used =
             measure(item->place.path, i + 1 < job->count ? (now + deadline) / 2 : deadline);
         item->free = find_free(item->place.path);
@@ -427,7 +405,7 @@ static int seal(struct job *job)
     if (!job->is_sealing)
         return error_set(err, -EBUSY, "A task or an import has the volume. Stop it first");
     char used[VOLUME_WORD_SIZE];
-    text_format(used, sizeof(used), "%" PRId64, measure(place->path, INT64_MAX));
+    text_format(used, sizeof(used), "%" PRId64, measure(place->path, 0));
     text_format(job->ticket, sizeof(job->ticket), "%016" PRIx64 "%016" PRIx64, env_random_u64(),
                 env_random_u64());
     int r = volume_record_set(place, "used", used, err);

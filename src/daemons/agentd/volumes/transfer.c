@@ -11,7 +11,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agentd/floor/defence.h"
 #include "agentd/volumes/volumes.h"
 #include "base/check.h"
 #include "base/fd.h"
@@ -256,10 +255,8 @@ int transfer_start(struct agent_daemon *d, struct transfer *t, const struct tran
     t->poll->data = t;
     t->is_live = order->moment_total > 0;
     list_append(&d->contents->transfers, &t->link);
-    if (t->is_live) {
+    if (t->is_live)
         moment_join(t, order, TAKE_FD(own_socket));
-        agent_defence_note_export(d->defence);
-    }
     if (!takes_input(t))
         transfer_pause_output(t, false);
     return 0;

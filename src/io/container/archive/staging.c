@@ -71,7 +71,6 @@ void staging_end(struct staging *s)
 {
     CHECK(eventfd_write(s->stop_fd, 1) == 0 && pthread_join(s->thread, NULL) == 0);
     close(s->stop_fd);
-    drop(s); // the agent sees the copies only while the file is open
     fd_close_at(&s->fd);
     mem_free(s->blocks);
 }
