@@ -84,6 +84,13 @@ class Site:
     def free(self):
         return shutil.disk_usage(self.disk.inside).free
 
+    def wait_ballast(self):
+        def has_one():
+            with contextlib.suppress(FileNotFoundError):
+                return any(path.stat().st_nlink == 0 and path.stat().st_blocks > 0 and os.readlink(path).startswith(self.disk.path)
+                           for path in Path(f"/proc/{self.agent.pid}/fd").iterdir())
+        wait_for(has_one, what="the agent's ballast")
+
     def settle(self):
         """Waits for three rounds of the removal of old sandboxes."""
         count = self.agent.read_log().count("Current disk usage")
@@ -188,6 +195,27 @@ def test_volumes_beyond_their_sizes(site):
     site.assert_kept(result, 8)
 
 
+@pytest.mark.parametrize("place", ["data", "{disk}/home"], ids=["volume", "elsewhere"])
+def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
+    """A database can go on, and so can new tasks. The second time shows that the agent has prepared again."""
+    os.mkdir(site.disk.inside + "/home")
+    table, logs = Path(site.create_volume("db", 10), "table"), site.create_volume("logs", 1)
+    big = Path(logs if place == "data" else site.disk.inside + "/home", "big")
+    result = site.produce(2)
+    for number in range(2):
+        site.wait_ballast()
+        command = f"exec 5>{place}/big; fallocate -l $(($(stat -fc '%a * %S' .))) {place}/big; sleep 1000"
+        filler = site.launch(command.replace("{disk}", site.disk.path), container={"type": "MESOS", "volumes": [mount("logs")]})
+        assert STOPPED in site.scheduler.wait_end(filler)["message"]
+        wait_for(lambda: site.free() > 2 * MB, what="room for the database")
+        site.scheduler.wait_end(site.launch("true"))
+        with table.open("ab") as file:
+            file.write(b"r" * MB)
+        assert table.read_bytes() == b"r" * MB * (number + 1) and big.stat().st_size > 40 * MB
+        big.unlink()
+    site.assert_kept(result, 2)
+
+
 def test_a_job_fills_the_disk_while_its_agent_is_down(site):
     result, go = site.produce(), site.cluster.path("go")
     filler = submit(site.service, f"touch ready; until test -e {go}; do sleep 0.05; done; cat /dev/zero >big; sleep 1000")
@@ -268,8 +296,11 @@ def test_results_give_way_to_a_volume(site):
     table.write_bytes(bytes(18 * MB))
     wait_for(lambda: len(site.find("project/model")) == 2, what="the fetched results to go")
     assert not list_problems(site.master, "agent_deleted_results")
-    with table.open("ab") as file:
-        file.write(bytes(site.free() - MB))
+    for _ in "the room", "the ballast":
+        wait_for(lambda: site.free() > 2 * MB, what="room")
+        assert len(site.find("project/model")) == 2
+        with table.open("ab") as file:
+            file.write(bytes(site.free() - MB))
     assert "results of 1 of its" in wait_problem(site.master, "agent_deleted_results")
     for job in fetched, large:
         site.mesos.fails(["job", "fetch", job, site.cluster.path("late")], FAILED, DELETED)

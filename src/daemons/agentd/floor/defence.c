@@ -8,9 +8,14 @@
 //   tasks beyond their resources      they are stopped
 //   other tasks, or volumes                              results are deleted
 //   anything else                     nothing happens
+//
+// A writer can take the whole floor between two looks, and its files may have to stay. So a disk
+// with volumes also has a *ballast*, a file without a name. It is given up when the disk is
+// exhausted and no task is left to stop, and comes back once there is plenty of room.
 
 #include "agentd/floor/defence.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -19,6 +24,7 @@
 #include "agentd/troubles.h"
 #include "api/checkup.h"
 #include "base/codes.h"
+#include "base/fd.h"
 #include "base/mem.h"
 
 #define LOOK_MIN_NS (100 * NS_PER_MS)
@@ -28,7 +34,11 @@
 #define ENDING_NS (5 * NS_PER_S)      // so long a round waits for a stopped task's end
 #define REPORTED_NS (3600 * NS_PER_S) // so long a stop or a deletion is a trouble
 
-enum { PAUSE_FACTOR = 10 }; // the pause after a measurement is this many times its duration
+enum {
+    PAUSE_FACTOR = 10,       // the pause after a measurement is this many times its duration
+    BALLAST_MAX = 512 << 20, // bytes; a small disk's ballast has the size of its reserve
+    BALLAST_ROOM = 3,        // so many reserves must be free for a new one
+};
 
 // A task that has filled the disk.
 struct stop {
@@ -46,11 +56,14 @@ struct round {
     struct buf sandboxes;            // const char *: those to empty
     struct results_order results;
     size_t deleted_count;
+    int ballast_fd;       // or -1
+    int64_t ballast_size; // 0: give it up
 };
 
 struct agent_defence {
     struct agent_daemon *daemon;
     struct round *running;
+    int ballast_fd; // -1: there is none, or the round has it
     struct measurement *last, *baseline; // they may be the same
     bool is_due;                                   // whatever the next look shows
     int64_t pause_until, repeat_at;                // monotonic
@@ -231,12 +244,24 @@ static bool judge(struct agent_defence *f, const struct measurement *m, struct i
 
 // ---- rounds ----
 
+static void set_ballast(struct round *round)
+{
+    if (round->ballast_size == 0)
+        fd_close_at(&round->ballast_fd);
+    if (round->ballast_size == 0 || round->ballast_fd >= 0)
+        return;
+    round->ballast_fd = open(round->measurement->work_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (fallocate(round->ballast_fd, 0, 0, round->ballast_size) < 0)
+        fd_close_at(&round->ballast_fd);
+}
+
 static void run_round(struct env_work *work)
 {
     struct round *round = CONTAINER_OF(work, struct round, work);
     const char *const *sandboxes = (const void *)round->sandboxes.data;
     for (size_t i = 0; i < round->sandboxes.size / sizeof(*sandboxes); i++)
         results_empty(sandboxes[i]);
+    set_ballast(round);
     round->deleted_count = results_delete(&round->results);
     measurement_run(round->measurement);
 }
@@ -246,6 +271,7 @@ static void round_free(struct env_work *work)
     struct round *round = CONTAINER_OF(work, struct round, work);
     measurement_free(round->measurement);
     buf_free(&round->sandboxes);
+    fd_close_at(&round->ballast_fd);
     mem_free(round);
 }
 
@@ -255,6 +281,7 @@ static void on_round_done(struct env_work *work)
     struct agent_defence *f = round->owner;
     struct measurement *m = TAKE_PTR(round->measurement);
     struct instant now = env_now(f->daemon->env);
+    f->ballast_fd = TAKE_FD(round->ballast_fd);
     f->deleted_count += round->deleted_count;
     if (round->deleted_count > 0)
         f->deleted_until = now.mono + REPORTED_NS;
@@ -279,14 +306,16 @@ static void on_round_done(struct env_work *work)
 }
 
 // `results` lacks its paths, and wants 0 if none are to be deleted.
-static void start_round(struct agent_defence *f, const struct results_order *results)
+static void start_round(struct agent_defence *f, const struct results_order *results,
+                        int64_t ballast_size)
 {
     struct agent_daemon *d = f->daemon;
     struct round *round = f->running = mem_alloc(sizeof(*round));
     *round = (struct round){.work = {.run = run_round, .done = on_round_done, .drop = round_free},
                             .owner = f,
                             .measurement = measurement_new(d, f->baseline),
-                            .results = *results};
+                            .results = *results,
+ .ballast_fd = TAKE_FD(f->ballast_fd), .ballast_size = ballast_size};
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
         round->results.count = agent_gc_list_results(d->agent, arena, &round->results.paths);
@@ -331,8 +360,9 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     bool was_full = d->agent->obstacle != NULL && d->agent->obstacle_cause == CODE_DISK_FULL;
     int64_t promised = f->last != NULL && !measure_is_exporting(d) ? f->last->promised : 0;
     int64_t stopped_at = advance_stops(f, now), delay = LOOK_MAX_NS;
-    bool is_due = f->is_due || (f->last != NULL && now.mono >= f->pause_until &&
-                                f->last->volume_sizes != measure_volume_sizes(d->agent));
+    int64_t sizes = measure_volume_sizes(d->agent);
+    bool is_due = f->is_due ||
+                  (f->last != NULL && f->last->volume_sizes != sizes && now.mono >= f->pause_until);
     struct results_order results = {0};
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         const struct floor_level level = floor_level_of(&room, unit, promised, was_full);
@@ -346,10 +376,14 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     }
     if (f->running != NULL || (stopped_at != 0 && now.mono < stopped_at + ENDING_NS))
         return delay;
-    if (is_due)
-        start_round(f, &(struct results_order){0});
-    else if (stopped_at == 0 && results.wanted > 0)
-        start_round(f, &results);
+    const struct floor_level bytes = floor_level_of(&room, FLOOR_BYTES, promised, was_full);
+    bool has_ballast = f->ballast_fd >= 0, is_quiet = !is_due && stopped_at == 0;
+    bool wants_ballast = sizes > 0 && (has_ballast || bytes.free >= BALLAST_ROOM * bytes.reserve);
+    if (is_quiet && has_ballast && bytes.is_exhausted)
+        start_round(f, &(struct results_order){0}, 0);
+    else if (is_due || (is_quiet && results.wanted > 0))
+        start_round(f, is_quiet ? &results : &(struct results_order){0},
+                    wants_ballast ? MIN(bytes.reserve, BALLAST_MAX) : 0);
     return delay;
 }
 
@@ -377,6 +411,7 @@ struct agent_defence *agent_defence_new(struct agent_daemon *d)
 {
     struct agent_defence *f = mem_zalloc(sizeof(*f));
     f->daemon = d;
+    f->ballast_fd = -1;
     return f;
 }
 
@@ -392,5 +427,6 @@ void agent_defence_free(struct agent_defence *f)
     MAP_FOREACH (&f->stops, entry)
         arena_free(((struct stop *)entry->value)->arena);
     map_free(&f->stops);
+    fd_close_at(&f->ballast_fd);
     mem_free(f);
 }
