@@ -195,6 +195,23 @@ def test_volumes_beyond_their_sizes(site):
     site.assert_kept(result, 8)
 
 
+def test_a_volume_keeps_what_it_has_grown_to(cluster, master):
+    """Its database goes on when a new volume's size takes the disk below the floor."""
+    site = Site(cluster, master, disk_watch_interval="500ms")
+    volume = Path(site.create_volume("db", 2))
+    grow = "for i in $(seq {}); do head -c 512K /dev/zero >>data/table; sleep 0.1; done"
+    database = site.launch(f"{grow.format(68)}; touch data/grown; until test -e data/go; do sleep 0.1; done; {grow.format(8)}; sleep 1000",
+                           container={"type": "MESOS", "volumes": [mount("db")]})
+    wait_for((volume / "grown").exists, 60, "the growth")
+    site.create_volume("new", 100)
+    site.settle()
+    (volume / "go").touch()
+    wait_for(lambda: (volume / "table").stat().st_size == 38 * MB, what="the database's further rows")
+    for _ in range(4):  # a stop would first wait for the removal of old sandboxes
+        site.settle()
+    assert site.scheduler.states_of(database)[-1] == "TASK_RUNNING" and not list_problems(master, "agent_stopped_filler")
+
+
 @pytest.mark.parametrize("place", ["data", "{disk}/home"], ids=["volume", "elsewhere"])
 def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
     """A database can go on, and so can new tasks. The second time shows that the agent has prepared again."""

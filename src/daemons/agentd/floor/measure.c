@@ -41,6 +41,7 @@ enum {
 struct volume_files {
     int64_t size;
     int64_t now[FLOOR_UNITS], before[FLOOR_UNITS];
+    int64_t grown[FLOOR_UNITS]; // what it may keep of its use, whatever its size
     struct buf users; // struct executor_files *
 };
 
@@ -322,8 +323,10 @@ static void measure_executor(struct measurement *m, struct executor_files *e)
     map_free(&s.folders);
 }
 
-// Books a volume to the executor that has written most. A size limits no inodes.
-static void book_volume(struct measurement *m, const char *path, const struct volume_files *v)
+// Books a volume to the executor that has written most. A size limits no inodes. What a volume has
+// got above the floor is no excess, but for half a reserve: so a writer that breaks the floor holds
+// more than is lacking.
+static void book_volume(struct measurement *m, const char *path, struct volume_files *v)
 {
     struct executor_files *const *users = (const void *)v->users.data, *writer = NULL;
     for (size_t i = 0; i < v->users.size / sizeof(*users); i++)
@@ -332,11 +335,13 @@ static void book_volume(struct measurement *m, const char *path, const struct vo
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         int64_t size = unit == FLOOR_BYTES ? v->size : 0, now = v->now[unit];
         int64_t before = m->has_baseline ? v->before[unit] : now;
+        if (!m->has_baseline || m->levels[unit].headroom >= 0)
+            v->grown[unit] = now - m->levels[unit].reserve / 2;
         m->allowed_growth[unit] += MAX(MIN(now, size) - before, 0);
         if (writer == NULL)
             continue;
         writer->volumes[unit] += now;
-        writer->excess[unit] += MAX(now - size, 0);
+        writer->excess[unit] += MAX(now - MAX(size, v->grown[unit]), 0);
         writer->volume_growth[unit] += MAX(now - MAX(before, size), 0);
     }
     if (writer != NULL)
@@ -430,8 +435,10 @@ static void add_volume(struct measurement *m, const struct agent *agent,
     struct volume_files *v = arena_zalloc(m->arena, sizeof(*v));
     const struct volume_files *former =
         baseline != NULL ? map_get(&baseline->volumes, volume->path) : NULL;
-    if (former != NULL)
+    if (former != NULL) {
         memcpy(v->before, former->now, sizeof(v->before));
+        memcpy(v->grown, former->grown, sizeof(v->grown));
+    }
     v->size = size_of(volume);
     m->volume_sizes += v->size;
     map_put(&m->volumes, volume->path, v);
