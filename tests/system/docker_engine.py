@@ -33,8 +33,8 @@ def make_root(path):
 class Docker:
     """Containers get their control groups below one that is ours."""
 
-    def __init__(self, folder):
-        self.folder = folder
+    def __init__(self, folder, driver="vfs", data=None):
+        self.folder, self.driver, self.data = folder, driver, data or folder + "/data"
         self.socket = folder + "/docker.sock"
         self.program = shutil.which("docker")
         self.cgroup = "meseta-docker-" + uuid.uuid4().hex[:8]
@@ -51,8 +51,8 @@ class Docker:
     def start(self):
         with open(self.folder + "/daemon.json", "w", encoding="utf-8") as file:
             json.dump({"deprecated-key-path": self.folder + "/key.json"}, file)
-        command = ["dockerd", "--config-file=%s/daemon.json" % self.folder, "--host=unix://" + self.socket, "--data-root=%s/data" % self.folder, "--exec-root=%s/exec" % self.folder,
-                   "--pidfile=%s/pid" % self.folder, "--cgroup-parent=/" + self.cgroup, "--live-restore", "--storage-driver=vfs"]
+        command = ["dockerd", "--config-file=%s/daemon.json" % self.folder, "--host=unix://" + self.socket, "--data-root=" + self.data, "--exec-root=%s/exec" % self.folder,
+                   "--pidfile=%s/pid" % self.folder, "--cgroup-parent=/" + self.cgroup, "--live-restore", "--storage-driver=" + self.driver]
         with open(self.folder + "/log", "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         harness.wait_for(lambda: self.process.poll() is not None or self.call("version").returncode == 0, 60, "the Docker engine")

@@ -186,7 +186,7 @@ def test_volumes_beyond_their_sizes(site):
     wait_for(lambda: os.path.exists(database + "/ready"), what="the database")
     filler = site.launch(slowly("head -c 500K /dev/zero >>data/log"), container={"type": "MESOS", "volumes": [mount("logs")]})
     end = site.scheduler.wait_end(filler)
-    assert end["reason"] == "REASON_CONTAINER_LIMITATION_DISK" and "its files are kept" in end["message"]
+    assert end["reason"] == "REASON_CONTAINER_LIMITATION_DISK" and "volumes are kept" in end["message"]
     assert os.path.getsize(os.path.dirname(database) + "/logs/log") > 5 * MB
     Path(other, "table").write_bytes(bytes(10 * MB))
     size = os.path.getsize(database + "/table")

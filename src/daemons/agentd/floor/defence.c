@@ -99,7 +99,7 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
     map_put(&f->stops, e->container_id, stop);
     AUTO_FREE char *message =
         mem_printf("Stopped because it was filling the disk of its node: it had %s, and %s", amount,
-                   stop->sandbox != NULL ? "its sandbox is emptied" : "its files are kept");
+                   stop->sandbox != NULL ? "its sandbox is emptied" : "its sandbox and persistent volumes are kept");
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
 }
 

@@ -27,6 +27,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/docker/places.h"
 
 #define LOOK_FLAGS (AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC) // so that no file server is asked
 #define RECENT_NS (3600 * NS_PER_S) // without a baseline, files changed since then are growth
@@ -269,22 +270,28 @@ static void add_process(struct search *s, long pid, int depth)
     globfree(&threads);
 }
 
-// Counts the files of the sandbox's owner in the folders.
+static void search_folder(struct search *s, const char *path, const uid_t *owner)
+{
+    struct tally t = {.top = &s->m->top, .owner = owner, .since = s->m->baseline_time};
+    walk(&t, AT_FDCWD, path, 0);
+    if (t.changed[FLOOR_BYTES] <= s->changed + s->created)
+        return;
+    s->changed = t.changed[FLOOR_BYTES] - s->created;
+    s->e->outside = MAX(s->e->outside, t.amount[FLOOR_BYTES]);
+    note_place(s->m, s->e, path, (int64_t[]){t.amount[FLOOR_BYTES], 0});
+}
+
+// Counts the files of the sandbox's owner in the folders, and all files in the engine's volumes.
 static void search_folders(struct search *s)
 {
     struct stat sandbox;
     if (stat(s->e->directory, &sandbox) < 0)
         return;
-    MAP_FOREACH (&s->folders, entry) {
-        struct tally t = {
-            .top = &s->m->top, .owner = &sandbox.st_uid, .since = s->m->baseline_time};
-        walk(&t, AT_FDCWD, entry->key, 0);
-        if (t.changed[FLOOR_BYTES] <= s->changed + s->created)
-            continue;
-        s->changed = t.changed[FLOOR_BYTES] - s->created;
-        s->e->outside = MAX(s->e->outside, t.amount[FLOOR_BYTES]);
-        note_place(s->m, s->e, entry->key, (int64_t[]){t.amount[FLOOR_BYTES], 0});
-    }
+    MAP_FOREACH (&s->folders, entry)
+        search_folder(s, entry->key, &sandbox.st_uid);
+    const char *const *volumes = (const void *)s->e->engine_volumes.data;
+    for (size_t i = 0; i < s->e->engine_volumes.size / sizeof(*volumes); i++)
+        search_folder(s, volumes[i], NULL);
 }
 
 // ---- on the thread ----
@@ -496,6 +503,9 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     pid_t pid = containerizer_pid(d->containerizer, id);
     if (pid > 0)
         buf_append(&files->pids, &pid, sizeof(pid));
+    pid = docker_list_places(d->containerizer, id, m->arena, &files->layers, &files->engine_volumes);
+    if (pid > 0)
+        buf_append(&files->pids, &pid, sizeof(pid));
     const struct agent_executor *e = map_get(&d->agent->containers, id);
     struct container_volume *volumes = NULL;
     size_t count = e != NULL ? agent_executor_volumes(e, m->arena, &volumes) : 0;
@@ -549,8 +559,10 @@ struct measurement *measurement_free(struct measurement *m)
     if (m == NULL)
         return NULL;
     MAP_FOREACH (&m->executors, entry) {
-        buf_free(&((struct executor_files *)entry->value)->layers);
-        buf_free(&((struct executor_files *)entry->value)->pids);
+        struct executor_files *files = entry->value;
+        buf_free(&files->layers);
+        buf_free(&files->engine_volumes);
+        buf_free(&files->pids);
     }
     MAP_FOREACH (&m->volumes, entry)
         buf_free(&((struct volume_files *)entry->value)->users);

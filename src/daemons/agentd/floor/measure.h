@@ -16,7 +16,8 @@ struct executor_files {
     bool has_ended;
     bool has_results;  // it is a job that has succeeded or ended
     int64_t allowed;   // its resource `disk`, in bytes
-    struct buf layers; // const char *: its containers' writable layers
+    struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
+    struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
     struct buf pids;   // pid_t: its containers' first processes
     struct executor_counts {
         int64_t sandbox[FLOOR_UNITS];

@@ -13,11 +13,13 @@
 #include "base/settings.h"
 #include "base/text.h"
 #include "container/docker/engine_internal.h"
+#include "container/docker/places.h"
 
 #define PATIENCE_NS (60 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
 
 enum { CALLS_MAX = 4 }; // concurrent removals; each is a process
+enum { RUN_SIZE_MAX = 1 << 20 };
 
 // A container to remove, now or after a delay.
 struct removal {
@@ -43,10 +45,25 @@ bool docker_read_pid(const struct docker_engine *engine, const char *container_i
     AUTO_FREE char *path = docker_run_path(engine, container_id);
     AUTO_FREE char *text = NULL;
     size_t size;
-    if (file_read(path, 64, &text, &size, NULL) != 0)
+    if (file_read(path, RUN_SIZE_MAX, &text, &size, NULL) != 0)
         return false;
     *ret_pid = (pid_t)strtol(text, NULL, 10);
     return true;
+}
+
+pid_t docker_list_places(const struct containerizer *c, const char *container_id,
+                         struct arena *arena, struct buf *own, struct buf *volumes)
+{
+    AUTO_FREE char *path = c->docker != NULL ? docker_run_path(c->docker, container_id) : NULL;
+    AUTO_FREE char *text = NULL;
+    if (path == NULL || file_read(path, RUN_SIZE_MAX, &text, NULL, NULL) != 0)
+        return 0;
+    for (char *rest = arena_strdup(arena, text), *line; (line = strsep(&rest, "\n")) != NULL;) {
+        const char *place = line + 1;
+        if (line[0] == DOCKER_PLACE_OWN || line[0] == DOCKER_PLACE_VOLUME)
+            buf_append(line[0] == DOCKER_PLACE_OWN ? own : volumes, &place, sizeof(place));
+    }
+    return (pid_t)strtol(text, NULL, 10);
 }
 
 // ---- removals ----

@@ -5,7 +5,8 @@
 // the engine itself only to list and remove containers, and to change limits.
 //
 // The file <runtime_dir>/docker/ID exists while the engine may be running that container. The
-// executor writes the pid of the container's first process into it (0: not known).
+// executor writes the pid of the container's first process into it (0: not known), and then its
+// places (places.h).
 
 #pragma once
 

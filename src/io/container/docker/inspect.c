@@ -3,8 +3,12 @@
 #include "container/docker/inspect.h"
 
 #include <errno.h>
+#include <mntent.h>
+#include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
+#include "container/docker/places.h"
 #include "wire/wire.h"
 
 int docker_inspect_read(const char *text, size_t size, struct arena *arena,
@@ -54,4 +58,35 @@ const char *docker_inspect_address(const Meseta__DockerContainer *container, con
         first = first != NULL ? first : address;
     }
     return first;
+}
+
+// Asks the kernel, since not every engine tells. Without overlayfs, the root is a copy of the image.
+static void put_layer(int pid, struct buf *lines)
+{
+    enum { MOUNT_SIZE_MAX = 64 * 1024 }; // the root's line names each layer of the image
+    AUTO_FREE char *path = mem_printf("/proc/%d/mounts", pid), *line = mem_alloc(MOUNT_SIZE_MAX);
+    FILE *table = setmntent(path, "re");
+    if (table == NULL)
+        return;
+    const char *option = NULL;
+    for (struct mntent row; option == NULL && getmntent_r(table, &row, line, MOUNT_SIZE_MAX) != NULL;)
+        option = strcmp(row.mnt_dir, "/") == 0 ? hasmntopt(&row, "upperdir") : NULL;
+    endmntent(table);
+    const char *upper = option != NULL ? option + strlen("upperdir=") : "";
+    if (upper[0] == '/')
+        buf_printf(lines, "%c%.*s\n", DOCKER_PLACE_OWN, (int)strcspn(upper, ","), upper);
+    else
+        buf_printf(lines, "%c/proc/%d/root/.\n", DOCKER_PLACE_OWN, pid);
+}
+
+void docker_put_places(const Meseta__DockerContainer *container, struct buf *lines)
+{
+    put_layer((int)container->state->pid, lines);
+    if (container->logpath != NULL)
+        buf_printf(lines, "%c%s\n", DOCKER_PLACE_OWN, container->logpath);
+    for (size_t i = 0; i < container->n_mounts; i++) {
+        const Meseta__DockerMount *mount = container->mounts[i];
+        if (text_is_equal(mount->type, "volume") && mount->source != NULL)
+            buf_printf(lines, "%c%s\n", DOCKER_PLACE_VOLUME, mount->source);
+    }
 }

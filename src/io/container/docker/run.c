@@ -23,6 +23,7 @@
 #include "container/docker/call.h"
 #include "container/docker/inspect.h"
 #include "container/docker/options.h"
+#include "container/docker/places.h"
 #include "container/output_pipe.h"
 #include "env/program.h"
 
@@ -148,15 +149,16 @@ static bool is_alive(const struct docker_run *run)
     return run->pidfd >= 0 && poll(&ended, 1, 0) == 0;
 }
 
-static void note_pid(struct docker_run *run, pid_t pid)
+static void note_pid(struct docker_run *run, const Meseta__DockerContainer *container)
 {
-    run->pid = pid;
+    run->pid = (pid_t)container->state->pid;
     fd_close_at(&run->pidfd);
-    run->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    char text[32];
-    int size = snprintf(text, sizeof(text), "%d\n", (int)pid);
+    run->pidfd = (int)syscall(SYS_pidfd_open, run->pid, 0);
+    AUTO_BUF struct buf text = BUF_INIT;
+    buf_printf(&text, "%d\n", (int)run->pid);
+    docker_put_places(container, &text);
     struct error err;
-    if (file_write(run->wish.order->run_file, text, (size_t)size, &err) != 0)
+    if (file_write(run->wish.order->run_file, text.data, text.size, &err) != 0)
         log_warning("The agent will not know what the container uses: %s", err.text);
 }
 
@@ -164,7 +166,7 @@ static void note_up(struct docker_run *run, const Meseta__DockerContainer *conta
                     const char *text)
 {
     if (container->state->pid > 0)
-        note_pid(run, (pid_t)container->state->pid);
+        note_pid(run, container);
     if (!run->was_up) {
         run->was_up = true;
         run->callbacks.on_up(run->ctx, container, text);
