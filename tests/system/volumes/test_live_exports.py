@@ -288,14 +288,22 @@ def test_the_exports_of_a_moment_fail_together(site):
     second.close()
 
 
+@pytest.mark.parametrize("disk", ["tmpfs", "xfs"], indirect=True)
 def test_without_cgroups_only_a_volume_at_rest_has_a_moment(disk, cluster, master):
+    """A rest between two writes is enough."""
     site = Site(cluster, master, disk, launcher="posix")
-    (site.data / "file").write_text("at rest")
-    site.launch("while :; do echo $((n += 1)) >log/count; sleep 0.1; done")
+    writer = site.start_writer()
+    answers = [site.node.export("data", "&live=true") for _ in range(10)]
+    assert any(answer.status >= 500 and "cgroups" in answer.text for answer in answers)
+    for answer in answers:
+        if answer.status == 200:
+            stepping_writer.check(site.unpack(answer.body), None)
+    site.scheduler.kill(writer, 0)
+    site.scheduler.wait_end(writer)
+    site.launch("while :; do echo $((n += 1)) >>log/count; sleep 1; done")
     wait_for((site.log / "count").exists, what="the task")
-    assert (site.export("data&live=true") / "file").read_text() == "at rest"
-    answer = site.node.export("log", "&live=true")
-    assert answer.status >= 500 and "cgroups" in answer.text
+    answer = wait_for(lambda: (one := site.node.export("log", "&live=true")).status == 200 and one, 20, "an export between two writes")
+    assert (site.unpack(answer.body) / "count").read_text().startswith("1\n")
 
 
 @pytest.mark.parametrize("kind", [docker_engine.Docker, docker_engine.Podman], ids=["docker", "podman"])

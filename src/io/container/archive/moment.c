@@ -13,6 +13,9 @@
 // If the disk has no room for everything, files that nobody has written lately are not staged. They
 // are read in place after the pause, and the export fails if one has changed. If there is no room
 // for the others either, the tasks stay paused until the archive is written.
+//
+// If the tasks cannot be paused, the last pass only compares. Each name and byte that it finds as
+// recorded was so between the two passes, too. So any difference fails the export.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -53,11 +56,12 @@ struct moment {
     int directory_fd, agent_fd;
     struct map inodes; // by device and number
     struct map names;  // path -> struct inode, in the order of the last pass
+    struct map former_names; // of the pass before, while the last one compares
     unsigned pass;
     time_t began; // of this pass
-    bool is_paused, stages_cold;
+    bool is_paused, stages_cold, compares;
     int64_t cold_bytes; // of the files that were left in place
-    uint64_t changes;   // inodes that have differed from their records
+    uint64_t changes;   // inodes and names that have differed from their records
 };
 
 // ---- a pass ----
@@ -82,6 +86,7 @@ static struct inode *find_inode(struct moment *m, const struct stat *there)
 static bool meet(struct moment *m, struct inode *inode, const struct stat *there)
 {
     map_put(&m->names, m->packing.path.data, inode);
+    m->changes += m->compares && map_get(&m->former_names, m->packing.path.data) != inode;
     if (!is_same(&inode->there, there) || (inode->is_in_place && m->stages_cold) ||
         (!inode->is_settled && inode->pass != m->pass))
         return true;
@@ -115,10 +120,10 @@ static bool settle(const struct moment *m, int fd, const struct stat *there)
 
 static int stage(struct moment *m, struct inode *inode, int fd, struct archive_entry *entry)
 {
-    if (staging_clone(&m->staging, &inode->range, fd, entry))
+    if (!m->compares && staging_clone(&m->staging, &inode->range, fd, entry))
         return 0;
     inode->is_in_place =
-        !m->stages_cold && inode->is_settled && inode->there.st_mtim.tv_sec < m->began - COLD_S;
+        !m->stages_cold && !m->compares && inode->is_settled && inode->there.st_mtim.tv_sec < m->began - COLD_S;
     if (inode->is_in_place) {
         m->cold_bytes += inode->there.st_blocks * 512;
         return 0;
@@ -195,17 +200,22 @@ static int catch_up(struct moment *m)
     return r;
 }
 
-// For tasks that cannot be paused: there is a moment only if nothing changes around it.
+// For tasks that cannot be paused. Without copies, only a settled record can be compared.
 static int require_rest(struct moment *m)
 {
     uint64_t before = m->changes + m->staging.writes;
-    sleep(SETTLING_S + 1);
-    int r = run_pass(m);
-    if (r < 0 || (r = run_pass(m)) < 0)
-        return r;
-    bool is_at_rest = m->changes + m->staging.writes == before;
+    bool were_settled = true;
     MAP_FOREACH (&m->names, entry)
-        is_at_rest &= !m->staging.is_dropped || ((const struct inode *)entry->value)->is_settled;
+        were_settled &= ((const struct inode *)entry->value)->is_settled;
+    m->compares = true;
+    m->former_names = m->names;
+    m->names = MAP_INIT;
+    int r = run_pass(m);
+    if (r < 0)
+        return r;
+    bool is_at_rest = m->changes + m->staging.writes == before &&
+                      m->names.count == m->former_names.count &&
+                      (were_settled || !m->staging.is_dropped);
     return is_at_rest ? 0
                       : error_set(m->packing.err, -EAGAIN,
                                   "The volume is changing, and its agent cannot pause a task that "
@@ -311,5 +321,6 @@ int volume_pack_moment(int directory_fd, int out_fd, const struct volume_pack_op
         inode_free(entry->value);
     map_free(&m.inodes);
     map_free(&m.names);
+    map_free(&m.former_names);
     return r;
 }
