@@ -132,6 +132,19 @@ def test_a_missing_disk_is_reported_until_it_is_back(cluster, master, slot):
     wait_for(lambda: not list_problems(master, "agent_part_broken"), 20, "the problem to end")
 
 
+def test_a_mount_disk_whose_volume_is_forgotten_is_not_offered(cluster, master, slot):
+    world = World(cluster, master, slot, "MOUNT").fill()
+    world.restart(lambda: shutil.rmtree(os.path.join(world.agent.flags["work_dir"], "meta")))
+    assert "holds data of a persistent volume" in wait_problem(master, "agent_part_broken")
+    agent_id = world.agent.state()["id"]
+    offer = world.scheduler.take_offer(lambda o: o["agent_id"]["value"] == agent_id)
+    assert [r for r in offer["resources"] if "disk" in r] == []
+    with open(slot.path + "/file", encoding="ascii") as file:
+        assert file.read() == "kept\n"
+    os.unlink(slot.path + "/file")
+    wait_for(lambda: not list_problems(master, "agent_part_broken"), 20, "the problem to end")
+
+
 KINDS = pytest.mark.parametrize("kind", ["MOUNT", "PATH"])
 
 

@@ -243,6 +243,7 @@ def test_nothing_of_before_stays(cluster, master, what, launcher):
     meta = os.path.join(agent.flags["work_dir"], "meta")
     if what == "orphan":
         shutil.rmtree(meta)
+        agent.flags["strict"] = False
     elif what == "reboot":
         while leftovers.find_processes_in(agent.flags["work_dir"]):
             leftovers.kill_all(leftovers.find_processes_in(agent.flags["work_dir"]))

@@ -2,13 +2,14 @@
 //
 // Knows which disks hold the agent's volumes, and checks the marks of all its disks at the start
 // (container/disk_marks.h). So a disk gets its mark before a reboot can leave it unmounted. The
-// same look names the folders that hold data of volumes which the checkpoints have lost.
-// A disk that fails is a broken part (container/parts.h), and is checked again until it is back.
+// same look finds *strays*: the data of volumes that the checkpoints have lost. A stray, or a disk
+// that fails, is a broken part (container/parts.h). A disk is checked again until it is back.
 // The master is told of all broken parts from here.
 
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
+#include <sys/xattr.h>
 
 #include "agentd/daemon.h"
 #include "agentd/health/gpus.h"
@@ -18,6 +19,7 @@
 #include "container/disk_marks.h"
 #include "container/features/features.h"
 #include "container/parts.h"
+#include "container/volume_record.h"
 #include "model/broken_parts.h"
 
 #define RECHECK_NS NS_PER_S
@@ -62,33 +64,39 @@ struct disk_check {
     unsigned flags;
     bool is_unmarked;   // it gets its mark only with its first volume
     struct map volumes; // the paths of the agent's volumes there
+    struct map strays;  // as keys
     int result;
     struct error err;
 };
 
 enum { VOLUME_DEPTH = 2 }; // ROLE/ID below "roles"
 
-static void name_strays(const struct disk_check *check, const char *folder, int depth)
+static int describe_stray(struct error *err)
+{
+    return error_set(err, -ENODEV,
+                     "It holds data of a persistent volume that this agent does not know. They are "
+                     "kept until you move them away: see docs/troubleshooting/corruption.md");
+}
+
+static void find_strays(struct disk_check *check, const char *folder, int depth)
 {
     DIR *stream = map_has(&check->volumes, folder) ? NULL : opendir(folder);
     if (stream == NULL)
         return;
     for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+        if (volume_is_foreign_name(entry->d_name))
             continue;
         if (depth == VOLUME_DEPTH) {
-            log_warning("The directory %s holds data of a persistent volume that this agent does "
-                        "not know. It is kept. Copy the data into a new volume, and then delete "
-                        "the directory: see docs/troubleshooting/corruption.md",
-                        folder);
+            map_put(&check->strays, folder, NULL);
             break;
         }
         AUTO_FREE char *inner = mem_printf("%s/%s", folder, entry->d_name);
-        name_strays(check, inner, depth + 1);
+        find_strays(check, inner, depth + 1);
     }
     closedir(stream);
 }
 
+// A MOUNT disk with a stray must not be offered: a new volume would get the data, and destroy them.
 static void check_on_thread(struct env_work *work)
 {
     struct disk_check *check = CONTAINER_OF(work, struct disk_check, work);
@@ -97,9 +105,14 @@ static void check_on_thread(struct env_work *work)
     AUTO_FREE char *roles = mem_printf("%s/roles", check->disk);
     AUTO_FREE char *named = mem_printf("%s/named", check->disk);
     if ((check->flags & DISK_IS_MOUNT) == 0 && !check->is_repeated) {
-        name_strays(check, roles, 0);
-        name_strays(check, named, 0);
+        find_strays(check, roles, 0);
+        find_strays(check, named, 0);
     }
+    bool has_content = false;
+    if (check->result == 0 && (check->flags & (DISK_IS_MOUNT | DISK_HAS_VOLUMES)) == DISK_IS_MOUNT &&
+        getxattr(check->disk, VOLUME_ATTRIBUTE, NULL, 0) >= 0 &&
+        volume_has_content(check->disk, &has_content, NULL) == 0 && has_content)
+        check->result = describe_stray(&check->err);
 }
 
 static void check_free(struct env_work *work)
@@ -108,6 +121,7 @@ static void check_free(struct env_work *work)
     mem_free(check->work_dir);
     mem_free(check->disk);
     map_free(&check->volumes);
+    map_free(&check->strays);
     mem_free(check);
 }
 
@@ -227,6 +241,16 @@ void agent_disks_doubt(struct agent_daemon *d)
     check_disks(d, IN_DOUBT);
 }
 
+static void report_strays(struct agent_daemon *d, const struct disk_check *check)
+{
+    struct error why;
+    describe_stray(&why);
+    MAP_FOREACH (&check->strays, entry) {
+        log_warning("Keeping the directory %s. %s", entry->key, why.text);
+        parts_set(d->containerizer, entry->key, &why);
+    }
+}
+
 // The first registration has the results, so that no offer names a disk that is away.
 void agent_disks_check(struct agent_daemon *d)
 {
@@ -238,6 +262,7 @@ void agent_disks_check(struct agent_daemon *d)
         AUTO_FREE char *disk = mem_strdup(check->disk);
         if (env_work_await(d->env, &check->work, patience_ns)) {
             take_result(d, disk, check->result < 0 ? &check->err : NULL);
+            report_strays(d, check);
             check_free(&check->work);
             continue;
         }

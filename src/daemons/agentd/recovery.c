@@ -4,6 +4,7 @@
 // to the core, and the containers that they name go to the containerizer. After that a thread does
 // the writing (effects.c).
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -19,7 +20,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/uuid.h"
 #include "container/parts.h"
+#include "container/run_file.h"
 #include "env/thread.h"
 #include "membership/membership.h"
 #include "store/sqlite_file.h"
@@ -251,6 +254,34 @@ static int open_and_load(struct agent_daemon *d, struct loaded *ret_loaded, stru
     return 0;
 }
 
+// A container starts only after its checkpoint is written. So one that runs without any shows that
+// the records are lost or out of date. The master would start its task a second time.
+static int refuse_unknown_containers(const struct agent_daemon *d, struct error *err)
+{
+    AUTO_FREE char *folder = mem_printf("%s/containers", d->runtime_dir);
+    size_t count = 0;
+    DIR *dir = opendir(folder);
+    for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+        struct uuid uuid;
+        struct run_file file = {0};
+        if (uuid_parse(entry->d_name, &uuid) && !map_has(&d->agent->containers, entry->d_name))
+            run_file_read(folder, entry->d_name, &file);
+        if (!file.is_alive || file.is_transient || file.is_standalone || file.is_foreign)
+            continue;
+        log_error("Container %s still runs (process %d), but the agent has no record of it",
+                  entry->d_name, (int)file.pid);
+        count++;
+    }
+    if (dir != NULL)
+        closedir(dir);
+    return count == 0 ? 0
+                      : error_set(err, -EBUSY,
+                                  "The agent's records are lost or out of date. No task was ended. "
+                                  "Put the newest 'meta' back, or wait until these containers end. "
+                                  "With --no-strict the agent kills them: see "
+                                  "docs/troubleshooting/corruption.md");
+}
+
 static void recover_containers(struct agent_daemon *d, bool is_rebooted)
 {
     size_t count = 0;
@@ -301,9 +332,12 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
     }
     if ((r = containerizer_check_gpus(d->containerizer, agent_shortage_present(d->agent), err)) < 0)
         return r;
-    if ((r = agent_survivors_admit(d, err)) < 0)
-        return r;
     AUTO_FREE char *wish = new_agent_path(d);
+    bool keeps_tasks =
+        d->flags->strict && !agent_is_last(d) && !loaded.is_rebooted && access(wish, F_OK) < 0;
+    if ((keeps_tasks && (r = refuse_unknown_containers(d, err)) < 0) ||
+        (r = agent_survivors_admit(d, err)) < 0)
+        return r;
     if (!agent_is_last(d) && unlink(wish) < 0 && errno != ENOENT)
         return error_errno(err, -errno, "Failed to remove '%s'", wish);
     agent_duplicate_load(d);

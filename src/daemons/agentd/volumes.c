@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
@@ -277,6 +278,8 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
+    if (r == 0 && place.is_mount)
+        (void)removexattr(removal->path, VOLUME_ATTRIBUTE);
     removal->result = r < 0 ? r : path_remove_tree(record, &removal->err);
 }
 

@@ -95,6 +95,8 @@ int container_write_head(const struct container *container, int fd, struct error
         file.is_session = spec->is_session;
         file.owns_limits = !container->shares_limits;
         file.limits = spec->limits;
+    } else {
+        file.is_transient = !spec->outlives_agent || !spec->has_latest; // the probe is no executor
     }
     file.has_resolver = container->has_resolver;
     file.stop_signal = container->stop_signal;

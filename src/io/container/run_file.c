@@ -30,6 +30,7 @@ enum run_mark : char {
     RUN_MOUNTS = 'm', // "mr" with `has_resolver`; earlier releases read only the first letter
     RUN_FOREIGN = 'o',
     RUN_STOP_SIGNAL = 'k',
+    RUN_TRANSIENT = 'e',
 };
 
 void run_file_put_head(const struct run_file *file, struct buf *out)
@@ -40,6 +41,8 @@ void run_file_put_head(const struct run_file *file, struct buf *out)
         buf_printf(out, "%c%s\n", RUN_MOUNTS, file->has_resolver ? "r" : "");
     if (file->is_standalone)
         buf_printf(out, "%c\n", RUN_STANDALONE);
+    if (file->is_transient)
+        buf_printf(out, "%c\n", RUN_TRANSIENT);
     if (file->user[0] != '\0')
         buf_printf(out, "%c%s\n", RUN_USER, file->user);
     if (file->is_session)
@@ -111,6 +114,9 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         break;
     case RUN_STANDALONE:
         file->is_standalone = true;
+        break;
+    case RUN_TRANSIENT:
+        file->is_transient = true;
         break;
     case RUN_SECCOMP:
         snprintf(file->seccomp, sizeof(file->seccomp), "%.*s", (int)(size - 1), line + 1);

@@ -19,6 +19,9 @@
 
 #include "base/error.h"
 
+// A MOUNT disk has this extended attribute while it is a volume, in case its record gets lost.
+#define VOLUME_ATTRIBUTE "trusted.mesos.volume"
+
 struct volume_place {
     const char *work_dir;
     const char *path; // of the data

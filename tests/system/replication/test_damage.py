@@ -3,7 +3,6 @@
 
 import contextlib
 import pathlib
-import re
 import shutil
 import sqlite3
 
@@ -13,6 +12,7 @@ import cli as command_line
 import leftovers
 from harness import is_running, make_task, wait_for, wait_for_text
 from lib.files import read_pid
+from lib.node_faults import list_problems, wait_problem
 from marathon_service import Marathon
 
 
@@ -101,20 +101,38 @@ def test_an_agent_refuses_an_empty_file(cluster, master, agent):
     assert agent.state()["id"] != agent_id
 
 
-def test_an_agent_warns_of_each_container_that_an_older_copy_lacks(cluster, master, agent):
-    meta = pathlib.Path(agent.flags["work_dir"], "meta")
+@pytest.mark.parametrize("loss", ["older", "deleted"])
+def test_an_agent_keeps_the_containers_that_its_records_lack(cluster, master, agent, loss):
+    meta, older, newest = pathlib.Path(agent.flags["work_dir"], "meta"), cluster.path("older"), cluster.path("newest")
     agent.kill()
-    shutil.copytree(meta, cluster.path("older"))
+    shutil.copytree(meta, older)
     agent.start()
     cluster.wait_registered(agent, master, 20)
-    start_task(cluster, master)
+    scheduler = start_task(cluster, master)
     container = agent.state()["frameworks"][0]["executors"][0]["container"]
-    agent.kill()
+    processes = set(leftovers.find_processes_in(agent.flags["work_dir"] + "/slaves"))
+
+    def lose_records():
+        agent.kill()
+        meta.rename(newest)
+        if loss == "older":
+            shutil.copytree(older, meta)
+
+    lose_records()
+    for _ in range(2):
+        agent.start()
+        expect_refusal(agent, f"Container {container} still runs")
     shutil.rmtree(meta)
-    shutil.copytree(cluster.path("older"), meta)
+    pathlib.Path(newest).rename(meta)
+    agent.start()
+    cluster.wait_registered(agent, master, 20)
+    assert processes and all(map(is_running, processes)) and scheduler.states_of("one")[-1] == "TASK_RUNNING"
+    assert [task["state"] for task in agent.state()["frameworks"][0]["executors"][0]["tasks"]] == ["TASK_RUNNING"]
+
+    lose_records()
+    agent.flags["strict"] = False
     agent.start()
     wait_for_text(agent.log_path, "Destroying the orphaned container " + container)
-    assert re.search(r"^W.*Destroying the orphaned container " + container, agent.read_log(), re.M)
     wait_for(lambda: not leftovers.find_processes_in(agent.flags["work_dir"]), what="the container's end")
 
 
@@ -162,8 +180,8 @@ def test_an_agent_rebuilds_the_volumes_of_its_tasks_and_names_the_others(cluster
         agent.start()
         cluster.wait_registered(agent, master, 20)
         assert used.name in str(master.state()["slaves"][0]["reserved_resources_full"]) and is_running(pid)
-        wait_for_text(agent.log_path, "The directory %s holds data" % idle)
-    assert "The directory %s" % used not in agent.read_log()
+        assert f"cannot use {idle}," in wait_problem(master, "agent_part_broken")
+    assert len(list_problems(master, "agent_part_broken")) == 1
 
     # The page's way to a new volume leaves that folder alone.
     assert service.ask("PUT", "/v2/apps/idle?force=true", {"instances": 1}).status == 200

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agentd/volumes/volumes.h"
@@ -74,6 +75,8 @@ static int write_record(const struct record *record, struct error *err)
     int r = volume_check_disk(place, err);
     if (r < 0)
         return r;
+    if (place->is_mount)
+        (void)setxattr(place->path, VOLUME_ATTRIBUTE, "1", 1, XATTR_CREATE);
     bool is_new = file_read(file, RECORD_SIZE_MAX, &former, NULL, NULL) == -ENOENT;
     // An earlier release creates the directory of a named volume elsewhere, and cannot mount it.
     if (is_new && record->is_named && (r = volume_make_directory(place, err)) < 0)
