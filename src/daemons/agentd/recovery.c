@@ -334,7 +334,7 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
         return r;
     AUTO_FREE char *wish = new_agent_path(d);
     bool keeps_tasks =
-        d->flags->strict && !agent_is_last(d) && !loaded.is_rebooted && access(wish, F_OK) < 0;
+        d->flags->strict && !d->agent->is_cleanup && !agent_is_last(d) && !loaded.is_rebooted && access(wish, F_OK) < 0;
     if ((keeps_tasks && (r = refuse_unknown_containers(d, err)) < 0) ||
         (r = agent_survivors_admit(d, err)) < 0)
         return r;

@@ -155,14 +155,6 @@ bool container_volume_is_of_role(const struct container_volume *volume)
            volume_find_label(volume->resource, VOLUME_LABEL_NAME) == NULL;
 }
 
-// Whether the container has the volume in its sandbox, or in its own view of the volume's parent.
-static bool is_mounted(const struct container *container, const struct container_volume *volume)
-{
-    const struct container_volume in_view = {.target = volume->source};
-    return container_mounts_volume(container, volume) ||
-           container_mounts_volume(container, &in_view);
-}
-
 static int begin_giving(struct container *container, const struct container_volume *volume,
                         uid_t uid, gid_t gid, struct lookup *lookup, struct error *err)
 {
@@ -173,7 +165,8 @@ static int begin_giving(struct container *container, const struct container_volu
         return code;
     bool is_named = volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL;
     bool needs_parent = container_volume_is_of_role(volume) && !container->spec->is_docker &&
-                        !is_mounted(container, volume);
+                        !container_mounts_volume(container, volume) &&
+ !container_gives_view(container, volume);
     const char *linked_user = needs_parent ? places_name_user(container, uid) : "";
     // The agent's own user needs no chown: it is root, or owns all volumes already.
     if (volume->keeps_owner || uid == geteuid())

@@ -89,6 +89,24 @@ def test_modes_open_nothing(node):
     assert node.secure.mesos("ann", "app", "exec", "plain", "cat", "data/secret") == "SECRET\n"
 
 
+def test_a_pod_reaches_only_its_own_volumes(node):
+    _, hers = node.deploy("hers", "ann")
+    script = f"cat {hers}/secret >found; echo own >data/own; cat $(cd data && pwd -P)/own >>found; {COUNTS}"
+    node.secure.service.change("POST", "/v2/pods", {
+        "id": "/pod", "user": "bob", "volumes": [{"name": "data", "persistent": {"size": 1}}], "containers": [{
+            "name": "one", "resources": {"cpus": 0.1, "mem": 32}, "volumeMounts": [{"name": "data", "mountPath": "data"}],
+            "exec": {"command": {"shell": script}}, "healthCheck": {"exec": {"command": {"shell": "echo >>data/checked"}},
+                                                                    "intervalSeconds": 1, "timeoutSeconds": 1, "delaySeconds": 0}}]}, 201)
+    found = wait_for(lambda: next(node.work.glob("slaves/*/*/*/*/*/runs/latest/containers/*/count"), None), 60,
+                     lambda: str(node.secure.service.get("/v2/pods/pod::status"))).with_name("found")
+    assert found.read_text() == "own\n" and node.read(UIDS["bob"], hers) == ""
+    his = next(node.work.glob("volumes/roles/services/pod*"))
+    wait_for((his / "checked").exists, what="the health check")
+    node.restart_agent()
+    expect_counting(his)
+    assert node.read(UIDS["bob"], hers) == ""
+
+
 def test_a_job_that_unpacks_an_archive(node):
     home = pathlib.Path(node.secure.home("ann"))
     (home / "data").mkdir()

@@ -242,13 +242,23 @@ static int read_volume(struct container *container, const Mesos__V1__Volume *vol
 // All volumes of a role share one closed parent (parent_acl.h), and whoever may search it could
 // reach them all. So a command task gets its own *view* of that parent: an open directory, in which
 // only its volumes are mounted. Its links and their paths work, and its user needs no search right.
-// Root passes anyway, and another executor may get further volumes while it runs.
-static bool wants_view(const struct container *container, const struct container_volume *volume)
+// So does each task of a pod. Root passes anyway, and a custom executor may get further volumes
+// while it runs.
+bool container_gives_view(const struct container *container, const struct container_volume *volume)
 {
     const struct container_spec *spec = container->spec;
-    return spec->is_among_strangers && spec->is_command_task && spec->user != NULL &&
-           strcmp(spec->user, "root") != 0 && geteuid() == 0 && mounts_all(container) &&
-           container_volume_is_of_role(volume);
+    return spec->is_among_strangers && (spec->is_command_task || spec->is_pod) &&
+           spec->user != NULL && strcmp(spec->user, "root") != 0 && geteuid() == 0 &&
+           mounts_all(container) && container_volume_is_of_role(volume) && !volume->is_read_only;
+}
+
+// Returns the pod's executor, if the container is a task of it that follows links on the host.
+static const struct container *find_pod(const struct container *container)
+{
+    AUTO_FREE char *id = container_parent_id(container->id);
+    const struct container *parent = id != NULL ? map_get(&container->owner->containers, id) : NULL;
+    bool is_on_host = !container->spec->is_session && container_wants_image(container) == NULL;
+    return parent != NULL && parent->spec->is_pod && is_on_host ? parent : NULL;
 }
 
 static int add_view(struct container *container, const char *path, struct error *err)
@@ -262,7 +272,7 @@ static int add_view(struct container *container, const char *path, struct error 
         .is_view = true,
     };
     int code = add_mount(container, &mount, err);
-    mount.source = mount.target = path;
+    mount.source = mount.target = arena_strdup(arena, path);
     mount.is_view = false;
     return code < 0 ? code : add_mount(container, &mount, err);
 }
@@ -271,9 +281,14 @@ static int check(struct container *container, struct error *err)
 {
     const struct container_spec *spec = container->spec;
     size_t count = spec->info != NULL ? spec->info->n_volumes : 0;
-    container->mounts =
-        arena_calloc(spec->arena, count + 2 * spec->volume_count + 1, sizeof(container->mounts[0]));
+    const struct container *pod = find_pod(container);
+    size_t pod_count = pod != NULL ? pod->spec->volume_count : 0;
+    container->mounts = arena_calloc(spec->arena, count + 2 * (spec->volume_count + pod_count) + 1,
+                                     sizeof(container->mounts[0]));
     int code = 0;
+    for (size_t i = 0; code == 0 && i < pod_count; i++)
+        if (container_gives_view(pod, &pod->spec->volumes[i]))
+            code = add_view(container, pod->spec->volumes[i].source, err);
     for (size_t i = 0; code == 0 && i < count; i++)
         code = read_volume(container, spec->info->volumes[i], err);
     for (size_t i = 0; code == 0 && i < spec->volume_count; i++) {
@@ -287,7 +302,7 @@ static int check(struct container *container, struct error *err)
         if (mount.is_read_only || container_wants_image(container) != NULL ||
             is_entered(container, mount.target))
             code = add_mount(container, &mount, err);
-        else if (wants_view(container, &spec->volumes[i]))
+        else if (spec->is_command_task && container_gives_view(container, &spec->volumes[i]))
             code = add_view(container, mount.source, err);
     }
     return code;
