@@ -41,25 +41,18 @@ struct moment {
 
 // ---- past pauses ----
 
-// `at` is monotonic, or INT64_MAX while the pause lasts.
 static void note_thaw(const struct moment *m, int64_t at)
 {
-    struct map *thaws = &m->daemon->contents->thaws;
-    MAP_FOREACH (&m->keys, entry) {
-        int64_t *value = mem_alloc(sizeof(*value));
-        *value = at;
-        mem_free(map_put(thaws, entry->key, value));
-    }
-    MAP_FOREACH (thaws, entry)
-        if (!map_has(&m->daemon->agent->containers, entry->key))
-            mem_free(map_remove(thaws, entry->key));
+    MAP_FOREACH (&m->daemon->agent->containers, entry)
+        if (map_has(&m->keys, entry->key))
+            ((struct agent_executor *)entry->value)->thawed_at = at;
 }
 
 bool moment_has_paused(const struct agent_daemon *d, const char *task_id, int64_t ms)
 {
-    MAP_FOREACH (&d->contents->thaws, entry) {
-        struct agent_executor *e = map_get(&d->agent->containers, entry->key);
-        if (e == NULL || (env_now(d->env).mono - *(const int64_t *)entry->value) / NS_PER_MS > ms)
+    MAP_FOREACH (&d->agent->containers, entry) {
+        struct agent_executor *e = entry->value;
+        if (e->thawed_at == 0 || (env_now(d->env).mono - e->thawed_at) / NS_PER_MS > ms)
             continue;
         LIST_FOREACH (&e->launched, struct agent_task, link, task)
             if (text_is_equal(task->info->task_id->value, task_id))

@@ -313,7 +313,7 @@ void agent_contents_free(struct agent_daemon *d)
         transfer_abort(t, 503, "The agent is stopping");
     }
     env_work_forget(contents->recording);
-    struct map *maps[] = {&contents->copy_failures, &contents->records, &contents->thaws};
+    struct map *maps[] = {&contents->copy_failures, &contents->records};
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++) {
         MAP_FOREACH (maps[i], entry)
             mem_free(entry->value);

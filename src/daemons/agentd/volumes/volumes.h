@@ -15,7 +15,6 @@ struct agent_contents {
     struct list jobs;         // the requests that wait for a thread (routes.c)
     struct map copy_failures; // path -> struct copy_failure of either end of a move (copy.c)
     struct map records;       // path -> the text that was last written (records.c)
-    struct map thaws;         // container id -> int64_t: when its last pause ended (moment.c)
     struct env_work *recording;
     bool records_are_stale;
     char run[VOLUME_WORD_SIZE]; // for VOLUME_RUN_HEADER
