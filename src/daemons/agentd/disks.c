@@ -109,7 +109,8 @@ static void check_on_thread(struct env_work *work)
         find_strays(check, named, 0);
     }
     bool has_content = false;
-    if (check->result == 0 && (check->flags & (DISK_IS_MOUNT | DISK_HAS_VOLUMES)) == DISK_IS_MOUNT &&
+    if (check->result == 0 &&
+        (check->flags & (DISK_IS_MOUNT | DISK_HAS_VOLUMES)) == DISK_IS_MOUNT &&
         getxattr(check->disk, VOLUME_ATTRIBUTE, NULL, 0) >= 0 &&
         volume_has_content(check->disk, &has_content, NULL) == 0 && has_content)
         check->result = describe_stray(&check->err);

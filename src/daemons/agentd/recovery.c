@@ -333,8 +333,8 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
     if ((r = containerizer_check_gpus(d->containerizer, agent_shortage_present(d->agent), err)) < 0)
         return r;
     AUTO_FREE char *wish = new_agent_path(d);
-    bool keeps_tasks =
-        d->flags->strict && !d->agent->is_cleanup && !agent_is_last(d) && !loaded.is_rebooted && access(wish, F_OK) < 0;
+    bool keeps_tasks = d->flags->strict && !d->agent->is_cleanup && !agent_is_last(d) &&
+                       !loaded.is_rebooted && access(wish, F_OK) < 0;
     if ((keeps_tasks && (r = refuse_unknown_containers(d, err)) < 0) ||
         (r = agent_survivors_admit(d, err)) < 0)
         return r;

@@ -166,7 +166,7 @@ static int begin_giving(struct container *container, const struct container_volu
     bool is_named = volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL;
     bool needs_parent = container_volume_is_of_role(volume) && !container->spec->is_docker &&
                         !container_mounts_volume(container, volume) &&
- !container_gives_view(container, volume);
+                        !container_gives_view(container, volume);
     const char *linked_user = needs_parent ? places_name_user(container, uid) : "";
     // The agent's own user needs no chown: it is root, or owns all volumes already.
     if (volume->keeps_owner || uid == geteuid())

@@ -221,7 +221,7 @@ def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
     result = site.produce(2)
     for number in range(2):
         site.wait_ballast()
-        command = f"exec 5>{place}/big; fallocate -l $(($(stat -fc '%a * %S' .))) {place}/big; sleep 1000"
+        command = f"exec 5>{place}/big; fallocate -l $(($(stat -fc '%a * %S' .) - 65536)) {place}/big; sleep 1000"
         filler = site.launch(command.replace("{disk}", site.disk.path), container={"type": "MESOS", "volumes": [mount("logs")]})
         assert STOPPED in site.scheduler.wait_end(filler)["message"]
         wait_for(lambda: site.free() > 2 * MB, what="room for the database")

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// All work on the disk happens in *rounds*, one at a time on a thread. A round deletes what the loop
-// has ordered, and then measures. A look starts one when the disk has changed by a step since the
-// *baseline*, the last measurement that saw such a change. The new one is judged against it:
+// All work on the disk happens in *rounds*, one at a time on a thread. A round deletes what the
+// loop has ordered, and then measures. A look starts one when the disk has changed by a step since
+// the *baseline*, the last measurement that saw such a change. The new one is judged against it:
 //
 //   who took most of the room         below the floor    on an exhausted disk, also
 //   tasks beyond their resources      they are stopped
@@ -51,7 +51,7 @@ struct stop {
 
 struct round {
     struct env_work work;
-    struct agent_defence *owner; // not for the thread
+    struct agent_defence *owner;     // not for the thread
     struct measurement *measurement; // its arena has the paths below
     struct buf sandboxes;            // const char *: those to empty
     struct results_order results;
@@ -63,12 +63,12 @@ struct round {
 struct agent_defence {
     struct agent_daemon *daemon;
     struct round *running;
-    int ballast_fd; // -1: there is none, or the round has it
+    int ballast_fd;                      // -1: there is none, or the round has it
     struct measurement *last, *baseline; // they may be the same
-    bool is_due;                                   // whatever the next look shows
-    int64_t pause_until, repeat_at;                // monotonic
-    int64_t below_since;                           // monotonic; 0: the disk is above its floor
-    struct map stops;                              // container id -> struct stop
+    bool is_due;                         // whatever the next look shows
+    int64_t pause_until, repeat_at;      // monotonic
+    int64_t below_since;                 // monotonic; 0: the disk is above its floor
+    struct map stops;                    // container id -> struct stop
     // How much more volumes and sandboxes have lately taken than other files, up to a reserve.
     int64_t lead[FLOOR_UNITS];
     // What all results must hold before some are deleted. 0: none may be.
@@ -99,7 +99,8 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
     map_put(&f->stops, e->container_id, stop);
     AUTO_FREE char *message =
         mem_printf("Stopped because it was filling the disk of its node: it had %s, and %s", amount,
-                   stop->sandbox != NULL ? "its sandbox is emptied" : "its sandbox and persistent volumes are kept");
+                   stop->sandbox != NULL ? "its sandbox is emptied"
+                                         : "its sandbox and persistent volumes are kept");
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
 }
 
@@ -315,7 +316,8 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .owner = f,
                             .measurement = measurement_new(d, f->baseline),
                             .results = *results,
- .ballast_fd = TAKE_FD(f->ballast_fd), .ballast_size = ballast_size};
+                            .ballast_fd = TAKE_FD(f->ballast_fd),
+                            .ballast_size = ballast_size};
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
         round->results.count = agent_gc_list_results(d->agent, arena, &round->results.paths);
@@ -369,7 +371,7 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
         is_due |= needs_measurement(f, &level, unit, now);
         if (level.is_exhausted && may_delete_results(f, unit))
             results = (struct results_order){unit, MAX(level.reserve, 2 * level.least) - level.free,
-                                             f->held_min[unit]};
+                                             .held_min = f->held_min[unit]};
         // A fast disk takes a byte in a nanosecond, and a file in ten microseconds.
         int64_t ns = MIN(level.headroom, LOOK_MAX_NS) * (unit == FLOOR_BYTES ? 1 : 10000);
         delay = MIN(delay, MAX(ns, LOOK_MIN_NS));

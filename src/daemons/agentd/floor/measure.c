@@ -43,7 +43,7 @@ struct volume_files {
     int64_t size;
     int64_t now[FLOOR_UNITS], before[FLOOR_UNITS];
     int64_t grown[FLOOR_UNITS]; // what it may keep of its use, whatever its size
-    struct buf users; // struct executor_files *
+    struct buf users;           // struct executor_files *
 };
 
 // ---- directories ----
@@ -503,7 +503,8 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     pid_t pid = containerizer_pid(d->containerizer, id);
     if (pid > 0)
         buf_append(&files->pids, &pid, sizeof(pid));
-    pid = docker_list_places(d->containerizer, id, m->arena, &files->layers, &files->engine_volumes);
+    pid =
+        docker_list_places(d->containerizer, id, m->arena, &files->layers, &files->engine_volumes);
     if (pid > 0)
         buf_append(&files->pids, &pid, sizeof(pid));
     const struct agent_executor *e = map_get(&d->agent->containers, id);

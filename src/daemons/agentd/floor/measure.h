@@ -18,7 +18,7 @@ struct executor_files {
     int64_t allowed;   // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
     struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
-    struct buf pids;   // pid_t: its containers' first processes
+    struct buf pids;           // pid_t: its containers' first processes
     struct executor_counts {
         int64_t sandbox[FLOOR_UNITS];
         int64_t transient[FLOOR_UNITS]; // layers, and deleted files that are open
@@ -62,7 +62,8 @@ struct measurement {
 // `baseline` may be NULL, and is not kept.
 struct measurement *measurement_new(const struct agent_daemon *daemon,
                                     const struct measurement *baseline);
-// If the disk is near its floor, this also deletes the directories that have been fetched. It blocks.
+// If the disk is near its floor, this also deletes the directories that have been fetched. It
+// blocks.
 void measurement_run(struct measurement *m);
 struct measurement *measurement_free(struct measurement *m); // NULL is fine; returns NULL
 int64_t measure_volume_sizes(const struct agent *agent);     // as `volume_sizes`

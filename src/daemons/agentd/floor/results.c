@@ -117,7 +117,8 @@ size_t results_delete(const struct results_order *order)
         if (!map_has(&jobs, job))
             map_put(&jobs, job, arena_zalloc(arena, sizeof(int64_t)));
         struct result *one = &results[count];
-        *one = (struct result){path, i, measure_directory(path, order->unit, 0), map_get(&jobs, job)};
+        *one =
+            (struct result){path, i, measure_directory(path, order->unit, 0), map_get(&jobs, job)};
         *one->job_amount += one->amount;
         held += one->amount;
         count += one->amount > 0;

@@ -14,8 +14,8 @@ void results_delete_fetched(const char *work_dir, enum floor_unit unit, int64_t 
 
 struct results_order {
     enum floor_unit unit;
-    int64_t wanted;   // how much to free
-    int64_t held_min; // nothing is deleted if all results together are less
+    int64_t wanted;     // how much to free
+    int64_t held_min;   // nothing is deleted if all results together are less
     const char **paths; // as from agent_gc_list_results
     size_t count;
 };

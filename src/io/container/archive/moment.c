@@ -54,8 +54,8 @@ struct moment {
     struct packing packing;
     struct staging staging;
     int directory_fd, agent_fd;
-    struct map inodes; // by device and number
-    struct map names;  // path -> struct inode, in the order of the last pass
+    struct map inodes;       // by device and number
+    struct map names;        // path -> struct inode, in the order of the last pass
     struct map former_names; // of the pass before, while the last one compares
     unsigned pass;
     time_t began; // of this pass
@@ -122,8 +122,8 @@ static int stage(struct moment *m, struct inode *inode, int fd, struct archive_e
 {
     if (!m->compares && staging_clone(&m->staging, &inode->range, fd, entry))
         return 0;
-    inode->is_in_place =
-        !m->stages_cold && !m->compares && inode->is_settled && inode->there.st_mtim.tv_sec < m->began - COLD_S;
+    inode->is_in_place = !m->stages_cold && !m->compares && inode->is_settled &&
+                         inode->there.st_mtim.tv_sec < m->began - COLD_S;
     if (inode->is_in_place) {
         m->cold_bytes += inode->there.st_blocks * 512;
         return 0;

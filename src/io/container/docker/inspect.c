@@ -60,7 +60,8 @@ const char *docker_inspect_address(const Meseta__DockerContainer *container, con
     return first;
 }
 
-// Asks the kernel, since not every engine tells. Without overlayfs, the root is a copy of the image.
+// Asks the kernel, since not every engine tells. Without overlayfs, the root is a copy of the
+// image.
 static void put_layer(int pid, struct buf *lines)
 {
     enum { MOUNT_SIZE_MAX = 64 * 1024 }; // the root's line names each layer of the image
@@ -69,7 +70,8 @@ static void put_layer(int pid, struct buf *lines)
     if (table == NULL)
         return;
     const char *option = NULL;
-    for (struct mntent row; option == NULL && getmntent_r(table, &row, line, MOUNT_SIZE_MAX) != NULL;)
+    for (struct mntent row;
+         option == NULL && getmntent_r(table, &row, line, MOUNT_SIZE_MAX) != NULL;)
         option = strcmp(row.mnt_dir, "/") == 0 ? hasmntopt(&row, "upperdir") : NULL;
     endmntent(table);
     const char *upper = option != NULL ? option + strlen("upperdir=") : "";
