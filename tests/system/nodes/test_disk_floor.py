@@ -146,8 +146,9 @@ def test_results_of_a_former_agent_wait_for_their_delay(cluster, master):
     ("exec 5>gone; rm gone; " + slowly("head -c 1M /dev/zero >&5"), 1),
     ("cd {disk}/home; " + slowly("head -c 500K /dev/zero >$i"), 1),
     ("exec 5>{disk}/home/open; " + slowly("head -c 500K /dev/zero >&5"), 1),
+    ("exec 5>{disk}/home/open; " + slowly("fallocate -l $((i * 500))K {disk}/home/open"), 1),
     ("while :; do head -c 200K /dev/zero >>scratch; sleep 0.05; done 2>&-", 4),
-], ids=["append", "stdout", "fallocate", "inodes", "deleted", "closed-elsewhere", "open-elsewhere", "several"])
+], ids=["append", "stdout", "fallocate", "inodes", "deleted", "closed-elsewhere", "open-elsewhere", "allocated-elsewhere", "several"])
 def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
     os.mkdir(site.disk.inside + "/home")
     result, quiet, volume = site.produce(2), site.start_quiet_job(8), site.create_volume("db", 25)
@@ -310,6 +311,7 @@ def test_results_give_way_to_a_volume(site):
     fetched, small, large = site.produce(15), site.produce(1), site.produce(20)
     site.assert_kept(fetched, 15)
     table = Path(site.create_volume("db", 50), "table")
+    site.wait_ballast()
     table.write_bytes(bytes(18 * MB))
     wait_for(lambda: len(site.find("project/model")) == 2, what="the fetched results to go")
     assert not list_problems(site.master, "agent_deleted_results")

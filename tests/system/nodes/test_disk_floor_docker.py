@@ -46,10 +46,10 @@ def test_the_task_that_fills_the_engines_files_is_stopped(engine, cluster, maste
     container = {"type": "DOCKER", "docker": {"image": "busybox", "parameters": [{"key": "volume", "value": "/engines"}]}}
     rotated = {"variables": [{"name": "MESOS_TASK_LOG_SIZE", "value": "64KB"}]}
     for name, command in ("quiet", repeat("echo $i >>/engines/rows")), ("filler", repeat(step)):
-        scheduler.launch(scheduler.take_offer(), [make_task({"value": command, "environment": rotated}, task_id=name, container=container)],
+        scheduler.launch(scheduler.take_offer(), [make_task({"value": command, "environment": rotated}, task_id=name, mem=256, container=container)],
                          refuse_seconds=0)
         scheduler.wait_update(name, "TASK_RUNNING", timeout=60)
-    assert "filling the disk of its node" in scheduler.wait_end("filler", 60)["message"]
+    assert "filling the disk of its node" in scheduler.wait_end("filler", 30)["message"]
     wait_for(lambda: shutil.disk_usage(engine.disk).free > 60 * MB, 30, "the room")
     table.write_bytes(bytes(40 * MB))
     assert len(engine.names()) == 1 and scheduler.states_of("quiet")[-1] == "TASK_RUNNING"

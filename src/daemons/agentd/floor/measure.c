@@ -167,7 +167,7 @@ static void add_directory(struct measurement *m, struct executor_files *e, const
 struct search {
     struct measurement *m;
     struct executor_files *e;
-    int64_t created, changed; // bytes in its open files
+    int64_t created, changed; // bytes in its open files: the growth of new ones; changed ones
     struct map folders;       // as keys: where it may have closed some
 };
 
@@ -206,8 +206,8 @@ static void add_open_file(struct search *s, int fds, const char *name)
         return;
     }
     s->e->outside += bytes;
-    if ((file.stx_mask & STATX_BTIME) != 0 && is_since(file.stx_btime, m->baseline_time))
-        s->created += bytes;
+    if ((file.stx_mask & STATX_BTIME) != 0 && is_since(file.stx_btime, s->e->created_since))
+        s->e->now.created += bytes;
     else if (is_since(file.stx_ctime, m->baseline_time))
         s->changed += bytes;
 }
@@ -321,6 +321,7 @@ static void measure_executor(struct measurement *m, struct executor_files *e)
     const pid_t *pids = (const void *)e->pids.data;
     for (size_t i = 0; i < e->pids.size / sizeof(*pids); i++)
         add_process(&s, pids[i], 0);
+    s.created = MAX(e->now.created - e->before.created, 0);
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
     int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s.created, 0);
@@ -468,6 +469,8 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
         baseline != NULL ? map_get(&baseline->executors, e->container_id) : NULL;
     if (former != NULL)
         files->before = former->now;
+    files->created_since =
+        former != NULL && former->now.created > 0 ? former->created_since : m->baseline_time;
     files->container_id = arena_strdup(m->arena, e->container_id);
     files->directory = arena_strdup(m->arena, e->directory);
     size_t size = strlen(e->directory) - strlen("/runs/") - strlen(e->container_id);

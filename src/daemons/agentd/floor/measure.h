@@ -23,7 +23,9 @@ struct executor_files {
         int64_t sandbox[FLOOR_UNITS];
         int64_t transient[FLOOR_UNITS]; // layers, and deleted files that are open
         int64_t written;                // bytes, by its processes to any file
+        int64_t created;                // bytes in open files elsewhere, born since `created_since`
     } now, before;
+    int64_t created_since;           // wall clock: the last baseline at which it had no such file
     int64_t outside, outside_growth; // bytes in other places, such as /tmp
     int64_t volumes[FLOOR_UNITS];    // of which it is the main writer
     // Both leave out what `allowed` and the volumes' sizes cover.
