@@ -29,10 +29,11 @@ def as_user(uid, script):
 class Node:
     """A secure cluster of one agent, whose users all have ann's primary group."""
 
-    def __init__(self, secure):
+    def __init__(self, secure, **service_flags):
         passwd = pathlib.Path(secure.cluster.path("passwd"))
         passwd.write_text(re.sub(r"(?m)^(bob|eve)(:x:\d+):\d+", rf"\1\2:{UIDS['ann']}", passwd.read_text()))
-        secure.start(services=True, people=["ann", "bob"], service_flags={"mesos_role": "services", "min_ready_time": "0secs"},
+        secure.start(services=True, people=["ann", "bob"],
+                     service_flags={"mesos_role": "services", "min_ready_time": "0secs", **service_flags},
                      master_flags={"allocation_interval": "50ms"}, agent_flags={
             "image_providers": "docker", "docker_registry": save_images(secure.cluster.path("images"), plain={}),
             "docker_store_dir": secure.cluster.path("store"), "isolation": "filesystem/linux", "launcher": "linux",
@@ -89,7 +90,8 @@ def test_modes_open_nothing(node):
     assert node.secure.mesos("ann", "app", "exec", "plain", "cat", "data/secret") == "SECRET\n"
 
 
-def test_a_pod_reaches_only_its_own_volumes(node):
+def test_a_pod_reaches_only_its_own_volumes(secure):
+    node = Node(secure, mesos_user="bob")  # the user of pods' executors
     _, hers = node.deploy("hers", "ann")
     script = f"cat {hers}/secret >found; echo own >data/own; cat $(cd data && pwd -P)/own >>found; {COUNTS}"
     node.secure.service.change("POST", "/v2/pods", {

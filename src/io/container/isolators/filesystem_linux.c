@@ -253,12 +253,16 @@ bool container_gives_view(const struct container *container, const struct contai
 }
 
 // Returns the pod's executor, if the container is a task of it that follows links on the host.
+// One of another user gets mounts instead.
 static const struct container *find_pod(const struct container *container)
 {
     AUTO_FREE char *id = container_parent_id(container->id);
     const struct container *parent = id != NULL ? map_get(&container->owner->containers, id) : NULL;
-    bool is_on_host = !container->spec->is_session && container_wants_image(container) == NULL;
-    return parent != NULL && parent->spec->is_pod && is_on_host ? parent : NULL;
+    const struct container_spec *spec = container->spec;
+    if (parent == NULL || !parent->spec->is_pod || spec->is_session ||
+        container_wants_image(container) != NULL)
+        return NULL;
+    return spec->user == NULL || text_is_equal(spec->user, parent->spec->user) ? parent : NULL;
 }
 
 static int add_view(struct container *container, const char *path, struct error *err)
