@@ -228,11 +228,29 @@ bool port_guard_hold(struct port_guard *g, const char *container_id)
     return true;
 }
 
+static bool has_node(const Meseta__PortGuard__View *view, const Meseta__PortGuard__Node *node)
+{
+    WIRE_FOREACH (view, nodes, one)
+        if (one->n_ports == node->n_ports && wire_is_equal(&one->base, &node->base) == 1)
+            return true;
+    return false;
+}
+
+// A partial view keeps the ports of the former one.
 static void set_view(struct port_guard *g, const Meseta__PortGuard__View *view)
 {
-    arena_reset(g->view_arena);
-    g->view = WIRE_GET(view, n_nodes) > 0 ? WIRE_COPY(g->view_arena, Meseta__PortGuard__View, view)
-                                          : NULL;
+    struct arena *arena = arena_new(0, 0);
+    Meseta__PortGuard__View *next =
+        WIRE_GET(view, n_nodes) > 0 ? WIRE_COPY(arena, Meseta__PortGuard__View, view) : NULL;
+    WIRE_FOREACH (g->view, nodes, node) {
+        if (!WIRE_GET(next, is_partial) || node->n_ports == 0 || has_node(next, node))
+            continue;
+        WIRE_RESERVE(arena, next, nodes, 1);
+        WIRE_PUSH(next, nodes, WIRE_COPY(arena, Meseta__PortGuard__Node, node));
+    }
+    arena_free(g->view_arena);
+    g->view_arena = arena;
+    g->view = next;
 }
 
 void port_guard_hear(struct port_guard *g, const Meseta__Link__ToAgent *message)
@@ -261,7 +279,6 @@ struct port_guard *port_guard_new(struct agent_daemon *d)
 {
     struct port_guard *g = mem_zalloc(sizeof(*g));
     g->daemon = d;
-    g->view_arena = arena_new(0, 0);
     g->table =
         mem_printf("meseta_ports%.200s", d->runtime_dir); // a machine may have several agents
     for (char *at = g->table; *at != '\0'; at++)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/subnets.h"
 #include "masterd/access/secure.h"
 #include "net/address.h"
 #include "proto/access.pb-c.h"
@@ -75,15 +76,27 @@ static void add_master(void *draft, const char *text)
     WIRE_PUSH(node, hosts, arena_strdup(d->arena, address.host));
 }
 
+// A pid is like "slave(1)@192.0.2.7:5051". The node must have room for its address.
+static void add_if_public(struct draft *d, Meseta__PortGuard__Node *node, const char *pid)
+{
+    const char *at = pid != NULL ? strchr(pid, '@') : NULL;
+    struct address address;
+    if (at != NULL && address_parse_master(at + 1, &address, NULL) == 0 &&
+        !ip_is_private(address.host))
+        WIRE_PUSH(node, hosts, arena_strdup(d->arena, address.host));
+}
+
 static void add_public_nodes(struct draft *d, const struct master_server *server)
 {
+    const struct master *m = server->core;
     WIRE_RESERVE(d->arena, &d->view, nodes, 1);
-    Meseta__PortGuard__Node *node = add_node(d, server->public_agents.count + 1);
+    Meseta__PortGuard__Node *node = add_node(d, m->agents.count + m->unreachable.count + 1);
     if (WIRE_GET(server->leader->address, ip) != NULL)
         WIRE_PUSH(node, hosts, server->leader->address->ip);
-    MAP_FOREACH (&server->public_agents, entry)
-        if (!map_has(&server->core->gone, entry->key))
-            WIRE_PUSH(node, hosts, entry->value);
+    MAP_FOREACH (&m->agents, entry)
+        add_if_public(d, node, ((const struct agent *)entry->value)->pid);
+    MAP_FOREACH (&m->unreachable, entry)
+        add_if_public(d, node, ((const struct unreachable_agent *)entry->value)->pid);
     replica_walk_peers(server->replica, add_master, d);
 }
 
@@ -105,7 +118,8 @@ static void on_due(struct timer *timer, struct instant now)
             forget(g, entry->key);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct draft d = {arena, MESETA__PORT_GUARD__VIEW__INIT};
-    if (g->reports.count > 0) {
+    WIRE_SET(&d.view, is_partial, server->core->recovered.count > 0);
+    if (g->reports.count > 0 || d.view.is_partial) {
         env_timer_set(server->env, timer, NS_PER_S);
         if (api_router_roster(server->router) != NULL)
             add_machines(&d, g);

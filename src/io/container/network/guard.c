@@ -4,7 +4,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
 #include <netdb.h>
 #include <pwd.h>
 #include <string.h>
@@ -32,10 +31,13 @@ static void add_hosts(struct subnets *list, const Meseta__PortGuard__Node *node)
 {
     WIRE_FOREACH (node, hosts, host) {
         struct addrinfo *all;
+        char ip[NI_MAXHOST];
         if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
             continue;
         for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
-            subnets_add(list, a->ai_addr, NULL);
+            if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) ==
+                0)
+                (void)subnets_parse(list, ip, NULL);
         freeaddrinfo(all);
     }
 }
@@ -43,12 +45,6 @@ static void add_hosts(struct subnets *list, const Meseta__PortGuard__Node *node)
 static int find_sources(const Meseta__PortGuard__Rules *rules, struct subnets *list,
                         struct error *err)
 {
-    struct ifaddrs *interfaces;
-    if (!rules->is_nodes_only && getifaddrs(&interfaces) == 0) {
-        for (const struct ifaddrs *a = interfaces; a != NULL; a = a->ifa_next)
-            subnets_add(list, a->ifa_addr, a->ifa_netmask);
-        freeifaddrs(interfaces);
-    }
     add_hosts(list, rules->own);
     WIRE_FOREACH (rules->view, nodes, node)
         add_hosts(list, node);
