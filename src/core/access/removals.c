@@ -63,6 +63,23 @@ void access_note_grant(struct access *a, enum access_table table, const char *na
     access_put(a, ACCESS_GRANTS, key, &next.base);
 }
 
+// Prefers the owner's own, so that she pushes out nobody else's. The newest change always stays.
+static void drop_oldest_secret(Meseta__Access__Cluster *cluster, const char *owner)
+{
+    size_t last = cluster->n_changes - 1, chosen = last;
+    for (size_t i = last, own = last; i-- > 0;) {
+        if (cluster->changes[i]->secret == NULL)
+            continue;
+        own = strcmp(cluster->changes[i]->name, owner) == 0 ? i : own;
+        chosen = own < last ? own : i;
+    }
+    if (chosen == last)
+        return;
+    memmove(&cluster->changes[chosen], &cluster->changes[chosen + 1],
+            (last - chosen) * sizeof(*cluster->changes));
+    cluster->n_changes--;
+}
+
 // Drops the former change of the same group or secret. With `is_listed`, this one takes its place.
 static void put_change(struct access *a, Meseta__Roster__Roster__Change *change, bool is_listed)
 {
@@ -77,10 +94,8 @@ static void put_change(struct access *a, Meseta__Roster__Roster__Change *change,
         return;
     if (is_listed)
         next.changes[next.n_changes++] = change;
-    if (next.n_changes > CHANGES_MAX) {
-        next.changes++;
-        next.n_changes--;
-    }
+    if (next.n_changes > CHANGES_MAX)
+        drop_oldest_secret(&next, change->name);
     access_put(a, ACCESS_CLUSTER, "", &next.base);
 }
 
