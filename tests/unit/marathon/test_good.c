@@ -372,6 +372,24 @@ static void test_no_old_program_gets_data_that_a_newer_one_has_had(void **state)
     }
 }
 
+static void test_a_stop_gives_no_old_program_such_data(void **state)
+{
+    (void)state;
+    struct world world, *w = &world;
+    begin_with_room(w);
+    deploy(w, "good", VOLUME("'volume':'v'"));
+    play(w, 10);
+    deploy(w, "bad", VOLUME("'volume':'v'"));
+    play(w, 20);
+    delete_deployment(w, "?force=true");
+    play(w, 100);
+    assert_int_equal(count(w, "good"), 0);
+    deploy(w, "fixed", VOLUME("'volume':'v'"));
+    play(w, 20);
+    assert_int_equal(count(w, "fixed"), 1);
+    world_close(w);
+}
+
 static void test_a_new_user_keeps_the_good_definition_unless_she_is_a_member(void **state)
 {
     (void)state;
@@ -456,6 +474,7 @@ int main(void)
         cmocka_unit_test(test_a_stop_brings_back_an_instance_that_has_ended_first),
         cmocka_unit_test(test_the_good_definition_serves_between_the_tries_of_a_stop_first_update),
         cmocka_unit_test(test_no_old_program_gets_data_that_a_newer_one_has_had),
+        cmocka_unit_test(test_a_stop_gives_no_old_program_such_data),
         cmocka_unit_test(test_a_new_user_keeps_the_good_definition_unless_she_is_a_member),
         cmocka_unit_test(test_a_stopped_release_that_gets_ready_is_good),
         cmocka_unit_test(test_a_crash_loop_does_not_keep_its_fix_out),

@@ -98,13 +98,27 @@ bool steps_remain(const struct app *app)
     return former != NULL && former->part < rollout_count(app->current.definition);
 }
 
+static bool may_have_run_newer(const struct former *former)
+{
+    return !former->fallback.has_all_starts || former->fallback.start_count > 0;
+}
+
+// Returns whether all instances have left the good definition, and may have changed their data.
+static bool is_superseded(const struct app *app)
+{
+    const struct former *former = deployed(app)->former;
+    return former->is_good && former->kept == 0 && may_have_run_newer(former) &&
+           volumes_have_state(app->current.definition);
+}
+
 // Returns whether no instance may start with the current definition. There must be a former one.
 static bool is_held_back(const struct app *app)
 {
     const struct deployed *own = deployed(app);
     if ((own->change != NULL && own->plan == PLAN_NONE) || former_awaits_try(app))
         return true;
-    return own->plan != PLAN_RESTART && own->former->is_good && !steps_remain(app);
+    return own->plan != PLAN_RESTART && own->former->is_good && !steps_remain(app) &&
+           !is_superseded(app);
 }
 
 size_t steps_target(const struct app *app, size_t instances)
@@ -127,7 +141,7 @@ struct shares former_share_out(const struct app *app)
     if (deployed(app)->former == NULL)
         return shares;
     if (is_held_back(app))
-        return (struct shares){.former = app->scheduled_count};
+        return (struct shares){.former = is_superseded(app) ? 0 : app->scheduled_count};
     struct census c = app_census(app);
     if (steps_remain(app)) {
         shares.current = above(steps_target(app, app->current.spec.instances), c.fresh - c.waiting);
@@ -261,8 +275,7 @@ void former_note_unstarted(const struct instance *i)
 
 static bool may_have_new_data(struct app *app)
 {
-    const struct fallback *fallback = &deployed(app)->former->fallback;
-    if (fallback->has_all_starts && fallback->start_count == 0)
+    if (!may_have_run_newer(deployed(app)->former))
         return false;
     return volumes_have_state(app->current.definition) ||
            volumes_have_state(steps_former_version(app)->definition);
