@@ -50,6 +50,9 @@ size_t agent_job_name_size(const char *executor_id)
     size_t prefix = strlen(ACCOUNT_TASK_PREFIX), size = strcspn(executor_id, "./");
     if (text_starts_with(executor_id, ACCOUNT_TASK_PREFIX))
         return prefix + strcspn(executor_id + prefix, "./");
+    if (text_starts_with(executor_id, "mpi-") && executor_id[size] != '.' &&
+        strspn(executor_id, "mpi-0123456789") == size) // the ranks of mesos-mpirun on one node
+        return size;
     if (size <= RUN_SIZE || !text_starts_with(executor_id + size, ".instance-"))
         return 0;
     const char *run = executor_id + size - RUN_SIZE;

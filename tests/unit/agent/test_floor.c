@@ -88,6 +88,8 @@ static void test_names_of_jobs(void **state)
                      sizeof("a_b_") - 1);
     assert_int_equal(agent_job_name_size("shop_a-service-with-a-long-name.instance-1._app.1"), 0);
     assert_int_equal(agent_job_name_size("20260131103000Ab3dE.instance-1._app.1"), 0);
+    assert_int_equal(agent_job_name_size("mpi-1-12/runs"), sizeof("mpi-1-12") - 1);
+    assert_int_equal(agent_job_name_size("mpi-1.instance-1._app.1"), 0);
     assert_int_equal(agent_job_name_size(""), 0);
 }
 
