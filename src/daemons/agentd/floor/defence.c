@@ -287,7 +287,7 @@ static void on_round_done(struct env_work *work)
     if (round->deleted_count > 0)
         f->deleted_until = now.mono + REPORTED_NS;
     round_free(&TAKE_PTR(f->running)->work);
-    m->has_failed |= measure_is_exporting(f->daemon) && !m->is_exporting; // its floor is too high
+    m->has_failed |= measure_lacks_export(m, f->daemon); // its floor is too high
     int64_t pause = PAUSE_FACTOR * (now.mono - m->started.mono);
     f->pause_until = now.mono + (m->has_failed ? REPEAT_NS : pause);
     f->repeat_at = now.mono + MAX(pause, REPEAT_NS);
@@ -338,12 +338,12 @@ static void start_round(struct agent_defence *f, const struct results_order *res
 
 // ---- looking ----
 
-// Other sandboxes go first, and so do the copies of live exports.
+// Other sandboxes go first.
 static bool may_delete_results(const struct agent_defence *f, enum floor_unit unit)
 {
     const struct agent_daemon *d = f->daemon;
     return f->held_min[unit] > 0 && d->has_leftovers_listed && !d->is_collecting &&
-           d->agent->gc.removing == 0 && !measure_is_exporting(d);
+           d->agent->gc.removing == 0;
 }
 
 static bool needs_measurement(const struct agent_defence *f, const struct floor_level *level,
@@ -360,7 +360,7 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     struct instant now = env_now(d->env);
     const struct disk_room room = checkup_room_of(fs);
     bool was_full = d->agent->obstacle != NULL && d->agent->obstacle_cause == CODE_DISK_FULL;
-    int64_t promised = f->last != NULL && !measure_is_exporting(d) ? f->last->promised : 0;
+    int64_t promised = f->last != NULL ? f->last->promised : 0;
     int64_t stopped_at = advance_stops(f, now), delay = LOOK_MAX_NS;
     int64_t sizes = measure_volume_sizes(d->agent);
     bool is_due = f->is_due ||
@@ -379,7 +379,7 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     if (f->running != NULL || (stopped_at != 0 && now.mono < stopped_at + ENDING_NS))
         return delay;
     const struct floor_level bytes = floor_level_of(&room, FLOOR_BYTES, promised, was_full);
-    bool has_ballast = f->ballast_fd >= 0, is_quiet = !is_due && stopped_at == 0;
+    bool has_ballast = f->ballast_fd >= 0, is_quiet = !is_due;
     bool wants_ballast = sizes > 0 && (has_ballast || bytes.free >= BALLAST_ROOM * bytes.reserve);
     if (is_quiet && has_ballast && bytes.is_exhausted)
         start_round(f, &(struct results_order){0}, 0);

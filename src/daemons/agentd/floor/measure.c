@@ -41,6 +41,7 @@ enum {
 
 struct volume_files {
     int64_t size;
+    bool is_exported; // live
     int64_t now[FLOOR_UNITS], before[FLOOR_UNITS];
     int64_t grown[FLOOR_UNITS]; // what it may keep of its use, whatever its size
     struct buf users;           // struct executor_files *
@@ -343,7 +344,7 @@ static void book_volume(struct measurement *m, const char *path, struct volume_f
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         int64_t size = unit == FLOOR_BYTES ? v->size : 0, now = v->now[unit];
         int64_t before = m->has_baseline ? v->before[unit] : now;
-        if (!m->has_baseline || m->levels[unit].headroom >= 0)
+        if (!m->has_baseline || (m->levels[unit].headroom >= 0 && !m->is_exporting))
             v->grown[unit] = now - m->levels[unit].reserve / 2;
         m->allowed_growth[unit] += MAX(MIN(now, size) - before, 0);
         if (writer == NULL)
@@ -375,8 +376,7 @@ static void read_levels(struct measurement *m)
     m->has_failed |= statvfs(m->work_dir, &m->fs) < 0 || m->fs.f_blocks == 0;
     const struct disk_room room = checkup_room_of(&m->fs);
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
-        m->levels[unit] =
-            floor_level_of(&room, unit, m->is_exporting ? 0 : m->promised, m->was_full);
+        m->levels[unit] = floor_level_of(&room, unit, m->promised, m->was_full);
         m->growth[unit] = m->levels[unit].used - m->baseline_used[unit];
     }
 }
@@ -406,7 +406,9 @@ void measurement_run(struct measurement *m)
         add_directory(m, NULL, entry->key, v->now, v->before);
         if (v->now[FLOOR_FILES] > 0) // or else it is on another disk
             m->promised += MAX(v->size - v->now[FLOOR_BYTES], 0);
+        m->promised -= v->is_exported ? v->now[FLOOR_BYTES] : 0;
     }
+    m->promised = MAX(m->promised, 0);
     read_levels(m);
     make_room(m);
     MAP_FOREACH (&m->executors, entry)
@@ -520,10 +522,16 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     }
 }
 
-bool measure_is_exporting(const struct agent_daemon *d)
+// Returns NULL unless the transfer is a live export of a measured volume.
+static struct volume_files *find_exported(const struct measurement *m, const struct transfer *t)
+{
+    return t->is_live ? map_get(&m->volumes, t->path) : NULL;
+}
+
+bool measure_lacks_export(const struct measurement *m, const struct agent_daemon *d)
 {
     LIST_FOREACH (&d->contents->transfers, struct transfer, link, t)
-        if (t->is_live)
+        if (find_exported(m, t) != NULL && !find_exported(m, t)->is_exported)
             return true;
     return false;
 }
@@ -537,7 +545,6 @@ struct measurement *measurement_new(const struct agent_daemon *d,
     m->work_dir = arena_strdup(m->arena, d->work_dir);
     m->started = env_now(d->env);
     m->was_full = agent->obstacle != NULL && agent->obstacle_cause == CODE_DISK_FULL;
-    m->is_exporting = measure_is_exporting(d);
     m->ended_count = agent->metrics.executors_terminated;
     m->has_baseline = baseline != NULL;
     m->baseline_time = baseline != NULL ? baseline->started.wall : m->started.wall;
@@ -552,6 +559,9 @@ struct measurement *measurement_new(const struct agent_daemon *d,
     for (size_t i = 0, count = agent_list_volumes(agent, NULL, scratch, &volumes); i < count; i++)
         if (size_of(&volumes[i]) > 0)
             add_volume(m, agent, &volumes[i], baseline);
+    LIST_FOREACH (&d->contents->transfers, struct transfer, link, t)
+        if (find_exported(m, t) != NULL)
+            m->is_exporting = find_exported(m, t)->is_exported = true;
     const char *const *ids;
     for (size_t i = 0, count = containerizer_list(d->containerizer, scratch, &ids); i < count; i++)
         add_container(m, d, ids[i]);

@@ -43,7 +43,7 @@ struct measurement {
     struct map volumes;   // path -> struct volume_files
     int64_t volume_sizes; // their sum, in bytes
     bool was_full;        // the agent took no tasks for lack of room
-    bool is_exporting;    // a live export runs, and may take the volumes' unused sizes for its copy
+    bool is_exporting;    // a live export runs
     bool has_baseline;
     int64_t baseline_time; // wall clock
     int64_t baseline_used[FLOOR_UNITS];
@@ -51,7 +51,7 @@ struct measurement {
     // The thread fills in the following members.
     bool has_failed;
     struct statvfs fs; // after the walk
-    int64_t promised;  // the volumes' unused sizes
+    int64_t promised; // the volumes' unused sizes, less what live exports may take for their copies
     struct floor_level levels[FLOOR_UNITS];
     int64_t growth[FLOOR_UNITS];         // of the disk
     int64_t allowed_growth[FLOOR_UNITS]; // of volumes within their sizes
@@ -69,7 +69,8 @@ struct measurement *measurement_new(const struct agent_daemon *daemon,
 void measurement_run(struct measurement *m);
 struct measurement *measurement_free(struct measurement *m); // NULL is fine; returns NULL
 int64_t measure_volume_sizes(const struct agent *agent);     // as `volume_sizes`
-bool measure_is_exporting(const struct agent_daemon *daemon);
+// Whether a live export has begun since the measurement did.
+bool measure_lacks_export(const struct measurement *m, const struct agent_daemon *daemon);
 // All that the executor holds.
 int64_t measure_total(const struct executor_files *files, enum floor_unit unit);
 // What a directory holds on its disk, or -1 once measure_read_clock() has passed a deadline other
