@@ -305,7 +305,8 @@ void master_link_send_to_all(struct master_server *server, const void *message, 
         if (channel == NULL || channel->is_mesos)
             continue;
         const struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
-        link_send_shared(c->owner->net, c->number, &(struct buf){.data = (char *)""}, shared, "", 0);
+        link_send_shared(c->owner->net, c->number, &(struct buf){.data = (char *)""}, shared, "",
+                         0);
     }
     shared_bytes_drop(shared);
 }

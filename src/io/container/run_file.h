@@ -35,7 +35,7 @@ struct run_file {
     struct task_use used; // with EARLY_FINISHED
     bool is_foreign;
     char birth[PROCESS_BIRTH_SIZE]; // of a foreign one's process; "": it had ended
-    bool is_transient; // no checkpoint names it, so it ends soon after its agent
+    bool is_transient;              // no checkpoint names it, so it ends soon after its agent
     bool has_seccomp;
     char seccomp[CONTAINER_SECCOMP_NAME_MAX + 1];
     // For nested and standalone containers only.
