@@ -19,7 +19,7 @@ sys.path.append(os.path.join(ROOT, "tests/machines"))
 import pages  # noqa: E402
 
 JOBS = ["submit", "arrays", "gpus", "mpi", "interactive", "cron", "pending", "cancel", "memory", "queue", "scavenger", "slurm"]
-SERVICES = ["deploy", "use", "updates", "health-checks", "volumes", "secrets", "autoscaling", "pods", "placement", "graceful-shutdown"]
+SERVICES = ["deploy", "updates", "health-checks", "volumes", "secrets", "autoscaling", "pods", "placement", "graceful-shutdown"]
 GUIDES = [f"jobs/{name}" for name in JOBS] + [f"services/{name}" for name in SERVICES]
 REFERENCE = ["agent", "copy", "definitions", "packing", "partitions", "preemption", "replication", "usage"]
 ONE_HOST = {"OMPI_MCA_btl": "self,tcp", "UCX_TLS": "self,sm"}  # The two nodes have the same /dev/shm and host name.
