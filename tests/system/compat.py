@@ -418,7 +418,7 @@ def ask_for_flags(record, program):
         result = NOT_YET if text is None or "No effect yet" in text or "Not supported yet" in text else WORKS
         note = "" if text else "unknown"
         if text and "Refused:" in text:
-            result, note = PARTLY, "refused: " + " ".join(text.partition("Refused:")[2].split())
+            result, note = PARTLY, "refused: " + " ".join(text.partition("Refused:")[2].partition("(default")[0].split()).rstrip(".")
         if text and "Taken, without effect:" in text:
             result, note = PARTLY, "without effect: " + " ".join(text.partition("effect:")[2].partition(" (default")[0].split()).rstrip(".")
         record.add("flags." + program, name, result, note)
@@ -521,10 +521,13 @@ def write_page(record, rights_section, marathon_section):
         rows = record.of(kind)
         for result in (WORKS, PARTLY, NOT_YET):
             order = {name: i for i, name in enumerate(SURFACE.get(kind, rows))}
-            names = ["`%s`%s" % (name, " (%s)" % note if note and note != "unknown" else "")
-                     for name, (found, note) in sorted(rows.items(), key=lambda row: order[row[0]]) if found == result]
-            if names:
-                lines.append("\n**%s** (%d): %s\n" % (result, len(names), ", ".join(names)))
+            by_note = {"": []}
+            for name, (found, note) in sorted(rows.items(), key=lambda row: order[row[0]]):
+                if found == result:
+                    by_note.setdefault(note if note and note != "unknown" else "", []).append("`%s`" % name)
+            if count := sum(map(len, by_note.values())):
+                lines.append(("\n**%s** (%d): %s" % (result, count, ", ".join(by_note.pop("")))).rstrip() + "\n" + "\n" * bool(by_note))
+                lines += ["- %s (%s)\n" % (", ".join(names), note) for note, names in by_note.items()]
     return "".join(lines) + rights_section + task_reasons.write_section() + marathon_section
 
 

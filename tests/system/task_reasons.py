@@ -133,13 +133,15 @@ ROWS = [
 def write_section():
     """The section of docs/reference/compatibility.md."""
     lines = ["\n## Task states and reasons\n\n",
-             "This table lists each combination of state, source and reason that Mesos has, and the test under `tests/` "
-             "that produces it.\nA custom executor may also send any other reason; `%s` covers those.\n\n" % SAYS,
-             "| state | source | reason | when | test |\n|---|---|---|---|---|\n"]
+             "These tables list each combination of source, state and reason that Mesos has.\n"
+             "A custom executor may also send any other reason.\n"]
+    sources = {}
     for row in ROWS:
-        if row.cause == "an executor of its own says so":
-            continue
-        lines.append("| `%s` | `%s` | %s | %s | %s |\n" % (
-            row.state, row.source, "`%s`" % row.reason if row.reason else "–", row.cause,
-            "`%s`" % row.driver if row.driver else "*no test*: " + row.why))
+        if row.cause != "an executor of its own says so":
+            when = row.cause if row.driver else "%s (not in Meseta: %s)" % (row.cause, row.why)
+            sources.setdefault(row.source, {}).setdefault((row.reason, when), []).append("`%s`" % row.state)
+    for source, cases in sources.items():
+        lines.append("\n| state from `%s` | reason | when |\n|---|---|---|\n" % source)
+        lines += ["| %s | %s | %s |\n" % (", ".join(states), "`%s`" % reason if reason else "–", when)
+                  for (reason, when), states in cases.items()]
     return "".join(lines)
