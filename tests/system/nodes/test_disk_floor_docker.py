@@ -37,8 +37,11 @@ def repeat(step):
     return f"for i in $(busybox seq 100); do {step}; sleep 0.1; done; sleep 1000"
 
 
-@pytest.mark.parametrize("step", ["busybox dd if=/dev/zero of=/tmp/$i bs=1M count=1 2>&-", "busybox dd if=/dev/zero of=/engines/$i bs=1M count=1 2>&-",
-                                  "busybox yes $(busybox seq 100) | busybox head -c 1000000"], ids=["layer", "volume", "log"])
+@pytest.mark.parametrize("step", [
+    "busybox dd if=/dev/zero of=/tmp/$i bs=1M count=1 2>&-",
+    "busybox dd if=/dev/zero of=/engines/$i bs=1M count=1 2>&-",
+    "busybox yes $(busybox seq 100) | busybox head -c 1000000",
+], ids=["layer", "volume", "log"])
 def test_the_task_that_fills_the_engines_files_is_stopped(engine, cluster, master, step):
     work_dir = engine.disk / os.path.basename(cluster.directory)
     agent = cluster.start_agent(master, work_dir=str(work_dir), **engine.flags)
@@ -46,8 +49,8 @@ def test_the_task_that_fills_the_engines_files_is_stopped(engine, cluster, maste
     container = {"type": "DOCKER", "docker": {"image": "busybox", "parameters": [{"key": "volume", "value": "/engines"}]}}
     rotated = {"variables": [{"name": "MESOS_TASK_LOG_SIZE", "value": "64KB"}]}
     for name, command in ("quiet", repeat("echo $i >>/engines/rows")), ("filler", repeat(step)):
-        scheduler.launch(scheduler.take_offer(), [make_task({"value": command, "environment": rotated}, task_id=name, mem=256, container=container)],
-                         refuse_seconds=0)
+        task = make_task({"value": command, "environment": rotated}, task_id=name, mem=256, container=container)
+        scheduler.launch(scheduler.take_offer(), [task], refuse_seconds=0)
         scheduler.wait_update(name, "TASK_RUNNING", timeout=60)
     assert "filling the disk of its node" in scheduler.wait_end("filler", 30)["message"]
     wait_for(lambda: shutil.disk_usage(engine.disk).free > 60 * MB, 30, "the room")

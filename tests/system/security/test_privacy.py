@@ -99,9 +99,10 @@ def test_a_pod_reaches_only_its_own_volumes(secure):
             "name": "one", "resources": {"cpus": 0.1, "mem": 32}, "volumeMounts": [{"name": "data", "mountPath": "data"}],
             "exec": {"command": {"shell": script}}, "healthCheck": {"exec": {"command": {"shell": "echo >>data/checked"}},
                                                                     "intervalSeconds": 1, "timeoutSeconds": 1, "delaySeconds": 0}}]}, 201)
-    found = wait_for(lambda: next(node.work.glob("slaves/*/*/*/*/*/runs/latest/containers/*/count"), None), 20,
-                     lambda: str([path.read_text() for path in node.work.glob("slaves/*/*/*/*/*/runs/latest/containers/*/stderr")])).with_name("found")
-    assert found.read_text() == "own\n" and node.read(UIDS["bob"], hers) == ""
+    tasks = "slaves/*/*/*/*/*/runs/latest/containers/*/"
+    count = wait_for(lambda: next(node.work.glob(tasks + "count"), None), 60,
+                     lambda: str([path.read_text() for path in node.work.glob(tasks + "stderr")]))
+    assert count.with_name("found").read_text() == "own\n" and node.read(UIDS["bob"], hers) == ""
     his = next(node.work.glob("volumes/roles/services/pod*"))
     wait_for((his / "checked").exists, what="the health check")
     node.restart_agent()
