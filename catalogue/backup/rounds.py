@@ -23,7 +23,7 @@ def group_volumes(volumes: list[Json]) -> list[list[Json]]:
     apps = cluster.list_apps_by_volume()
     groups: list[tuple[set[tuple[str, str]], list[Json]]] = []  # each has its nodes' and apps' ids, and its volumes
     for volume in volumes:
-        ids = [*volume["usedBy"], volume.get("reservation", volume["id"]), *(app["id"] for app in cluster.find_apps(apps, volume))]
+        ids = [*volume["usedBy"], volume.get("reservation") or volume["id"], *(app["id"] for app in cluster.find_apps(apps, volume))]
         users = {(volume["agentId"], one) for one in ids if volume["state"] not in AWAY}
         joined = [group for group in groups if group[0] & users]
         groups = [group for group in groups if not group[0] & users]
