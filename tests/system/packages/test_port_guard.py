@@ -143,7 +143,7 @@ def test_a_secure_cluster(hub, secure):
         node.start_agent(ip=machine.ip, hostname=machine.ip, resources=RESOURCES, prefix=[*machine.prefix, *secure.prefix])
         return node
 
-    join(home)
+    server = join(home)
     service = first.launch_service(http_address="0.0.0.0")
     wait_for(service.serves, 30, "the service")
     for name in "hadoop", "shop":
@@ -160,6 +160,16 @@ def test_a_secure_cluster(hub, secure):
     wait_for(lambda: list_served(other) == {"root", "ann"}, 30, "the new node's members")
     for machine in home, other, outside:
         assert "bob" in list_served(machine, to=open_port)
+
+    # A new leader hears nothing of the server's ports while its agent is down. A new member shows that the rules are newer.
+    server.agent.kill()
+    first.master.kill()
+    first.master.restart()
+    secure.wait_registered(node.agent)
+    secure.mesos("admin", "user", "add", "vic", "--role=member")
+    wait_for(lambda: list_served(other) == {"root", "ann", "vic"}, 30, lambda: str(list_served(other)))
+    server.agent.restart()
+    secure.mesos("admin", "user", "add", "vic", "--role=viewer")
 
     secure.mesos("admin", "user", "add", "bob")
     secure.mesos("admin", "user", "remove", "ann")
