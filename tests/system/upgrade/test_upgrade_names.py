@@ -42,7 +42,7 @@ def test_names(today, commit):
 
 
 def test_no_exception_is_stale(today):
-    assert interface.read_list("superseded") <= set().union(*map(interface.read_list, COMMITS[:-1])) - today
+    assert interface.read_list("superseded") <= set().union(*map(interface.read_list, COMMITS)) - today
 
 
 def test_the_former_name_of_an_option_of_sacct():
@@ -66,7 +66,8 @@ def respell(value):
 @pytest.mark.parametrize("commit", COMMITS)
 def test_values_of_flags(cluster, commit):
     """Each default of the release is accepted in other units, and means what it meant."""
-    lines = "\n".join(line for earlier in COMMITS[:COMMITS.index(commit) + 1] for line in interface.read_list(earlier))
+    lines = "\n".join(line for earlier in COMMITS[:COMMITS.index(commit) + 1] for line in interface.read_list(earlier)
+                      if " audit=" not in line)  # its default depends on other flags
     for program, start in ("mesos-master", cluster.start_master), ("mesos-agent", cluster.start_agent):
         flags = dict(re.findall(r"^default %s (\w+)=(.*)" % program, lines, re.M))
         given = {name: respell(value) for name, value in flags.items()}

@@ -125,7 +125,7 @@ static void test_every_field_was_judged(void **state)
         const ProtobufCMessageDescriptor *message;
         unsigned field_count;
     } judged[] = {
-        {&mesos__v1__task_info__descriptor, 15},
+        {&mesos__v1__task_info__descriptor, 16},
         {&mesos__v1__executor_info__descriptor, 12},
         {&mesos__v1__command_info__descriptor, 6},
         {&mesos__v1__command_info__uri__descriptor, 5},

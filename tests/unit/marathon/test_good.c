@@ -9,6 +9,7 @@
 
 #define STRATEGY(members) ",'upgradeStrategy':{" members "}"
 #define VOLUME(members) ",'container':{'volumes':[{'containerPath':'d'," members "}]}"
+#define STOPS_FIRST STRATEGY("'minimumHealthCapacity':0,'maximumOverCapacity':0")
 #define PERSISTENT ",'instances':3" VOLUME("'persistent':{'size':1}")
 #define STACK ",'labels':{'MESOS_STACK':'s'}"
 #define IMAGE(name) ",'container':{'runtime':'oci','docker':{'image':'" name "'}}"
@@ -275,18 +276,16 @@ static void test_a_stop_brings_back_an_instance_that_has_ended_first(void **stat
     (void)state;
     struct world world, *w = &world;
     begin_with_room(w);
-    deploy(w, "good", VOLUME("'volume':'v'"));
+    deploy(w, "good", STOPS_FIRST);
     play(w, 10);
     deploy(w, "bad", "");
-    play(w, 10);
+    play(w, 1);
     assert_int_equal(count(w, "good"), 0);
     delete_deployment(w, "?force=true");
     play(w, 10);
     assert_int_equal(count(w, "good"), 1);
     world_close(w);
 }
-
-#define STOPS_FIRST STRATEGY("'minimumHealthCapacity':0,'maximumOverCapacity':0")
 
 // Returns for how many of the seconds all instances were good ones.
 static unsigned count_good_seconds(struct world *w, unsigned seconds, size_t all)

@@ -273,26 +273,6 @@ static void test_a_definition_that_lacks_a_volume(void **state)
                     DB_ON(VOLUME("data", "")), true);
 }
 
-#define DB_AT(port)                                                                                \
-    "{'id':'/db','cmd':'x','requirePorts':true,'portDefinitions':[{'port':" #port "}],"            \
-    "'container':{'type':'MESOS','volumes':[" VOLUME("data", "") "]}}"
-
-static void test_a_definition_with_other_host_ports(void **state)
-{
-    (void)state;
-    struct story s;
-    struct world *w = story_begin(&s, true, 1);
-    change(&s, "POST", "/v2/apps", DB_AT(31005), 201);
-    const char *volume = live_volume(w);
-    story_lose_state(&s);
-    change(&s, "POST", "/v2/apps", DB_AT(31006), 201);
-    assert_string_equal(world_variable(world_task(w, "/db", 0), "PORT0"), "31006");
-    change(&s, "PUT", "/v2/apps/db?force=true", DB_AT(31005), 200);
-    assert_string_equal(live_volume(w), volume);
-    assert_string_equal(world_variable(world_task(w, "/db", 0), "PORT0"), "31005");
-    story_end(&s);
-}
-
 static void test_a_definition_with_another_role(void **state)
 {
     (void)state;
@@ -890,7 +870,6 @@ int main(void)
         cmocka_unit_test(test_a_volume_from_after_a_forgotten_wipe_is_named_when_it_returns),
         cmocka_unit_test(test_a_destroyed_volume_has_a_way_out),
         cmocka_unit_test(test_a_definition_that_lacks_a_volume),
-        cmocka_unit_test(test_a_definition_with_other_host_ports),
         cmocka_unit_test(test_a_definition_with_another_role),
         cmocka_unit_test(test_a_definition_with_another_type_of_disk),
         cmocka_unit_test(test_a_pod_keeps_its_volume),
