@@ -42,10 +42,10 @@ struct closing {
     struct agent_place *places;
     size_t place_count;
     struct map running; // sandbox -> struct running
-    time_t listed_at;
-    bool sets_modes;   // of volumes
-    struct map spared; // paths of volumes, as keys
-    struct buf users;  // for the parent that is being closed
+    int64_t listed_at;  // wall clock
+    bool sets_modes;    // of volumes
+    struct map spared;  // paths of volumes, as keys
+    struct buf users;   // for the parent that is being closed
     size_t failures;
     struct error err; // the last one
 };
@@ -154,7 +154,7 @@ static void visit_sandbox(struct closing *c, const char *path)
     }
 }
 
-static void close_parent(struct closing *c, const char *parent, time_t listed_at)
+static void close_parent(struct closing *c, const char *parent, int64_t listed_at)
 {
     struct error err;
     int code = parent_acl_keep_only(parent, &c->users, listed_at, &err);
@@ -313,7 +313,7 @@ void agent_privacy_start(struct agent_daemon *d)
             c->places[i].path = arena_strdup(c->arena, c->places[i].path);
         spare_shared(c, d->agent);
         list_running(c, d->agent);
-        c->listed_at = env_now(d->env).wall / NS_PER_S;
+        c->listed_at = env_now(d->env).wall - 10 * NS_PER_MS; // files' times lag by a tick
     }
     env_work_start(d->env, ENV_POOL_PLACES, &c->work);
 }

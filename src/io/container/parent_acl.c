@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "env/users.h"
 
 #define ATTRIBUTE "system.posix_acl_access"
@@ -78,7 +79,7 @@ static int compare_entries(const void *one, const void *other)
 }
 
 // Returns 0 or a negative errno. `listed_at` is 0 if no user is to be removed.
-static int update(const char *parent, const struct buf *users, time_t listed_at)
+static int update(const char *parent, const struct buf *users, int64_t listed_at)
 {
     struct acl old, new = {.head.a_version = POSIX_ACL_XATTR_VERSION};
     const size_t head = sizeof(old.head), entry = sizeof(old.entries[0]);
@@ -87,7 +88,8 @@ static int update(const char *parent, const struct buf *users, time_t listed_at)
     if ((size < 0 && errno != ENODATA) || stat(parent, &there) < 0)
         return -errno;
     old.count = size > 0 && is_closed(&there) ? ((size_t)size - head) / entry : 0;
-    bool removes = is_closed(&there) && there.st_ctime < listed_at;
+    int64_t changed_at = there.st_ctim.tv_sec * NS_PER_S + there.st_ctim.tv_nsec;
+    bool removes = is_closed(&there) && changed_at < listed_at;
 
     for (size_t i = 0; !removes && i < old.count; i++)
         if (old.entries[i].e_tag == ACL_USER)
@@ -113,7 +115,7 @@ static int update(const char *parent, const struct buf *users, time_t listed_at)
     return setxattr(parent, ATTRIBUTE, &new, head + new.count * entry, 0) < 0 ? -errno : 0;
 }
 
-int parent_acl_keep_only(const char *parent, const struct buf *users, time_t listed_at,
+int parent_acl_keep_only(const char *parent, const struct buf *users, int64_t listed_at,
                          struct error *err)
 {
     // Each disk has its own lock, so one that hangs holds up no other.

@@ -11,8 +11,8 @@
 
 #pragma once
 
+#include <stdint.h>
 #include <sys/types.h>
-#include <time.h>
 
 #include "base/buf.h"
 #include "base/error.h"
@@ -29,6 +29,6 @@ bool parent_acl_is_closed(const char *parent);
 // Closes `parent`, and admits `users` beside those that it admits already.
 [[nodiscard]] int parent_acl_admit(const char *parent, const struct buf *users, struct error *err);
 // Removes all but `users` from a closed `parent`, and adds nobody. If it is open, or has changed
-// since `listed_at`, this is parent_acl_admit.
+// since `listed_at`, in nanoseconds since 1970, this is parent_acl_admit.
 [[nodiscard]] int parent_acl_keep_only(const char *parent, const struct buf *users,
-                                       time_t listed_at, struct error *err);
+                                       int64_t listed_at, struct error *err);
