@@ -168,7 +168,8 @@ def test_a_secure_cluster(hub, secure):
     secure.wait_registered(node.agent)
     secure.mesos("admin", "user", "add", "vic", "--role=member")
     wait_for(lambda: list_served(other) == {"root", "ann", "vic"}, 30, lambda: str(list_served(other)))
-    server.agent.restart()
+    server.agent.start()
+    secure.wait_registered(server.agent)
     secure.mesos("admin", "user", "add", "vic", "--role=viewer")
 
     secure.mesos("admin", "user", "add", "bob")
