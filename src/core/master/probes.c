@@ -77,8 +77,8 @@ static void assign_peers(struct probed *p)
     Meseta__Overlay__Peer items[PROBE_PEERS_MAX], *pointers[PROBE_PEERS_MAX];
     Meseta__Overlay__Peers list = MESETA__OVERLAY__PEERS__INIT;
     list.peers = pointers;
-    p->path_count = list_peers(p, peers);
-    for (size_t i = 0; i < p->path_count; i++) {
+    size_t count = p->path_count = list_peers(p, peers);
+    for (size_t i = 0; i < count; i++) {
         p->paths[i] = find_path(&former, peers[i]);
         meseta__overlay__peer__init(&items[i]);
         items[i].address = peers[i]->address;
