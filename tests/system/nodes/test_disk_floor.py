@@ -6,6 +6,7 @@ import http.client
 import io
 import os
 import shutil
+import signal
 import tarfile
 from pathlib import Path
 
@@ -222,8 +223,17 @@ def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
     result = site.produce(2)
     for number in range(2):
         site.wait_ballast()
-        command = f"exec 5>{place}/big; fallocate -l $(($(stat -fc '%a * %S' .) - 65536)) {place}/big; sleep 1000"
+        go = Path(site.cluster.path(f"go{number}"))
+        command = (f"exec 5>{place}/big; until test -e {go}; do sleep 0.05; done; "
+                   f"fallocate -l $(($(stat -fc '%a * %S' .) - 65536)) {place}/big; sleep 1000")
         filler = site.launch(command.replace("{disk}", site.disk.path), container={"type": "MESOS", "volumes": [mount("logs")]})
+        wait_for(big.exists, what="the writer")
+        os.kill(site.agent.pid, signal.SIGSTOP)  # a kill during fallocate would undo it
+        try:
+            go.touch()
+            wait_for(lambda: big.stat().st_size > 0, what="the full disk")
+        finally:
+            os.kill(site.agent.pid, signal.SIGCONT)
         assert STOPPED in site.scheduler.wait_end(filler)["message"]
         wait_for(lambda: site.free() > 2 * MB, what="room for the database")
         site.scheduler.wait_end(site.launch("true"))
