@@ -260,6 +260,10 @@ static void test_a_restore_keeps_the_newest_time_limit(void **state)
         task->order = "";
         story_restore(&s);
         assert_string_equal(task->order, "limit");
+        task->order = "";
+        story_restart(&s); // before the answer
+        story_pass(&s, 3);
+        assert_string_equal(task->order, "limit");
         tell(w, task, FORMAT(w, "limit %lld", (long long)newest));
         story_restart(&s);
         story_pass(&s, 10);

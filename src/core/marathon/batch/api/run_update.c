@@ -329,6 +329,7 @@ void run_update(struct rest_call *c, struct run *run)
         .owner = run->owner,
         .priority_max = find_priority_max(c, run, update),
         .limit_changed_at = has_new_limit ? run_find_limit_time(run) : run->limit_changed_at,
+        .doubts_limit = run->doubts_limit && !has_new_limit,
         .digest = run->digest,
     };
     AUTO_FREE char *record = run_store(&origin, given);
@@ -339,7 +340,6 @@ void run_update(struct rest_call *c, struct run *run)
     }
     if (has_new_limit && !run_can_take_limit(c, run))
         return;
-    run->doubts_limit &= !has_new_limit;
     run_replace_record(run, record, update->after != NULL);
     if (has_new_limit && run_running(run) > 0) {
         run->limit_told_at = marathon_now_ms(c->marathon);

@@ -139,7 +139,7 @@ struct run {
     int64_t time_limit_s;                   // of an element; 0: none
     int64_t limit_changed_at; // ms: tasks launched until then began with another limit; or 0
     int64_t limit_told_at;    // ms: running tasks last got a new limit; or 0. Not stored.
-    bool doubts_limit;        // a task may have a newer limit than the restored state. Not stored.
+    bool doubts_limit;        // a task may have a newer limit than the restored state
     int64_t overtime_s;       // that it may take beyond that limit
     int64_t disk;             // of a task, in thousandths
     bool has_constraints;
@@ -430,11 +430,13 @@ struct run_origin {
     const char *user, *owner;
     int32_t priority_max;
     int64_t limit_changed_at;
+    bool doubts_limit;
     const char *digest;
 };
 // Returns the record, which the caller frees.
 char *run_store(const struct run_origin *origin, const Marathon__Submission *given);
 void run_keep_digest(struct app *app, const char *digest);
 void run_keep_limit(struct run *run, int64_t seconds); // that its tasks have already
+void run_keep_doubt(struct run *run, bool doubts_limit);
 void run_keep(const struct run *run);
 void run_keep_page(const struct run *run, uint32_t page);

@@ -476,6 +476,7 @@ static void take_settings(struct run *run, const Marathon__Submission *given,
     run->begin_at = given->begin;
     run->time_limit_s = given->run->max_completion_time;
     run->limit_changed_at = json_tree_integer(record, "limitChanged");
+    run->doubts_limit = json_tree_is_true(record, "doubtsLimit");
     run->max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX;
     // A scavenger has agreed to start again.
     run->requeues =

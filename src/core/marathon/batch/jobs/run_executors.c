@@ -104,7 +104,7 @@ void run_drop_reports(struct run *run)
 
 static void resolve_doubt(struct run *run, int64_t limit_s)
 {
-    run->doubts_limit = false;
+    run_keep_doubt(run, false);
     if (limit_s == run->time_limit_s || limit_s < 0 || limit_s > LIMIT_MAX_S)
         return;
     run_keep_limit(run, limit_s);

@@ -173,7 +173,8 @@ static size_t doubt(struct run *run)
         run_fold_page(run, position);
         held++;
     }
-    run->doubts_limit = true;
+    if (run->has_doubts)
+        run_keep_doubt(run, true);
     run_spread_limit(run);
     return held;
 }

@@ -101,6 +101,8 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
         JSON_KEY_I64(&w, "priorityMax", origin->priority_max);
     if (origin->limit_changed_at != 0)
         JSON_KEY_I64(&w, "limitChanged", origin->limit_changed_at);
+    if (origin->doubts_limit)
+        JSON_KEY_BOOL(&w, "doubtsLimit", true);
     DOC_KEY_OPTIONAL(&w, "digest", origin->digest);
     JSON_KEY(&w, "definition");
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -119,6 +121,7 @@ static struct run_origin origin_of(const struct run *run)
         .owner = run->owner,
         .priority_max = run->priority_max,
         .limit_changed_at = run->limit_changed_at,
+        .doubts_limit = run->doubts_limit,
         .digest = run->digest,
     };
 }
@@ -143,6 +146,15 @@ void run_keep_limit(struct run *run, int64_t seconds)
     struct run_origin origin = origin_of(run);
     origin.limit_changed_at = 0; // so that one executor's word becomes no order for others
     AUTO_FREE char *record = run_store(&origin, given);
+    run_replace_record(run, record, false);
+}
+
+void run_keep_doubt(struct run *run, bool doubts_limit)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    run->doubts_limit = doubts_limit;
+    const struct run_origin origin = origin_of(run);
+    AUTO_FREE char *record = run_store(&origin, run_load_given(run, arena));
     run_replace_record(run, record, false);
 }
 
