@@ -8,6 +8,7 @@
 // Volumes also get the mode 700, which counts on a MOUNT disk, and among the users of one parent.
 // That happens once, as the file <work_dir>/meta/closed records, so an owner may open hers again.
 // After a failure the next start tries anew. A start in an open cluster deletes the file.
+// Until <work_dir>/meta/parents_closed exists, running tasks may rely on a parent that was open.
 
 #include <dirent.h>
 #include <errno.h>
@@ -44,6 +45,7 @@ struct closing {
     struct map running; // sandbox -> struct running
     int64_t listed_at;  // wall clock
     bool sets_modes;    // of volumes
+    bool was_open;      // the parents may have been, though a launch has closed one just now
     struct map spared;  // paths of volumes, as keys
     struct buf users;   // for the parent that is being closed
     size_t failures;
@@ -193,7 +195,7 @@ static void close_role(struct closing *c, const char *parent)
                 add_owner(&c->users, one->spec->volumes[i].source);
         }
     }
-    close_parent(c, parent, c->listed_at);
+    close_parent(c, parent, c->was_open ? 0 : c->listed_at);
     walk(c, parent, (const char *[]){NULL}, close_volume);
 }
 
@@ -231,11 +233,14 @@ static void close_all(struct env_work *work)
 {
     struct closing *c = CONTAINER_OF(work, struct closing, work);
     const char *done = arena_printf(c->arena, "%s/meta/closed", c->work_dir);
+    const char *parents_done = arena_printf(c->arena, "%s/meta/parents_closed", c->work_dir);
     if (!c->is_secure) {
         (void)unlink(done);
+        (void)unlink(parents_done);
         return;
     }
     c->sets_modes = access(done, F_OK) < 0;
+    c->was_open = access(parents_done, F_OK) < 0;
     find_users(c);
     close_disk(c, arena_printf(c->arena, "%s/volumes", c->work_dir));
     walk(c, arena_printf(c->arena, "%s/slaves", c->work_dir),
@@ -245,6 +250,8 @@ static void close_all(struct env_work *work)
         close_place(c, &c->places[i]);
     if (c->sets_modes && c->failures == 0)
         (void)file_write(done, "", 0, NULL); // without it, the next start repeats the work
+    if (c->was_open && c->failures == 0)
+        (void)file_write(parents_done, "", 0, NULL);
 }
 
 // ---- on the loop ----

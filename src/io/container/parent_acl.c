@@ -78,7 +78,7 @@ static int compare_entries(const void *one, const void *other)
     return a->e_tag != b->e_tag ? a->e_tag - b->e_tag : (a->e_id > b->e_id) - (a->e_id < b->e_id);
 }
 
-// Returns 0 or a negative errno. `listed_at` is 0 if no user is to be removed.
+// Returns 0 or a negative errno. `listed_at` is 0 if `users` are to be added.
 static int update(const char *parent, const struct buf *users, int64_t listed_at)
 {
     struct acl old, new = {.head.a_version = POSIX_ACL_XATTR_VERSION};
@@ -89,7 +89,8 @@ static int update(const char *parent, const struct buf *users, int64_t listed_at
         return -errno;
     old.count = size > 0 && is_closed(&there) ? ((size_t)size - head) / entry : 0;
     int64_t changed_at = there.st_ctim.tv_sec * NS_PER_S + there.st_ctim.tv_nsec;
-    bool removes = is_closed(&there) && changed_at < listed_at;
+    bool adds = listed_at == 0 || !is_closed(&there);
+    bool removes = !adds && changed_at < listed_at;
 
     for (size_t i = 0; !removes && i < old.count; i++)
         if (old.entries[i].e_tag == ACL_USER)
@@ -97,7 +98,7 @@ static int update(const char *parent, const struct buf *users, int64_t listed_at
     for (size_t at = 0; at < users->size; at += sizeof(uid_t)) {
         uid_t uid;
         memcpy(&uid, users->data + at, sizeof(uid));
-        if (uid == geteuid() || admits(&new, uid) || (removes && !admits(&old, uid)))
+        if (uid == geteuid() || admits(&new, uid) || (!adds && !admits(&old, uid)))
             continue;
         if (new.count + BASE_ENTRIES == ENTRIES_MAX)
             return -E2BIG;

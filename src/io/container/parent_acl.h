@@ -28,7 +28,7 @@ void parent_acl_add_system_users(struct buf *users);
 bool parent_acl_is_closed(const char *parent);
 // Closes `parent`, and admits `users` beside those that it admits already.
 [[nodiscard]] int parent_acl_admit(const char *parent, const struct buf *users, struct error *err);
-// Removes all but `users` from a closed `parent`, and adds nobody. If it is open, or has changed
-// since `listed_at`, in nanoseconds since 1970, this is parent_acl_admit.
+// Removes all but `users` from a closed `parent`, and adds nobody. One that has changed since
+// `listed_at`, in nanoseconds since 1970, stays as it is. For an open one, this is parent_acl_admit.
 [[nodiscard]] int parent_acl_keep_only(const char *parent, const struct buf *users,
                                        int64_t listed_at, struct error *err);
