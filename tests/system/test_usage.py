@@ -3,10 +3,12 @@
 
 import contextlib
 import csv
+import fcntl
 import glob
 import os
 import signal
 import sqlite3
+import struct
 import subprocess
 import sys
 
@@ -99,6 +101,31 @@ def test_a_killed_master_loses_no_row(cluster, master, agent):
     cluster.scheduler(master).run("true")
     master.stop()
     assert len(read_rows(master)) == 4 and not glob.glob(master.flags["work_dir"] + "/usage-rows.*")
+
+
+@pytest.mark.root
+def test_a_power_cut_loses_no_row(cluster):
+    ext4_ioc_shutdown, without_flush = 0x8004587D, 2
+    image, place = cluster.path("image"), cluster.path("disk")
+    os.mkdir(place)
+    subprocess.run(["mkfs.ext4", "-q", image, "256M"], check=True)
+    subprocess.run(["mount", "-o", "loop", image, place], check=True)
+    try:
+        master = cluster.start_master(work_dir=place)
+        agent = cluster.start_agent(master)
+        cluster.scheduler(master, checkpoint=True).run("sleep 1.5", task_id="t")
+        wait_for(lambda: not any(one["executors"] for one in agent.state()["frameworks"]), what="the end at the agent")
+        descriptor = os.open(place, os.O_RDONLY)
+        fcntl.ioctl(descriptor, ext4_ioc_shutdown, struct.pack("I", without_flush))
+        os.close(descriptor)
+        master.kill()
+        subprocess.run(["umount", place], check=True)
+        subprocess.run(["mount", "-o", "loop", image, place], check=True)
+        master.restart()
+        wait_for(lambda: os.path.exists(path_of(master)) and not glob.glob(place + "/usage-rows.*"), what="the recovered rows")
+        assert read_rows(master)["t"]["state"] == "TASK_FINISHED"
+    finally:
+        subprocess.run(["umount", "-l", place], check=True)
 
 
 def test_the_file_may_be_removed_damaged_or_locked(master, scheduler):

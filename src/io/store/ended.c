@@ -319,7 +319,7 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
         note(&f, sqlite3_exec(f.db, schema, NULL, NULL, NULL));
     sqlite_file_spread_rights(path);
     bound_log(&f, path, limits->size_max / LOG_PART);
-    ask(&f, "PRAGMA synchronous = NORMAL", 0);
+    ask(&f, "PRAGMA synchronous = FULL", 0);
     ask(&f, "PRAGMA temp_store = MEMORY", 0);
     ask(&f, "BEGIN IMMEDIATE", 0);
     insert(&f, tasks, count);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A thread appends the rows as soon as they come. After each batch of the database a new file
-// begins, and those go whose rows the database has. So there are few files, and most never
-// reach the disk. A file's name has the start of its process and a number, so names sort by age.
+// begins, and those go whose rows the database has. So there are few files.
+// A file's name has the start of its process and a number, so names sort by age.
 //
 // Acknowledgements wait for that thread. So the database's thread closes and removes old files.
 
@@ -27,7 +27,7 @@
 #define EXIT_PATIENCE_NS NS_PER_S
 #define DISK_RESERVE (UINT64_C(64) << 20) // left to the registry and the log
 
-enum { WAITING_SIZE_MAX = 64 << 20, FILE_SIZE_MAX = 1 << 30 };
+enum { WAITING_SIZE_MAX = 64 << 20, FILE_SIZE_MAX = 1 << 30, SYNCED_TASK_MS = 1000 };
 
 // The file that was written last stays open, since a clerk may have to open it.
 struct open_file {
@@ -42,6 +42,7 @@ struct errand {
     char *name;
     uint64_t file; // that gets the rows
     struct buf rows;
+    bool must_sync;
     uint64_t added;                     // the journal's, with these rows
     uint64_t remove_from, remove_until; // files; the last one is not included
     struct open_file open;              // the journal's, while the errand lasts
@@ -55,6 +56,7 @@ struct journal {
     void (*on_kept)(void *ctx);
     void *ctx;
     struct buf waiting; // rows that no errand has taken
+    bool must_sync;     // one of those
     uint64_t added, kept;
     uint64_t oldest_file, first_needed_file, file; // those before the oldest are removed
     struct errand *errand, *removal;               // NULL: none is under way
@@ -120,6 +122,8 @@ static int append_rows(struct errand *errand)
             return error_errno(&errand->err, -errno, "%s", path);
         at += (size_t)count;
     }
+    if (errand->must_sync && fsync(errand->open.fd) < 0)
+        return error_errno(&errand->err, -errno, "%s", path);
     return 0;
 }
 
@@ -265,7 +269,9 @@ static void give_rows(struct journal *j, struct errand *errand)
 {
     errand->rows = j->waiting;
     errand->added = j->added;
+    errand->must_sync = j->must_sync;
     j->waiting = BUF_INIT;
+    j->must_sync = false;
     give_open_file(j, errand);
 }
 
@@ -307,6 +313,7 @@ static void on_late(struct timer *timer, struct instant now)
 void journal_add(struct journal *j, const struct ended_task *task)
 {
     j->added++;
+    j->must_sync |= task->ended_ms - task->started_ms >= SYNCED_TASK_MS;
     if (j->waiting.size < WAITING_SIZE_MAX)
         ended_row_put(task, &j->waiting);
     if (j->is_late)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps the rows of ended tasks in plain files while they wait for the database, so that a master
-// that is killed loses none. The files are not synced, and do not outlast a power cut.
+// that is killed loses none. The row of a task that has run for a second is synced, so it outlasts a
+// power cut too. Shorter tasks would spend much of their time on that, since launches wait for it.
 
 #pragma once
 
