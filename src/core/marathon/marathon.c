@@ -482,6 +482,7 @@ void marathon_step(struct marathon *m, struct instant now)
     reclaim_follow(m);
     runs_settle(m);
     nodes_follow(m, runs_wait(m));
+    inherit_follow_nodes(m);
     runs_follow_queue(m);
     frameworks_follow(m);
     roles_tell(m);

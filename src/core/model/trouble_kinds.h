@@ -791,6 +791,13 @@
       "Start that machine and its agent. If it is off for good, give its id to "                   \
       "`mesos node remove`. That cannot be undone.",                                               \
       "mesos node list")                                                                           \
+    K(RESTORE_AWAITS_AGENT, "restore_awaits_agent", CRITICAL, "agent",                             \
+      "Agent {0} (id {1}) has been away since the state was restored or lost, and may have newer " \
+      "tasks and volumes. Until it returns, apps get no new volumes, and cron jobs whose runs "    \
+      "must not overlap are skipped.",                                                             \
+      "Start that machine and its agent. If it is off for good, give its id to "                   \
+      "`mesos node remove`. That cannot be undone.",                                               \
+      "mesos node list")                                                                           \
     K(TASKS_UNDEFINED, "tasks_undefined", WARNING, "cluster",                                      \
       "{0} has tasks from a lost state, but no definition. If they end, nothing starts them "      \
       "again.",                                                                                    \

@@ -488,11 +488,13 @@ static void test_a_task_that_returns_to_a_stand_in(void **state)
         const char *volume = live_volume(w);
         const struct world_task *old = world_task(w, "/db", 0);
         world_lose_agent(w, old->agent);
+        w->agents[old->agent].is_gone = true; // the master does not list it, so nobody waits
         if (way < 2)
             story_lose_state(&s);
         else
             story_restore(&s);
         change(&s, "POST", "/v2/apps", DB, 201);
+        w->agents[old->agent].is_gone = false;
         world_return_agent(w, old->agent);
         story_pass(&s, 20);
         story_restart(&s);

@@ -37,6 +37,23 @@ static void tasks_without_a_definition_are_a_trouble(void **state)
     finish(&w);
 }
 
+static void only_an_agent_that_has_been_away_since_the_loss_is_awaited(void **state)
+{
+    struct world w;
+    begin(&w, 2, state);
+    world_lose_agent(&w, 1);
+    lose_state(&w);
+    play(&w, 1000);
+    NAMES(&w, "restore_awaits_agent a1");
+    world_return_agent(&w, 1);
+    play(&w, 30);
+    NAMES(&w, "");
+    world_lose_agent(&w, 1);
+    play(&w, 30);
+    NAMES(&w, "");
+    finish(&w);
+}
+
 static void an_app_without_a_definition_stays_a_trouble_when_it_dies(void **state)
 {
     struct world w;
@@ -484,6 +501,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_without_a_definition_are_a_trouble),
+        cmocka_unit_test(only_an_agent_that_has_been_away_since_the_loss_is_awaited),
         cmocka_unit_test(an_app_without_a_definition_stays_a_trouble_when_it_dies),
         cmocka_unit_test(an_order_or_the_end_of_a_job_leaves_no_trouble),
         cmocka_unit_test(only_its_owner_hears_of_an_app_without_a_definition),

@@ -621,6 +621,29 @@ static void test_a_new_app_does_not_wait_for_volumes_for_good(void **state)
     story_end(&s);
 }
 
+static void test_no_new_volume_is_made_while_a_node_is_away(void **state)
+{
+    for (unsigned returns = 0; returns < 2; returns++) {
+        struct story s;
+        struct world *w = begin(&s, state, 2);
+        story_save(&s);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        struct world_task *task = world_task(w, "/db", 0);
+        struct world_agent *agent = &w->agents[task->agent];
+        agent->is_away = true;
+        story_restore(&s);
+        change(&s, "POST", "/v2/apps", DB, 201);
+        story_pass(&s, 2000);
+        assert_int_equal(w->task_count, 1);
+        agent->is_away = !returns;
+        agent->is_gone = task->is_over = !returns;
+        story_pass(&s, 60);
+        assert_int_equal(world_count(w, "/db"), 1);
+        assert_int_equal(&w->agents[world_task(w, "/db", 0)->agent] == agent, returns);
+        story_end(&s);
+    }
+}
+
 static void test_an_app_that_is_older_than_its_groups_rule(void **state)
 {
     struct story s;
@@ -671,6 +694,7 @@ int main(void)
         WITH(backup, test_a_wipe_of_an_unlisted_task_is_refused),
         WITH(plain_copy, test_a_deleted_record_takes_no_task_or_volume_along),
         WITH(plain_copy, test_a_new_app_does_not_wait_for_volumes_for_good),
+        WITH(backup, test_no_new_volume_is_made_while_a_node_is_away),
         WITH(plain_copy, test_an_app_that_is_older_than_its_groups_rule),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -325,6 +325,31 @@ static void test_a_newer_run_of_a_job_is_active(void **state)
     story_end(&s);
 }
 
+static void test_no_run_starts_beside_a_newer_one_that_is_away(void **state)
+{
+    struct story s;
+    struct world *w = begin(&s, state, 2);
+    ask(&s, "POST", "/v1/scheduled-jobs",
+        "{'id':'a','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':"
+        "'* * * * *','concurrencyPolicy':'FORBID'}]}",
+        201);
+    story_pass(&s, 1);
+    story_save(&s);
+    story_pass(&s, 60);
+    struct world_agent *agent = &w->agents[w->tasks[0].agent];
+    agent->is_away = true;
+    story_restore(&s);
+    story_pass(&s, 2000);
+    assert_int_equal(w->task_count, 1);
+    agent->is_away = false;
+    story_pass(&s, 130);
+    assert_int_equal(w->task_count, 1);
+    finish_newest(&s);
+    story_pass(&s, 60);
+    assert_int_equal(w->task_count, 2);
+    story_end(&s);
+}
+
 static void retry_a_job(void **state, bool ends_before)
 {
     struct story s;
@@ -813,6 +838,7 @@ int main(void)
         WITH_BOTH(test_an_early_release_kills_no_task),
         WITH(backup, test_nothing_starts_again_while_an_agent_is_away),
         WITH_BOTH(test_a_newer_run_of_a_job_is_active),
+        WITH(backup, test_no_run_starts_beside_a_newer_one_that_is_away),
         WITH_BOTH(test_a_retry_of_a_job_goes_on),
         WITH_BOTH(test_a_retry_of_a_job_has_succeeded),
         WITH_BOTH(test_a_job_does_not_run_again),

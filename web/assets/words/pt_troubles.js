@@ -308,6 +308,8 @@ export default {
     'Inicie essa máquina e o agente dela. Depois de uma restauração do estado de um cluster seguro, execute `mesos cluster join --again` nela como root, com um novo token para agentes; as tarefas dela continuam. Se ela está desligada para sempre, passe o id dela para `mesos agent gone`.'],
   jobs_await_agent: ['Os jobs no agente inalcançável {0} (id {1}) não têm lease, então ainda podem estar rodando. Até que ele volte, eles não terminam nem recomeçam.',
     'Inicie essa máquina e o agente dela. Se ela está desligada para sempre, passe o id dela para `mesos node remove`. Isso não pode ser desfeito.'],
+  restore_awaits_agent: ['O agente {0} (id {1}) está ausente desde que o estado foi restaurado ou perdido, e pode ter tarefas e volumes mais novos. Até que ele volte, os apps não recebem volumes novos, e os jobs agendados cujas execuções não podem se sobrepor são pulados.',
+    'Inicie essa máquina e o agente dela. Se ela está desligada para sempre, passe o id dela para `mesos node remove`. Isso não pode ser desfeito.'],
   tasks_undefined: ['{0} tem tarefas de um estado perdido, mas não tem definição. Se elas terminarem, nada as inicia de novo.',
     'Um administrador pode restaurar a definição ou implantar o app de novo, com o dono em `user`. Um membro primeiro encerra as suas tarefas com `mesos task kill`, e o app fica fora do ar até ser implantado.'],
   jobs_unlisted: ['Há jobs de {0} em execução que faltam no estado do mesos-marathon. `squeue` e `mesos job` não os conhecem.',

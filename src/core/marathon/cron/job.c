@@ -8,6 +8,7 @@
 #include "marathon/cron/jobs.h"
 #include "marathon/definition/maker.h"
 #include "marathon/placement/headroom.h"
+#include "marathon/recovery/inherit.h"
 #include "marathon/state/asker.h"
 
 enum {
@@ -201,6 +202,12 @@ void job_forget_misses(struct job *job)
     marathon_keep(job->marathon, &stored_job, job->id);
 }
 
+// Whether a run is active, or may be on a node that has been away since a restore.
+static bool may_be_running(const struct job *job)
+{
+    return job->active_count > 0 || inherit_awaits_nodes(job->marathon);
+}
+
 static void on_due(struct timer *timer, struct instant instant)
 {
     struct job *job = CONTAINER_OF(timer, struct job, timer);
@@ -215,7 +222,7 @@ static void on_due(struct timer *timer, struct instant instant)
     }
     int64_t now = marathon_now_ms(m);
     if (now >= job->due) {
-        bool is_free = (!job->schedule.is_alone || job->active_count == 0) && !job_is_barred(job);
+        bool is_free = !(job->schedule.is_alone && may_be_running(job)) && !job_is_barred(job);
         struct job_run *waiting = is_free ? job_find_run_at_limit(job) : NULL;
         if (waiting != NULL) {
             // The waiting run makes up for this start too, or they would all start together.
@@ -317,7 +324,7 @@ bool job_follows(const struct job *job, const char *id)
 static void start_if_ready(struct job *job)
 {
     if (job->is_removed || job->parent_count == 0 || job->done.count < job->parent_count ||
-        job->definition->disabled || (job->active_count > 0 && job_is_alone(job)))
+        job->definition->disabled || (job_is_alone(job) && may_be_running(job)))
         return;
     map_clear(&job->done);
     marathon_keep(job->marathon, &stored_job, job->id);

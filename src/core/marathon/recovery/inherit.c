@@ -3,6 +3,7 @@
 #include "marathon/recovery/inherit.h"
 
 #include "base/log.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
@@ -14,7 +15,7 @@
 #include "marathon/volumes/reservation_parts.h"
 #include "model/task_state.h"
 
-#define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
+#define RETURN_NS (900 * NS_PER_S) // agents may return this long after the last one was away
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
@@ -65,7 +66,8 @@ bool inherit_is_taking_over(const struct marathon *m)
 
 bool inherit_is_early(const struct marathon *m)
 {
-    int64_t since = m->unlisted->awaited_at;
+    const struct unlisted *all = m->unlisted;
+    int64_t since = all->listed_at > all->awaited_at ? all->listed_at : all->awaited_at;
     return (inherit_is_taking_over(m) || m->epochs->awaits_agents) &&
            (since == 0 || m->now.mono - since < RETURN_NS);
 }
@@ -158,6 +160,28 @@ void inherit_forget_tasks(struct marathon *m)
 void inherit_await_agents(struct marathon *m)
 {
     m->unlisted->awaited_at = m->now.mono;
+    m->unlisted->list_count = nodes_count_lists(m);
+    m->unlisted->has_all_nodes = false;
+}
+
+bool inherit_awaits_nodes(const struct marathon *m)
+{
+    return inherit_is_early(m) && !m->unlisted->has_all_nodes && m->effects.list_nodes != NULL;
+}
+
+void inherit_follow_nodes(struct marathon *m)
+{
+    struct unlisted *all = m->unlisted;
+    if (!inherit_awaits_nodes(m))
+        return;
+    nodes_renew(m);
+    if (all->list_count == nodes_count_lists(m))
+        return;
+    all->list_count = nodes_count_lists(m);
+    all->listed_at = m->now.mono;
+    all->has_all_nodes = nodes_find_away(m) == NULL;
+    if (all->has_all_nodes)
+        queue_want_offers(m);
 }
 
 // ---- the inherited tasks ----
@@ -673,6 +697,10 @@ bool inherit_allows_volumes(struct app *app, const struct reservation *r)
         return false; // its data may be under other paths
     if (r != NULL && (m->listing->has_whole || !inherit_is_early(m)))
         return true;
+    if (r == NULL && inherit_awaits_nodes(m)) {
+        app->volumes_due_at = 0;
+        return false;
+    }
     if (app->volumes_due_at == 0 && inherit_is_early(m))
         app->volumes_due_at = m->now.mono + VOLUME_NS;
     if (m->now.mono < app->volumes_due_at)

@@ -3,6 +3,7 @@
 #include "marathon/recovery/loss.h"
 
 #include "base/log.h"
+#include "marathon/agents/nodes.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/instances.h"
 #include "marathon/recovery/inherit_parts.h"
@@ -56,6 +57,13 @@ bool loss_check_unowned(struct rest_call *c, const char *id)
 
 bool loss_find_trouble(struct findings *f)
 {
+    const struct node *away =
+        inherit_awaits_nodes(f->marathon) ? nodes_find_away(f->marathon) : NULL;
+    if (away != NULL)
+        findings_raise(f, &(struct trouble){.kind = TROUBLE_RESTORE_AWAITS_AGENT,
+                                            .subject = away->name,
+                                            .key = away->id,
+                                            .values = {away->id}});
     if (!loss_is_open(f->marathon))
         return true;
     char time[TROUBLE_TIME_SIZE];
