@@ -607,6 +607,7 @@ static void adopt(struct adopting *a, struct instant now)
     if (problems->size > 0)
         return;
     marathon_take_over(a->m, json_tree_text(a->framework, "id"), now);
+    a->m->epochs->awaits_nodes = false; // Marathon's lists have all tasks and volumes
     define(a);
     if (problems->size > 0)
         return;

@@ -457,6 +457,8 @@ void marathon_step(struct marathon *m, struct instant now)
     instances_begin_step(m);
     follow_roster(m);
     frameworks_count(m);
+    if (inherit_follow_nodes(m))
+        jobs_start_held(m);
     timers_run(&m->timers, now);
     volumes_settle(m);
     uploads_follow_nodes(m);
@@ -482,7 +484,6 @@ void marathon_step(struct marathon *m, struct instant now)
     reclaim_follow(m);
     runs_settle(m);
     nodes_follow(m, runs_wait(m));
-    inherit_follow_nodes(m);
     runs_follow_queue(m);
     frameworks_follow(m);
     roles_tell(m);

@@ -690,7 +690,8 @@
       "this; `mesos job run` starts it at once, even beside an active run.",                       \
       "mesos job info job:{0}")                                                                    \
     K(JOB_MISSED, "job_missed", WARNING, "job",                                                    \
-      "The job {0} has missed a start, since no mesos-marathon led before its deadline.",          \
+      "The job {0} has missed a start, since no mesos-marathon led before its deadline, or a node "\
+      "was awaited after a restore.",                                                              \
       "Wait for its next start. If it may run this late, start it with `mesos job run`.",          \
       "mesos job info job:{0}")                                                                    \
     K(JOB_NO_ROOM, "job_no_room", WARNING, "job",                                                  \
@@ -794,7 +795,7 @@
     K(RESTORE_AWAITS_AGENT, "restore_awaits_agent", CRITICAL, "agent",                             \
       "Agent {0} (id {1}) has been away since the state was restored or lost, and may have newer " \
       "tasks and volumes. Until it returns, apps get no new volumes, and cron jobs whose runs "    \
-      "must not overlap are skipped.",                                                             \
+      "must not overlap wait.",                                                                    \
       "Start that machine and its agent. If it is off for good, give its id to "                   \
       "`mesos node remove`. That cannot be undone.",                                               \
       "mesos node list")                                                                           \

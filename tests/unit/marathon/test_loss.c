@@ -42,13 +42,17 @@ static void only_an_agent_that_has_been_away_since_the_loss_is_awaited(void **st
     struct world w;
     begin(&w, 2, state);
     world_lose_agent(&w, 1);
+    w.hides_nodes = true;
     lose_state(&w);
+    play(&w, 60);
+    w.hides_nodes = false;
     play(&w, 1000);
     NAMES(&w, "restore_awaits_agent a1");
     world_return_agent(&w, 1);
     play(&w, 30);
     NAMES(&w, "");
     world_lose_agent(&w, 1);
+    restart(&w);
     play(&w, 30);
     NAMES(&w, "");
     finish(&w);

@@ -8,7 +8,6 @@
 #include "marathon/cron/jobs.h"
 #include "marathon/definition/maker.h"
 #include "marathon/placement/headroom.h"
-#include "marathon/recovery/inherit.h"
 #include "marathon/state/asker.h"
 
 enum {
@@ -202,10 +201,10 @@ void job_forget_misses(struct job *job)
     marathon_keep(job->marathon, &stored_job, job->id);
 }
 
-// Whether a run is active, or may be on a node that has been away since a restore.
-static bool may_be_running(const struct job *job)
+// Whether its starts wait, because a run may be on a node that has been away since a restore.
+static bool is_held(const struct job *job)
 {
-    return job->active_count > 0 || inherit_awaits_nodes(job->marathon);
+    return job_is_alone(job) && inherit_awaits_nodes(job->marathon);
 }
 
 static void on_due(struct timer *timer, struct instant instant)
@@ -213,6 +212,8 @@ static void on_due(struct timer *timer, struct instant instant)
     struct job *job = CONTAINER_OF(timer, struct job, timer);
     struct marathon *m = job->marathon;
     m->now = instant;
+    if (is_held(job))
+        return;
     // Thousands of jobs may be due at midnight. Those beyond DUE_MAX start a moment later.
     m->jobs->due_count = m->jobs->due_at == instant.mono ? m->jobs->due_count + 1 : 1;
     m->jobs->due_at = instant.mono;
@@ -222,7 +223,7 @@ static void on_due(struct timer *timer, struct instant instant)
     }
     int64_t now = marathon_now_ms(m);
     if (now >= job->due) {
-        bool is_free = !(job->schedule.is_alone && may_be_running(job)) && !job_is_barred(job);
+        bool is_free = (!job->schedule.is_alone || job->active_count == 0) && !job_is_barred(job);
         struct job_run *waiting = is_free ? job_find_run_at_limit(job) : NULL;
         if (waiting != NULL) {
             // The waiting run makes up for this start too, or they would all start together.
@@ -324,11 +325,19 @@ bool job_follows(const struct job *job, const char *id)
 static void start_if_ready(struct job *job)
 {
     if (job->is_removed || job->parent_count == 0 || job->done.count < job->parent_count ||
-        job->definition->disabled || (job_is_alone(job) && may_be_running(job)))
+        job->definition->disabled || (job->active_count > 0 && job_is_alone(job)) || is_held(job))
         return;
     map_clear(&job->done);
     marathon_keep(job->marathon, &stored_job, job->id);
     job_run_start(job, NULL, 0, NULL);
+}
+
+void jobs_start_held(struct marathon *m)
+{
+    MAP_FOREACH (&m->jobs->by_id, entry) {
+        job_set_timer(entry->value);
+        start_if_ready(entry->value);
+    }
 }
 
 static void tell_followers(const struct job *job)

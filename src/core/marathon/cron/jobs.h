@@ -21,6 +21,7 @@ bool jobs_find_troubles(struct findings *f); // a findings_fn
 
 // ---- an older copy of the state ----
 void jobs_restore(struct marathon *m);
+void jobs_start_held(struct marathon *m); // call when inherit_awaits_nodes() ends
 // Returns a draft of the app whose instance the task may become, or NULL. The caller frees it.
 // `role` is the task's, or NULL.
 struct app *jobs_draft_newer(struct marathon *m, const char *task_id, const char *role,

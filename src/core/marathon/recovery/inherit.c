@@ -15,7 +15,7 @@
 #include "marathon/volumes/reservation_parts.h"
 #include "model/task_state.h"
 
-#define RETURN_NS (900 * NS_PER_S) // agents may return this long after the last one was away
+#define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
@@ -55,6 +55,8 @@ void inherit_begin(struct marathon *m)
     epochs_keep_current(m);
     m->epochs->has_taken_over = true;
     m->epochs->has_listed_loss = false;
+    m->epochs->awaits_nodes = true;
+    marathon_keep(m, &stored_restored, "");
     marathon_keep(m, &stored_inheritance, "");
     listing_want(m, true); // for the lost epochs, and the numbers of runs that have ended
 }
@@ -66,10 +68,9 @@ bool inherit_is_taking_over(const struct marathon *m)
 
 bool inherit_is_early(const struct marathon *m)
 {
-    const struct unlisted *all = m->unlisted;
-    int64_t since = all->listed_at > all->awaited_at ? all->listed_at : all->awaited_at;
+    int64_t since = m->unlisted->awaited_at;
     return (inherit_is_taking_over(m) || m->epochs->awaits_agents) &&
-           (since == 0 || m->now.mono - since < RETURN_NS);
+           (since == 0 || m->now.mono - since < RETURN_NS || inherit_awaits_nodes(m));
 }
 
 static char *write_inheritance(const struct marathon *m, const char *id)
@@ -166,22 +167,38 @@ void inherit_await_agents(struct marathon *m)
 
 bool inherit_awaits_nodes(const struct marathon *m)
 {
-    return inherit_is_early(m) && !m->unlisted->has_all_nodes && m->effects.list_nodes != NULL;
+    return m->epochs->awaits_nodes && m->effects.list_nodes != NULL;
 }
 
-void inherit_follow_nodes(struct marathon *m)
+// Whether a new list has all nodes. A master that refuses to list them is only outwaited.
+static bool find_all_nodes(struct marathon *m)
+{
+    struct unlisted *all = m->unlisted;
+    nodes_renew(m);
+    if (!m->is_subscribed || all->list_count == nodes_count_lists(m))
+        return false;
+    all->list_count = nodes_count_lists(m);
+    return nodes_find_away(m) == NULL &&
+           (nodes_are_known(m) || m->now.mono - all->awaited_at >= RETURN_NS);
+}
+
+bool inherit_follow_nodes(struct marathon *m)
 {
     struct unlisted *all = m->unlisted;
     if (!inherit_awaits_nodes(m))
-        return;
-    nodes_renew(m);
-    if (all->list_count == nodes_count_lists(m))
-        return;
-    all->list_count = nodes_count_lists(m);
-    all->listed_at = m->now.mono;
-    all->has_all_nodes = nodes_find_away(m) == NULL;
-    if (all->has_all_nodes)
-        queue_want_offers(m);
+        return false;
+    if (!all->has_all_nodes && find_all_nodes(m)) {
+        all->has_all_nodes = true;
+        all->awaited_at = m->now.mono;
+        listing_want(m, true);
+        m->listing->awaits_first = m->listing->wants_list;
+    }
+    if (!all->has_all_nodes || m->listing->awaits_first)
+        return false;
+    m->epochs->awaits_nodes = false;
+    marathon_keep(m, &stored_restored, "");
+    queue_want_offers(m);
+    return true;
 }
 
 // ---- the inherited tasks ----

@@ -35,10 +35,10 @@ bool inherit_is_taking_over(const struct marathon *m);
 bool inherit_is_early(const struct marathon *m); // agents may still return with lost tasks
 void inherit_await_agents(struct marathon *m);   // that time begins now
 void inherit_forget_tasks(struct marathon *m);   // the master has ended them all
-// Whether a node has not been seen since the restore or the takeover. It may have newer tasks and
-// volumes, so no app gets new volumes, and no cron job starts that must run alone.
+// Whether a node has not been seen since the state was restored or lost. It may have newer tasks
+// and volumes, so no app gets new volumes, and no cron job starts that must run alone.
 bool inherit_awaits_nodes(const struct marathon *m);
-void inherit_follow_nodes(struct marathon *m); // call in each step
+bool inherit_follow_nodes(struct marathon *m); // call in each step; returns true when that ends
 
 // ---- facts ----
 // Adds a live task of the master's list that the state has not launched, unless it is there.

@@ -78,7 +78,7 @@ void epochs_note_restore(struct marathon *m)
     all->restored_at = marathon_now_ms(m);
     all->restored_version = all->loaded_version;
     all->restored_number = all->loaded_number;
-    all->has_restored = all->awaits_agents = true;
+    all->has_restored = all->awaits_agents = all->awaits_nodes = true;
     all->backup_at = 0;
     marathon_keep(m, &stored_restored, "");
     marathon_keep(m, &stored_backup, "");
@@ -196,9 +196,9 @@ static char *write_restored(const struct marathon *m, const char *id)
     (void)id;
     const struct epochs *all = m->epochs;
     return mem_printf("{\"at\":%" PRId64 ",\"version\":%" PRId64 ",\"lastRun\":%" PRIu64
-                      ",\"awaitsAgents\":%s}",
+                      ",\"awaitsAgents\":%s,\"awaitsNodes\":%s}",
                       all->restored_at, all->restored_version, all->restored_number,
-                      all->awaits_agents ? "true" : "false");
+                      all->awaits_agents ? "true" : "false", all->awaits_nodes ? "true" : "false");
 }
 
 static int read_restored(struct marathon *m, const struct stored_record *record, struct error *err)
@@ -212,6 +212,7 @@ static int read_restored(struct marathon *m, const struct stored_record *record,
                                 : INT64_MAX;
     all->restored_number = (uint64_t)json_tree_integer(record->json, "lastRun");
     all->awaits_agents = json_tree_is_true(record->json, "awaitsAgents");
+    all->awaits_nodes = json_tree_is_true(record->json, "awaitsNodes");
     return 0;
 }
 

@@ -42,6 +42,7 @@ struct epochs {
     bool has_taken_over;      // this process is the first to see the tasks of a lost state
     bool has_listed_loss;     // some process has seen them
     bool awaits_agents;       // they may still return with tasks from before that restore
+    bool awaits_nodes;        // see inherit_awaits_nodes
 };
 
 void epochs_begin(struct marathon *m);

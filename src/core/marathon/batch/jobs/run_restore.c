@@ -344,6 +344,8 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct named_task task;
     CHECK(is_newer(m, newer->id, &task));
+    if (!task.run->has_doubts) // it had ended in the backup
+        run_keep_doubt(task.run, true);
     reopen(task.run, task.position);
     struct instance *i = instance_read(
         run_app(task.run), run_instance_id(task.run, task.position, 0, arena), newer->record);
