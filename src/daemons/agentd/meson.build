@@ -5,7 +5,7 @@ agentd_sources = files(
   'recovery.c', 'sandbox.c', 'settings.c', 'setup.c', 'state.c', 'troubles.c', 'volumes.c',
   'executors/caller.c', 'executors/contacts.c', 'executors/domain_socket.c', 'executors/drivers.c', 'executors/executor.c',
   'executors/survivors.c', 'executors/tokens.c',
-  'floor/defence.c', 'floor/holders.c', 'floor/measure.c', 'floor/results.c',
+  'floor/closed.c', 'floor/defence.c', 'floor/holders.c', 'floor/measure.c', 'floor/results.c',
   'health/gpus.c', 'health/gpus_show.c', 'health/health.c', 'health/mounts.c',
   'takeover/dry_run.c', 'takeover/give_back.c', 'takeover/handover.c', 'takeover/keeper.c', 'takeover/mesos_read.c',
   'takeover/mesos_tasks.c', 'takeover/mesos_write.c', 'takeover/predecessor.c', 'takeover/takeover.c',

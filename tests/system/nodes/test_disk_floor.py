@@ -7,6 +7,7 @@ import io
 import os
 import shutil
 import signal
+import subprocess
 import tarfile
 from pathlib import Path
 
@@ -146,10 +147,13 @@ def test_results_of_a_former_agent_wait_for_their_delay(cluster, master):
     ("seq 5000 | xargs touch 2>&-; sleep 1000", 1),
     ("exec 5>gone; rm gone; " + slowly("head -c 1M /dev/zero >&5"), 1),
     ("cd {disk}/home; " + slowly("head -c 500K /dev/zero >$i"), 1),
+    (slowly("mkdir {disk}/home/$i; head -c 500K /dev/zero >{disk}/home/$i/part"), 1),
+    ("python3 -c \"import time\nfor i in range(70): open('{disk}/home/%d' % i, 'wb').write(bytes(500000)); time.sleep(0.05)\ntime.sleep(1000)\"", 1),
     ("exec 5>{disk}/home/open; " + slowly("head -c 500K /dev/zero >&5"), 1),
     ("exec 5>{disk}/home/open; " + slowly("fallocate -l $((i * 500))K {disk}/home/open"), 1),
     ("while :; do head -c 200K /dev/zero >>scratch; sleep 0.05; done 2>&-", 4),
-], ids=["append", "stdout", "fallocate", "inodes", "deleted", "closed-elsewhere", "open-elsewhere", "allocated-elsewhere", "several"])
+], ids=["append", "stdout", "fallocate", "inodes", "deleted", "current-directory", "closed-elsewhere", "closed-by-one-process",
+        "open-elsewhere", "allocated-elsewhere", "several"])
 def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
     os.mkdir(site.disk.inside + "/home")
     result, quiet, volume = site.produce(2), site.start_quiet_job(8), site.create_volume("db", 25)
@@ -166,6 +170,15 @@ def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
         assert os.listdir(site.disk.inside + "/home")
     elif "head -c 1M /dev/zero;" in command:
         site.mesos.fails(["job", "logs", f"{filler}_1"], NOT_FOUND, DELETED)
+
+
+def test_a_busy_database_stays_while_its_user_fills_the_disk(site):
+    volume = Path(site.create_volume("db", 10))
+    database = site.launch("while :; do head -c 2M /dev/zero >data/table; sleep 0.05; done 2>&-",
+                           container={"type": "MESOS", "volumes": [mount("db")]})
+    wait_for((volume / "table").exists, what="the database")
+    subprocess.run(f"for i in $(seq 110); do head -c 500K /dev/zero >{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
+    assert site.scheduler.states_of(database)[-1] == "TASK_RUNNING" and not list_problems(site.master, "agent_stopped_filler")
 
 
 def test_an_app_that_fills_its_image(cluster, master, tmp_path):

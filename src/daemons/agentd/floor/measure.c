@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agentd/floor/closed.h"
 #include "agentd/floor/holders.h"
 #include "agentd/floor/results.h"
 #include "agentd/volumes/volumes.h"
@@ -31,12 +32,14 @@
 
 #define LOOK_FLAGS (AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC) // so that no file server is asked
 #define RECENT_NS (3600 * NS_PER_S) // without a baseline, files changed since then are growth
+#define TICK_NS (10 * NS_PER_MS)    // files' times lag by this much
 #define LOOK_MASK (STATX_BASIC_STATS | STATX_BTIME)
 
 enum {
     DEPTH_MAX = 256, // of directories, and of processes
     PROC_FILE_SIZE_MAX = 1 << 20,
     BLOCK_SIZE = 512,
+    CLOSED_RESERVES = 3, // closed files count from so many reserves above the floor
 };
 
 struct volume_files {
@@ -51,7 +54,6 @@ struct volume_files {
 
 struct tally {
     const struct statx *top; // only its file system counts, and it is left out itself
-    const uid_t *owner;      // only this user's files count; NULL: all
     int64_t since;           // wall clock
     int64_t deadline;        // monotonic; 0: none
     int64_t amount[FLOOR_UNITS];
@@ -111,13 +113,11 @@ static void walk(struct tally *t, int at, const char *name, int depth)
     if (depth > 0 &&
         ((file.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 || file.stx_ino == t->top->stx_ino))
         return;
-    if (t->owner == NULL || file.stx_uid == *t->owner) {
-        t->amount[FLOOR_FILES]++;
-        t->amount[FLOOR_BYTES] += bytes_of(&file);
-        if (is_since(file.stx_ctime, t->since)) {
-            t->changed[FLOOR_FILES]++;
-            t->changed[FLOOR_BYTES] += bytes_of(&file);
-        }
+    t->amount[FLOOR_FILES]++;
+    t->amount[FLOOR_BYTES] += bytes_of(&file);
+    if (is_since(file.stx_ctime, t->since)) {
+        t->changed[FLOOR_FILES]++;
+        t->changed[FLOOR_BYTES] += bytes_of(&file);
     }
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
@@ -169,7 +169,8 @@ struct search {
     struct measurement *m;
     struct executor_files *e;
     int64_t created, changed; // bytes in its open files: the growth of new ones; changed ones
-    struct map folders;       // as keys: where it may have closed some
+    int64_t closed;           // bytes in files that it has closed
+    const char *folder;       // of one of those
 };
 
 // A process with mounts of its own, as in an image, has other names for the sandbox's files.
@@ -213,21 +214,13 @@ static void add_open_file(struct search *s, int fds, const char *name)
         s->changed += bytes;
 }
 
-static void add_folders(struct search *s, long pid)
+static void add_closed(struct search *s, enum closed_by by, long id)
 {
-    AUTO_FREE char *link = mem_printf("/proc/%ld/cwd", pid);
-    char current[PATH_MAX] = "";
-    if (readlink(link, current, sizeof(current) - 1) < 0)
+    const struct closed_files *files = closed_find(&s->m->closed, by, id);
+    if (files == NULL)
         return;
-    const char *const folders[] = {"/tmp", "/var/tmp", current};
-    for (size_t i = 0; i < ARRAY_COUNT(folders); i++) {
-        AUTO_FREE char *inside = mem_printf("/proc/%ld/root%s", pid, folders[i]);
-        struct statx folder;
-        if (strcmp(folders[i], "/") != 0 &&
-            statx(AT_FDCWD, inside, LOOK_FLAGS, LOOK_MASK, &folder) == 0 &&
-            is_on_disk(&s->m->top, &folder) && is_outside(s->m, folders[i], &folder))
-            map_put(&s->folders, folders[i], s);
-    }
+    s->closed += files->bytes;
+    s->folder = files->folder;
 }
 
 // Includes the children that it has reaped. `wchar` also counts pipes, but tmpfs has nothing else.
@@ -253,8 +246,7 @@ static void add_process(struct search *s, long pid, int depth)
             add_open_file(s, dirfd(stream), entry->d_name);
     closedir(stream);
     s->e->now.written += read_written(s->m, pid);
-    if (depth > 0) // the supervisor is not where the task is
-        add_folders(s, pid);
+    add_closed(s, CLOSED_BY_PID, pid);
     AUTO_FREE char *pattern = mem_printf("/proc/%ld/task/*/children", pid);
     glob_t threads;
     if (depth >= DEPTH_MAX || glob(pattern, GLOB_NOSORT, NULL, &threads) != 0)
@@ -271,9 +263,9 @@ static void add_process(struct search *s, long pid, int depth)
     globfree(&threads);
 }
 
-static void search_folder(struct search *s, const char *path, const uid_t *owner)
+static void search_engine_volume(struct search *s, const char *path)
 {
-    struct tally t = {.top = &s->m->top, .owner = owner, .since = s->m->baseline_time};
+    struct tally t = {.top = &s->m->top, .since = s->m->baseline_time};
     walk(&t, AT_FDCWD, path, 0);
     if (t.changed[FLOOR_BYTES] <= s->changed + s->created)
         return;
@@ -282,17 +274,19 @@ static void search_folder(struct search *s, const char *path, const uid_t *owner
     note_place(s->m, s->e, path, (int64_t[]){t.amount[FLOOR_BYTES], 0});
 }
 
-// Counts the files of the sandbox's owner in the folders, and all files in the engine's volumes.
-static void search_folders(struct search *s)
+// Books the files that it has closed, up to what it has written to unknown places. Its user's ended
+// processes count as its own, unless it has a volume, where all those bytes may have gone.
+static void book_closed(struct search *s, int64_t elsewhere)
 {
+    struct executor_files *e = s->e;
     struct stat sandbox;
-    if (stat(s->e->directory, &sandbox) < 0)
-        return;
-    MAP_FOREACH (&s->folders, entry)
-        search_folder(s, entry->key, &sandbox.st_uid);
-    const char *const *volumes = (const void *)s->e->engine_volumes.data;
-    for (size_t i = 0; i < s->e->engine_volumes.size / sizeof(*volumes); i++)
-        search_folder(s, volumes[i], NULL);
+    if (!e->has_volume && stat(e->directory, &sandbox) == 0)
+        add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+    s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
+    e->now.closed = e->before.closed + s->closed;
+    e->outside += e->now.closed;
+    if (s->closed > 0)
+        note_place(s->m, e, s->folder, (int64_t[]){e->now.closed, 0});
 }
 
 // ---- on the thread ----
@@ -326,10 +320,12 @@ static void measure_executor(struct measurement *m, struct executor_files *e)
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
     int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s.created, 0);
+    const char *const *volumes = (const void *)e->engine_volumes.data;
     if (level->headroom < 0 && 2 * elsewhere >= level->step)
-        search_folders(&s);
-    e->outside_growth = m->has_baseline ? s.created + MIN(s.changed, elsewhere) : 0;
-    map_free(&s.folders);
+        for (size_t i = 0; i < e->engine_volumes.size / sizeof(*volumes); i++)
+            search_engine_volume(&s, volumes[i]);
+    book_closed(&s, elsewhere);
+    e->outside_growth = m->has_baseline ? s.created + MIN(s.changed, elsewhere) + s.closed : 0;
 }
 
 // Books a volume to the executor that has written most. A size limits no inodes. What a volume has
@@ -393,7 +389,18 @@ static void make_room(struct measurement *m)
     }
 }
 
-void measurement_run(struct measurement *m)
+// Far above the floor, nobody is judged, so closed files are not looked at.
+static void read_closed(struct measurement *m, int watch)
+{
+    const struct floor_level *level = &m->levels[FLOOR_BYTES];
+    if (m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve)
+        closed_collect(watch, m->work_dir, m->baseline_time - TICK_NS, m->growth[FLOOR_BYTES],
+                       m->arena, &m->closed);
+    else
+        closed_skip(watch);
+}
+
+void measurement_run(struct measurement *m, int watch)
 {
     struct statfs kind;
     m->has_failed = statfs(m->work_dir, &kind) < 0 ||
@@ -411,6 +418,7 @@ void measurement_run(struct measurement *m)
     m->promised = MAX(m->promised, 0);
     read_levels(m);
     make_room(m);
+    read_closed(m, watch);
     MAP_FOREACH (&m->executors, entry)
         measure_executor(m, entry->value);
     read_levels(m);
@@ -439,6 +447,12 @@ int64_t measure_volume_sizes(const struct agent *agent)
     return sum;
 }
 
+static void add_user(struct volume_files *v, struct executor_files *user)
+{
+    buf_append(&v->users, &user, sizeof(user));
+    user->has_volume = true;
+}
+
 static void add_volume(struct measurement *m, const struct agent *agent,
                        const struct agent_volume *volume, const struct measurement *baseline)
 {
@@ -456,7 +470,7 @@ static void add_volume(struct measurement *m, const struct agent *agent,
         const struct agent_executor *e = entry->value;
         struct executor_files *user = map_get(&m->executors, entry->key);
         if (user != NULL && map_has(&e->named_volumes, volume->id))
-            buf_append(&v->users, &user, sizeof(user));
+            add_user(v, user);
     }
 }
 
@@ -518,7 +532,7 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     for (size_t i = 0; i < count; i++) {
         struct volume_files *v = map_get(&m->volumes, volumes[i].source);
         if (v != NULL)
-            buf_append(&v->users, &files, sizeof(files));
+            add_user(v, files);
     }
 }
 
@@ -537,7 +551,8 @@ bool measure_lacks_export(const struct measurement *m, const struct agent_daemon
 }
 
 struct measurement *measurement_new(const struct agent_daemon *d,
-                                    const struct measurement *baseline)
+                                    const struct measurement *baseline,
+                                    const struct measurement *last)
 {
     struct agent *agent = d->agent;
     struct measurement *m = mem_zalloc(sizeof(*m));
@@ -550,6 +565,8 @@ struct measurement *measurement_new(const struct agent_daemon *d,
     m->baseline_time = baseline != NULL ? baseline->started.wall : m->started.wall;
     for (enum floor_unit unit = 0; baseline != NULL && unit < FLOOR_UNITS; unit++)
         m->baseline_used[unit] = baseline->levels[unit].used;
+    if (last != baseline)
+        closed_copy(&last->closed, m->arena, &m->closed);
     MAP_FOREACH (&agent->frameworks, entry)
         add_framework(m, entry->value, baseline);
     LIST_FOREACH (&agent->completed_frameworks, struct agent_framework, link, framework)
@@ -583,6 +600,7 @@ struct measurement *measurement_free(struct measurement *m)
     map_free(&m->executors);
     map_free(&m->volumes);
     map_free(&m->seen);
+    map_free(&m->closed);
     arena_free(m->arena);
     mem_free(m);
     return NULL;

@@ -14,7 +14,8 @@ struct executor_files {
     const char *folder; // `directory`, with the folders around it if they are only its own
     const char *work, *user, *task; // as people name them
     bool has_ended;
-    bool has_results;  // it is a job that has succeeded or ended
+    bool has_results; // it is a job that has succeeded or ended
+    bool has_volume;
     int64_t allowed;   // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
     struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
@@ -24,6 +25,7 @@ struct executor_files {
         int64_t transient[FLOOR_UNITS]; // layers, and deleted files that are open
         int64_t written;                // bytes, by its processes to any file
         int64_t created;                // bytes in open files elsewhere, born since `created_since`
+        int64_t closed;                 // bytes in files elsewhere that it closed near the floor
     } now, before;
     int64_t created_since;           // wall clock: the last baseline at which it had no such file
     int64_t outside, outside_growth; // bytes in other places, such as /tmp
@@ -58,15 +60,17 @@ struct measurement {
     // Private.
     struct statx top; // the work directory
     bool is_in_memory;
-    struct map seen; // the inodes of open files that have been counted
+    struct map seen;   // the inodes of open files that have been counted
+    struct map closed; // sums of closed.h, since the baseline
 };
 
-// `baseline` may be NULL, and is not kept.
+// The former measurements may be the same, or NULL, and are not kept.
 struct measurement *measurement_new(const struct agent_daemon *daemon,
-                                    const struct measurement *baseline);
+                                    const struct measurement *baseline,
+                                    const struct measurement *last);
 // If the disk is near its floor, this also deletes the directories that have been fetched. It
-// blocks.
-void measurement_run(struct measurement *m);
+// blocks. `watch` is from closed_watch().
+void measurement_run(struct measurement *m, int watch);
 struct measurement *measurement_free(struct measurement *m); // NULL is fine; returns NULL
 int64_t measure_volume_sizes(const struct agent *agent);     // as `volume_sizes`
 // Whether a live export has begun since the measurement did.
