@@ -16,7 +16,7 @@ done
 # another process. So the task has its own host name and pids, and ignores that signal. The shell stays, to reap orphans.
 trap '' HUP
 if unshare --uts --pid --fork true 2>/dev/null; then
-    # shellcheck disable=SC2016
-    exec unshare --uts --pid --fork --kill-child sh -ec 'printf "backup-%.57s" "$(uname -n)" >/proc/sys/kernel/hostname; python3 -B main.py; exit'
+    exec unshare --uts --pid --fork --kill-child sh -ec \
+        'python3 -c "import socket as s; s.sethostname((\"backup-\" + s.gethostname())[:64])"; python3 -B main.py; exit'
 fi
 exec python3 -B main.py
