@@ -39,16 +39,23 @@ def choose(found: list[Json], request: Json) -> Json:
     return good[-1]
 
 
+def tell_time(snapshot: Json) -> str:
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(snapshot["time"]))
+
+
 def describe_choice(repository: Repository, found: list[Json], snapshot: Json, request: Json) -> Json:
     """The newest snapshot may be of an empty volume that has replaced a lost one. So a warning names the last of the other volume."""
     size = repository.measure(snapshot)
     warnings = [INCOMPLETE] if snapshot["unprepared"] else []
+    newest = [one for one in found if one["path"] == snapshot["path"]][-1]
+    if newest is not snapshot and "snapshot" not in request:
+        warnings.append(f"This backup is of {tell_time(snapshot)}. The later ones are incomplete, but have newer files. "
+                        f"For that of {tell_time(newest)}, give --snapshot={newest['id']}")
     others = [one for one in found if "volume" in one and one["path"] != snapshot["path"]]
     if others and "snapshot" not in request:
         other = ([one for one in others if not one["unprepared"]] or others)[-1]
-        taken = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(other["time"]))
         warnings.append(f"This backup has {size:,} bytes. The last one of another volume with this name has "
-                        f"{repository.measure(other):,} bytes, and is of {taken}. For that one, give --snapshot={other['id']}")
+                        f"{repository.measure(other):,} bytes, and is of {tell_time(other)}. For that one, give --snapshot={other['id']}")
     return {"snapshots": [{**snapshot, "bytes": size}], "warnings": warnings}
 
 

@@ -168,6 +168,9 @@ def test_commands_failures_and_retention(secure):
     assert set(w.problems("bob")) == {("volume_backup_failed", "far")}
     unprepared = [one["id"] for one in w.list("ann", "db") if one["unprepared"]]
     assert len(unprepared) == 2  # a backup that somebody waits for removes nothing
+    status, said = w.run("ann", "volume restore db --as=older")
+    assert status == 0 and "--snapshot=" + unprepared[-1] in said, said
+    w.do("ann", "volume delete older --yes")
 
     # A new task keeps the problems. It removes old snapshots, and makes no further copy after the failed commands.
     w.do("admin", f"app restart {APP}")
