@@ -108,7 +108,8 @@ def test_a_secure_cluster_from_the_archive(static, lab):
 
     machine.check("echo MESOS_WORK_DIR=/data >/etc/default/mesos-slave")
     said = pages.Reader(lab, PAGE, user="ann", variants=["services"]).follow("Services from the archive")
-    _, join_as_agent, add_user = re.findall(r"^  (sudo .*)", said, re.M)
+    join, add_user = re.findall(r"^  (sudo .*)", said, re.M)
+    _, agent_token = re.findall(r"meseta\d+-\S+", said)
     machine.check("rm /etc/logrotate.d/mesos; /opt/meseta/bin/mesos cluster start")  # as at an upgrade
     machine.check("test -e /data/meta; test ! -e /etc/mesos-slave/work_dir; test ! -e /etc/logrotate.d/mesos")
     machine.check(add_user.replace("NAME", "ann") + "; pgrep -u mesos -x mesos-master", "ann")
@@ -116,7 +117,7 @@ def test_a_secure_cluster_from_the_archive(static, lab):
     machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo | grep idle", "ann")
     machine.check("/opt/meseta/libexec/mesos/slurm/sbatch --wrap='sleep 3600'", "ann")
     machine.wait("pgrep -u ann -xf 'sleep 3600'")
-    assert "has joined as an agent" in second.check("sudo tar -C /opt -xJf meseta-*.tar.xz; " + join_as_agent, "ann")
+    assert "has joined as an agent" in second.check(f"sudo tar -C /opt -xJf meseta-*.tar.xz; echo {agent_token} | {join}", "ann")
     machine.wait("/opt/meseta/libexec/mesos/slurm/sinfo -N | grep -w m2", "ann")
     machine.check("/opt/meseta/libexec/mesos/slurm/sbatch --wait --nodelist=%s --wrap='touch there'" % second.address, "ann")
     second.check("test -O there", "ann")
