@@ -162,7 +162,7 @@ void inherit_await_agents(struct marathon *m)
 {
     m->unlisted->awaited_at = m->now.mono;
     m->unlisted->list_count = nodes_count_lists(m);
-    m->unlisted->has_all_nodes = false;
+    m->unlisted->question = 0;
 }
 
 bool inherit_awaits_nodes(const struct marathon *m)
@@ -187,14 +187,18 @@ bool inherit_follow_nodes(struct marathon *m)
     struct unlisted *all = m->unlisted;
     if (!inherit_awaits_nodes(m))
         return false;
-    if (!all->has_all_nodes && find_all_nodes(m)) {
-        all->has_all_nodes = true;
+    if (all->question == 0 && find_all_nodes(m)) {
+        all->question = m->listing->question_count + 1;
         all->awaited_at = m->now.mono;
         listing_want(m, true);
-        m->listing->awaits_first = m->listing->wants_list;
     }
-    if (!all->has_all_nodes || m->listing->awaits_first)
+    if (all->question == 0)
         return false;
+    if (m->effects.list_tasks != NULL && m->listing->answered_count < all->question) {
+        if (!m->listing->is_asking && !m->listing->wants_list)
+            (void)listing_retry(m);
+        return false;
+    }
     m->epochs->awaits_nodes = false;
     marathon_keep(m, &stored_restored, "");
     queue_want_offers(m);
