@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import tarfile
+import time
 from pathlib import Path
 
 import pytest
@@ -179,6 +180,17 @@ def test_a_busy_database_stays_while_its_user_fills_the_disk(site):
     wait_for((volume / "table").exists, what="the database")
     subprocess.run(f"for i in $(seq 110); do head -c 500K /dev/zero >{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
     assert site.scheduler.states_of(database)[-1] == "TASK_RUNNING" and not list_problems(site.master, "agent_stopped_filler")
+
+
+def test_a_job_that_rewrites_its_checkpoint_stays(site):
+    site.create_volume("db", 25)
+    path = site.disk.path + "/checkpoint"
+    job = submit(site.service, f"while :; do head -c 2M /dev/zero >{path}.new; mv {path}.new {path}; sleep 0.05; done")
+    wait_for(lambda: os.path.exists(site.disk.inside + "/checkpoint"), what="the checkpoint")
+    for number in range(90):
+        Path(site.disk.inside, str(number)).write_bytes(bytes(MB // 2))
+        time.sleep(0.05)
+    assert site.state(job) == "RUNNING" and not list_problems(site.master, "agent_stopped_filler")
 
 
 def test_an_app_that_fills_its_image(cluster, master, tmp_path):

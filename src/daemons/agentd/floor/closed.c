@@ -2,6 +2,7 @@
 
 #include "agentd/floor/closed.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -20,8 +22,14 @@
 enum {
     BLOCK_SIZE = 512,
     KEY_SIZE = 32,
+    SIZES_MAX = 100000,
     BUFFER_SIZE = 64 << 10,
     READS_MAX = 64, // enough for the kernel's whole queue, though writers go on filling it
+};
+
+struct closed_watch {
+    int fd;           // -1: the kernel has refused
+    struct map sizes; // path -> int64_t: its bytes
 };
 
 struct collecting {
@@ -30,19 +38,38 @@ struct collecting {
     int64_t since;
     struct arena *arena;
     struct map sums;
-    struct map seen; // inodes, as keys
-    int64_t total;
+    int64_t total; // also of the files in the work directory
     bool has_overflowed;
 };
 
 // Events have handles and not descriptors, which would keep the room of deleted files.
-int closed_watch(const char *work_dir)
+struct closed_watch *closed_watch_new(const char *work_dir)
 {
-    int fd = fanotify_init(FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
-    if (fanotify_mark(fd, FAN_MARK_ADD | FAN_MARK_FILESYSTEM, FAN_CLOSE_WRITE, AT_FDCWD, work_dir) <
-        0)
-        fd_close_at(&fd);
-    return fd;
+    struct closed_watch *w = mem_zalloc(sizeof(*w));
+    w->fd = fanotify_init(FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
+    if (w->fd < 0 || fanotify_mark(w->fd, FAN_MARK_ADD | FAN_MARK_FILESYSTEM, FAN_CLOSE_WRITE,
+                                   AT_FDCWD, work_dir) < 0) {
+        log_info("Outside the work directory, only open files count as a task's. fanotify: %s",
+                 strerror(errno));
+        fd_close_at(&w->fd);
+    }
+    return w;
+}
+
+static void forget_sizes(struct closed_watch *w)
+{
+    MAP_FOREACH (&w->sizes, entry)
+        mem_free(entry->value);
+    map_free(&w->sizes);
+}
+
+void closed_watch_free(struct closed_watch *w)
+{
+    if (w == NULL)
+        return;
+    fd_close_at(&w->fd);
+    forget_sizes(w);
+    mem_free(w);
 }
 
 static void add(struct map *sums, struct arena *arena, const char *key, struct closed_files more)
@@ -63,7 +90,20 @@ static const char *write_key(enum closed_by by, long id, char key[KEY_SIZE])
     return key;
 }
 
-static void take_event(struct collecting *c, struct fanotify_event_metadata *event)
+// Returns what the file has gained since its path was last seen.
+static int64_t note_size(struct closed_watch *w, const char *path, const struct statx *file,
+                         int64_t since)
+{
+    int64_t bytes = (int64_t)file->stx_blocks * BLOCK_SIZE;
+    struct statx_timestamp made =
+        (file->stx_mask & STATX_BTIME) != 0 ? file->stx_btime : file->stx_ctime;
+    bool is_new = time_add(time_from_s(made.tv_sec), made.tv_nsec) >= since;
+    AUTO_FREE int64_t *former = map_put(&w->sizes, path, mem_dup(&bytes, sizeof(bytes)));
+    return former != NULL ? bytes - *former : is_new ? bytes : 0;
+}
+
+static void take_event(struct closed_watch *w, struct collecting *c,
+                       struct fanotify_event_metadata *event)
 {
     if ((event->mask & FAN_Q_OVERFLOW) != 0) {
         c->has_overflowed = true;
@@ -72,27 +112,26 @@ static void take_event(struct collecting *c, struct fanotify_event_metadata *eve
     struct fanotify_event_info_fid *info = (void *)(event + 1);
     AUTO_CLOSE int fd = open_by_handle_at(c->disk_fd, (void *)info->handle, O_PATH | O_CLOEXEC);
     AUTO_FREE char *link = mem_printf("/proc/self/fd/%d", fd);
-    char path[PATH_MAX] = "", key[KEY_SIZE] = "";
-    struct stat file;
-    if (fstat(fd, &file) < 0 || file.st_nlink == 0 || readlink(link, path, sizeof(path) - 1) < 0)
+    char path[PATH_MAX] = "", key[KEY_SIZE];
+    struct statx file;
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &file) < 0 ||
+        file.stx_nlink == 0 || readlink(link, path, sizeof(path) - 1) < 0)
         return;
-    text_write_u64(key, file.st_ino);
-    if (time_add(time_from_s(file.st_ctim.tv_sec), file.st_ctim.tv_nsec) < c->since ||
-        (text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/') ||
-        map_put(&c->seen, key, c) != NULL)
+    int64_t gain = note_size(w, path, &file, c->since);
+    c->total += gain;
+    if (text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/')
         return;
     bool runs = event->pid > 0 && kill(event->pid, 0) == 0;
-    write_key(runs ? CLOSED_BY_PID : CLOSED_BY_UID, runs ? event->pid : (long)file.st_uid, key);
-    add(&c->sums, c->arena, key, (struct closed_files){file.st_blocks * BLOCK_SIZE, dirname(path)});
-    c->total += file.st_blocks * BLOCK_SIZE;
+    write_key(runs ? CLOSED_BY_PID : CLOSED_BY_UID, runs ? event->pid : (long)file.stx_uid, key);
+    add(&c->sums, c->arena, key, (struct closed_files){gain, dirname(path)});
 }
 
 // Empties the queue. `c` is NULL if the events are of no interest.
-static void read_events(int watch, struct collecting *c)
+static void read_events(struct closed_watch *w, struct collecting *c)
 {
     AUTO_FREE char *buffer = mem_alloc(BUFFER_SIZE);
     ssize_t size;
-    for (int i = 0; i < READS_MAX && (size = read(watch, buffer, BUFFER_SIZE)) > 0; i++) {
+    for (int i = 0; i < READS_MAX && (size = read(w->fd, buffer, BUFFER_SIZE)) > 0; i++) {
         // The kernel aligns events to four bytes, and their struct needs eight.
         union {
             struct fanotify_event_metadata head;
@@ -100,17 +139,18 @@ static void read_events(int watch, struct collecting *c)
         } event;
         for (ssize_t at = 0; c != NULL && at < size; at += event.head.event_len) {
             memcpy(event.bytes, buffer + at, MIN(sizeof(event), (size_t)(size - at)));
-            take_event(c, &event.head);
+            take_event(w, c, &event.head);
         }
     }
 }
 
-void closed_skip(int watch)
+void closed_skip(struct closed_watch *watch)
 {
+    forget_sizes(watch);
     read_events(watch, NULL);
 }
 
-void closed_collect(int watch, const char *work_dir, int64_t since, int64_t growth,
+void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since, int64_t growth,
                     struct arena *arena, struct map *sums)
 {
     AUTO_CLOSE int disk_fd = open(work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -125,7 +165,8 @@ void closed_collect(int watch, const char *work_dir, int64_t since, int64_t grow
             (struct closed_files){(int64_t)((double)sum->bytes * scale), sum->folder});
     }
     map_free(&c.sums);
-    map_free(&c.seen);
+    if (watch->sizes.count > SIZES_MAX)
+        forget_sizes(watch);
 }
 
 void closed_copy(const struct map *from, struct arena *arena, struct map *sums)

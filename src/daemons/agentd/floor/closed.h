@@ -3,7 +3,8 @@
 // Learns from the kernel which files were written and closed on the disk of the work directory, so
 // nobody has to search for them. That needs root, and a file system that fanotify can watch.
 //
-// A file is booked to its writer's pid. If that process has ended, it is booked to its owner's uid.
+// What a file has gained is booked to its writer's pid, or to its owner's uid if that process has
+// ended. The last size of each path is kept, so a file that is only rewritten gains nothing.
 
 #pragma once
 
@@ -20,14 +21,16 @@ struct closed_files {
     const char *folder; // of the last one
 };
 
-// Returns a descriptor that collects such files, or -1.
-int closed_watch(const char *work_dir);
-// Adds those outside the work directory that have changed since that wall time to `sums`, whose
-// values are in the arena. If the kernel has dropped some, the others stand for all of `growth`.
-// It blocks.
-void closed_collect(int watch, const char *work_dir, int64_t since, int64_t growth,
+struct closed_watch;
+struct closed_watch *closed_watch_new(const char *work_dir); // it blocks
+void closed_watch_free(struct closed_watch *watch);          // NULL is fine
+
+// Adds the files outside the work directory to `sums`, whose values are in the arena. An unknown
+// file counts if it was made since that wall time. If the kernel has dropped some, the others stand
+// for all of `growth`. It blocks.
+void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since, int64_t growth,
                     struct arena *arena, struct map *sums);
-void closed_skip(int watch);
+void closed_skip(struct closed_watch *watch); // forgets all files so far
 void closed_copy(const struct map *from, struct arena *arena, struct map *sums);
 // Returns NULL if it has closed none.
 const struct closed_files *closed_find(const struct map *sums, enum closed_by by, long id);

@@ -19,7 +19,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "agentd/floor/closed.h"
 #include "agentd/floor/holders.h"
 #include "agentd/floor/results.h"
 #include "agentd/troubles.h"
@@ -57,15 +56,16 @@ struct round {
     struct buf sandboxes;            // const char *: those to empty
     struct results_order results;
     size_t deleted_count;
-    int watch_fd;         // or -1
-    int ballast_fd;       // or -1
-    int64_t ballast_size; // 0: give it up
+    struct closed_watch *watch; // NULL at first
+    int ballast_fd;             // or -1
+    int64_t ballast_size;       // 0: give it up
 };
 
 struct agent_defence {
     struct agent_daemon *daemon;
     struct round *running;
-    int watch_fd, ballast_fd;            // -1: there is none, or the round has it
+    struct closed_watch *watch;          // NULL while a round has it
+    int ballast_fd;                      // -1: there is none, or the round has it
     struct measurement *last, *baseline; // they may be the same
     bool is_due;                         // whatever the next look shows
     int64_t pause_until, repeat_at;      // monotonic
@@ -266,9 +266,9 @@ static void run_round(struct env_work *work)
         results_empty(sandboxes[i]);
     set_ballast(round);
     round->deleted_count = results_delete(&round->results);
-    if (round->watch_fd < 0)
-        round->watch_fd = closed_watch(round->measurement->work_dir);
-    measurement_run(round->measurement, round->watch_fd);
+    if (round->watch == NULL)
+        round->watch = closed_watch_new(round->measurement->work_dir);
+    measurement_run(round->measurement, round->watch);
 }
 
 static void round_free(struct env_work *work)
@@ -276,7 +276,7 @@ static void round_free(struct env_work *work)
     struct round *round = CONTAINER_OF(work, struct round, work);
     measurement_free(round->measurement);
     buf_free(&round->sandboxes);
-    fd_close_at(&round->watch_fd);
+    closed_watch_free(round->watch);
     fd_close_at(&round->ballast_fd);
     mem_free(round);
 }
@@ -287,7 +287,7 @@ static void on_round_done(struct env_work *work)
     struct agent_defence *f = round->owner;
     struct measurement *m = TAKE_PTR(round->measurement);
     struct instant now = env_now(f->daemon->env);
-    f->watch_fd = TAKE_FD(round->watch_fd);
+    f->watch = TAKE_PTR(round->watch);
     f->ballast_fd = TAKE_FD(round->ballast_fd);
     f->deleted_count += round->deleted_count;
     if (round->deleted_count > 0)
@@ -322,7 +322,7 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .owner = f,
                             .measurement = measurement_new(d, f->baseline, f->last),
                             .results = *results,
-                            .watch_fd = TAKE_FD(f->watch_fd),
+                            .watch = TAKE_PTR(f->watch),
                             .ballast_fd = TAKE_FD(f->ballast_fd),
                             .ballast_size = ballast_size};
     struct arena *arena = round->measurement->arena;
@@ -420,7 +420,7 @@ struct agent_defence *agent_defence_new(struct agent_daemon *d)
 {
     struct agent_defence *f = mem_zalloc(sizeof(*f));
     f->daemon = d;
-    f->watch_fd = f->ballast_fd = -1;
+    f->ballast_fd = -1;
     return f;
 }
 
@@ -436,7 +436,7 @@ void agent_defence_free(struct agent_defence *f)
     MAP_FOREACH (&f->stops, entry)
         arena_free(((struct stop *)entry->value)->arena);
     map_free(&f->stops);
-    fd_close_at(&f->watch_fd);
+    closed_watch_free(f->watch);
     fd_close_at(&f->ballast_fd);
     mem_free(f);
 }

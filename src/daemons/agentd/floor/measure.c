@@ -19,7 +19,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agentd/floor/closed.h"
 #include "agentd/floor/holders.h"
 #include "agentd/floor/results.h"
 #include "agentd/volumes/volumes.h"
@@ -283,7 +282,7 @@ static void book_closed(struct search *s, int64_t elsewhere)
     if (!e->has_volume && stat(e->directory, &sandbox) == 0)
         add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
     s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
-    e->now.closed = e->before.closed + s->closed;
+    e->now.closed = MAX(e->before.closed + s->closed, 0);
     e->outside += e->now.closed;
     if (s->closed > 0)
         note_place(s->m, e, s->folder, (int64_t[]){e->now.closed, 0});
@@ -390,7 +389,7 @@ static void make_room(struct measurement *m)
 }
 
 // Far above the floor, nobody is judged, so closed files are not looked at.
-static void read_closed(struct measurement *m, int watch)
+static void read_closed(struct measurement *m, struct closed_watch *watch)
 {
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     if (m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve)
@@ -400,7 +399,7 @@ static void read_closed(struct measurement *m, int watch)
         closed_skip(watch);
 }
 
-void measurement_run(struct measurement *m, int watch)
+void measurement_run(struct measurement *m, struct closed_watch *watch)
 {
     struct statfs kind;
     m->has_failed = statfs(m->work_dir, &kind) < 0 ||

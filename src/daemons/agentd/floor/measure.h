@@ -7,6 +7,7 @@
 
 #include "agent/floor.h"
 #include "agentd/daemon.h"
+#include "agentd/floor/closed.h"
 
 // Arrays of FLOOR_UNITS have an amount in each unit.
 struct executor_files {
@@ -69,8 +70,8 @@ struct measurement *measurement_new(const struct agent_daemon *daemon,
                                     const struct measurement *baseline,
                                     const struct measurement *last);
 // If the disk is near its floor, this also deletes the directories that have been fetched. It
-// blocks. `watch` is from closed_watch().
-void measurement_run(struct measurement *m, int watch);
+// blocks.
+void measurement_run(struct measurement *m, struct closed_watch *watch);
 struct measurement *measurement_free(struct measurement *m); // NULL is fine; returns NULL
 int64_t measure_volume_sizes(const struct agent *agent);     // as `volume_sizes`
 // Whether a live export has begun since the measurement did.
