@@ -185,7 +185,7 @@ def test_a_busy_database_stays_while_its_user_fills_the_disk(site):
 def test_a_job_that_rewrites_its_checkpoint_stays(site):
     site.create_volume("db", 25)
     path = site.disk.path + "/checkpoint"
-    job = submit(site.service, f"while :; do head -c 2M /dev/zero >{path}.new; mv {path}.new {path}; sleep 0.05; done")
+    job = submit(site.service, f"while :; do head -c 400K /dev/zero >{path}.new; mv {path}.new {path}; sleep 0.01; done")
     wait_for(lambda: os.path.exists(site.disk.inside + "/checkpoint"), what="the checkpoint")
     for number in range(90):
         Path(site.disk.inside, str(number)).write_bytes(bytes(MB // 2))
