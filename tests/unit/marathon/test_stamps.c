@@ -172,7 +172,6 @@ static void test_one_restore_accounts_for_an_epoch(void **state)
     story_restart(&s);
     change(&s, "POST", "/v2/apps", APP("/newer"), 201);
     story_restore(&s);
-    story_pass(&s, 10); // until it has seen all nodes
     const char *record = map_get(&w->stored, "restored");
     assert_non_null(record);
     story_restart(&s);

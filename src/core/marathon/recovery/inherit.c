@@ -17,6 +17,7 @@
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
+#define LOOK_NS (NS_PER_S / 2)     // between looks at the lists while a node is awaited
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
 enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
@@ -27,6 +28,15 @@ static void on_timer(struct timer *timer, struct instant now)
 {
     (void)now;
     queue_want_offers(CONTAINER_OF(timer, struct unlisted, timer)->marathon);
+}
+
+static void on_look(struct timer *timer, struct instant now)
+{
+    struct marathon *m = CONTAINER_OF(timer, struct unlisted, look)->marathon;
+    if (!inherit_awaits_nodes(m))
+        return;
+    nodes_renew(m);
+    timer_set(&m->timers, timer, now.mono + LOOK_NS);
 }
 
 static void revive_at(struct unlisted *all, int64_t deadline)
@@ -40,6 +50,7 @@ void inherit_init(struct marathon *m)
     m->unlisted = arena_zalloc(m->arena, sizeof(*m->unlisted));
     m->unlisted->marathon = m;
     m->unlisted->timer.run = on_timer;
+    m->unlisted->look.run = on_look;
 }
 
 static void begin(struct marathon *m, bool has_tasks)
@@ -136,6 +147,7 @@ static void free_tasks(struct marathon *m)
 void inherit_free(struct marathon *m)
 {
     free_tasks(m);
+    timer_cancel(&m->timers, &m->unlisted->look);
     MAP_FOREACH (&m->unlisted->down, app)
         mem_free(app->value);
     map_free(&m->unlisted->down);
@@ -187,6 +199,8 @@ bool inherit_follow_nodes(struct marathon *m)
     struct unlisted *all = m->unlisted;
     if (!inherit_awaits_nodes(m))
         return false;
+    if (!timer_is_set(&all->look))
+        timer_set(&m->timers, &all->look, m->now.mono + LOOK_NS);
     if (all->question == 0 && find_all_nodes(m)) {
         all->question = m->listing->question_count + 1;
         all->awaited_at = m->now.mono;

@@ -36,6 +36,7 @@ struct unlisted {
     struct map down;     // id of an app without a definition -> its user, or ""
     struct map accepted; // the same, once their loss is accepted: stored, and no trouble
     struct timer timer;  // asks for offers when a wait is over
+    struct timer look;   // renews the list of nodes while one is awaited
 };
 
 enum task_verdict inherit_get_verdict(struct app *app, const char *task_id,
