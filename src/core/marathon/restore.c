@@ -295,6 +295,8 @@ static void take_list(struct reading *l, bool is_whole)
         if (e->is_live && runs_is_newer(m, e->task.id)) {
             inherit_add_listed(m, e->task.id, e->task.agent_id);
             runs_note_newer(m, e->task.id, NULL);
+        } else if (e->is_live && inherit_awaits_nodes(m)) {
+            inherit_add_listed(m, e->task.id, e->task.agent_id); // that wait ends with a list
         }
         if (doc_is(e->json, "state", "TASK_UNREACHABLE"))
             loss_note_unreachable(m, e->task.id, e->task.user);

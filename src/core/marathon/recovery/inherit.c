@@ -174,7 +174,7 @@ void inherit_await_agents(struct marathon *m)
 {
     m->unlisted->awaited_at = m->now.mono;
     m->unlisted->list_count = nodes_count_lists(m);
-    m->unlisted->question = 0;
+    m->unlisted->has_all_nodes = false;
 }
 
 bool inherit_awaits_nodes(const struct marathon *m)
@@ -201,18 +201,13 @@ bool inherit_follow_nodes(struct marathon *m)
         return false;
     if (!timer_is_set(&all->look))
         timer_set(&m->timers, &all->look, m->now.mono + LOOK_NS);
-    if (all->question == 0 && find_all_nodes(m)) {
-        all->question = m->listing->question_count + 1;
+    if (!all->has_all_nodes && find_all_nodes(m)) {
+        all->has_all_nodes = true;
         all->awaited_at = m->now.mono;
         listing_want(m, true);
     }
-    if (all->question == 0)
+    if (!all->has_all_nodes || m->listing->is_asking || m->listing->wants_list || listing_retry(m))
         return false;
-    if (m->effects.list_tasks != NULL && m->listing->answered_count < all->question) {
-        if (!m->listing->is_asking && !m->listing->wants_list)
-            (void)listing_retry(m);
-        return false;
-    }
     m->epochs->awaits_nodes = false;
     marathon_keep(m, &stored_restored, "");
     queue_want_offers(m);
@@ -406,9 +401,10 @@ static struct inherited_task *add_task(struct marathon *m, const char *key, cons
 void inherit_add_listed(struct marathon *m, const char *task_id, const char *agent_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    if (find_task(m, task_id) != NULL || inherit_has_launched(m, task_id))
+    const char *key = find_key(m, task_id, arena);
+    if (key == NULL || find_task(m, task_id) != NULL || inherit_has_launched(m, task_id))
         return;
-    add_task(m, find_key(m, task_id, arena), task_id, agent_id, m->is_subscribed);
+    add_task(m, key, task_id, agent_id, m->is_subscribed);
     listing_want(m, true);
 }
 

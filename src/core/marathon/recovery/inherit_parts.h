@@ -31,7 +31,7 @@ struct unlisted {
     struct marathon *marathon;
     int64_t awaited_at;  // monotonic: since when it waits for agents; 0: it has not subscribed
     uint64_t list_count; // nodes_count_lists() when it last looked for them
-    size_t question;     // the listing's first one since none is away; 0: one may be
+    bool has_all_nodes;  // none is away any more, and only their tasks are still being listed
     struct map apps;     // see find_key -> a map: task id -> struct inherited_task
     struct map down;     // id of an app without a definition -> its user, or ""
     struct map accepted; // the same, once their loss is accepted: stored, and no trouble
