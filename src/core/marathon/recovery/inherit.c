@@ -67,7 +67,6 @@ void inherit_begin(struct marathon *m)
     m->epochs->has_taken_over = true;
     m->epochs->has_listed_loss = false;
     m->epochs->awaits_nodes = true;
-    marathon_keep(m, &stored_restored, "");
     marathon_keep(m, &stored_inheritance, "");
     listing_want(m, true); // for the lost epochs, and the numbers of runs that have ended
 }
@@ -94,6 +93,7 @@ static char *write_inheritance(const struct marathon *m, const char *id)
     doc_begin(&w, &text);
     JSON_KEY_BOOL(&w, "tasks", m->inheritance->has_tasks);
     JSON_KEY_BOOL(&w, "listed", m->epochs->has_listed_loss);
+    JSON_KEY_BOOL(&w, "awaitsNodes", m->epochs->awaits_nodes);
     JSON_KEY_I64(&w, "lostAt", m->inheritance->lost_at);
     DOC_OPEN_OBJECT(&w, "users");
     MAP_FOREACH (&m->unlisted->accepted, app)
@@ -110,6 +110,7 @@ static int read_inheritance(struct marathon *m, const struct stored_record *reco
     begin(m, json_tree_is_true(record->json, "tasks"));
     m->epochs->has_listed_loss = json_tree_is_true(record->json, "listed");
     m->epochs->has_taken_over = m->inheritance->has_tasks && !m->epochs->has_listed_loss;
+    m->epochs->awaits_nodes |= json_tree_is_true(record->json, "awaitsNodes");
     m->inheritance->lost_at = json_tree_integer(record->json, "lostAt");
     JSON_TREE_FOREACH (json_tree_get(record->json, "users"), app)
         if (app->key != NULL && app->text != NULL)
@@ -209,7 +210,10 @@ bool inherit_follow_nodes(struct marathon *m)
     if (!all->has_all_nodes || m->listing->is_asking || m->listing->wants_list || listing_retry(m))
         return false;
     m->epochs->awaits_nodes = false;
-    marathon_keep(m, &stored_restored, "");
+    if (m->epochs->restored_at != 0)
+        marathon_keep(m, &stored_restored, "");
+    if (m->inheritance != NULL)
+        marathon_keep(m, &stored_inheritance, "");
     queue_want_offers(m);
     return true;
 }

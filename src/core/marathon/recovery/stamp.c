@@ -212,7 +212,7 @@ static int read_restored(struct marathon *m, const struct stored_record *record,
                                 : INT64_MAX;
     all->restored_number = (uint64_t)json_tree_integer(record->json, "lastRun");
     all->awaits_agents = json_tree_is_true(record->json, "awaitsAgents");
-    all->awaits_nodes = json_tree_is_true(record->json, "awaitsNodes");
+    all->awaits_nodes |= json_tree_is_true(record->json, "awaitsNodes");
     return 0;
 }
 
