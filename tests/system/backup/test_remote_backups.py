@@ -170,7 +170,7 @@ def test_commands_failures_and_retention(secure):
     assert len(unprepared) == 2  # a backup that somebody waits for removes nothing
     status, said = w.run("ann", "volume restore db --as=older")
     assert status == 0 and "--snapshot=" + unprepared[-1] in said, said
-    w.do("ann", "volume delete older --yes")
+    w.do("ann", "volume remove older --yes")
 
     # A new task keeps the problems. It removes old snapshots, and makes no further copy after the failed commands.
     w.do("admin", f"app restart {APP}")
