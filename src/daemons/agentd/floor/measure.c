@@ -28,6 +28,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/docker/places.h"
+#include "model/task_state.h"
 
 #define LOOK_FLAGS (AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC) // so that no file server is asked
 #define RECENT_NS (3600 * NS_PER_S) // without a baseline, files changed since then are growth
@@ -494,7 +495,7 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
     holders_name(task, m->arena, files);
     files->has_ended = e->state == EXECUTOR_TERMINATED;
     files->has_results =
-        (files->has_ended || task->state == MESOS__V1__TASK_STATE__TASK_FINISHED) &&
+        (files->has_ended || task_state_is_terminal(task->state)) &&
         agent_job_name_size(e->id) > 0;
     if (!files->has_ended)
         files->allowed = (int64_t)agent_executor_limits(e).disk_bytes;

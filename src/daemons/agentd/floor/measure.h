@@ -15,7 +15,7 @@ struct executor_files {
     const char *folder; // `directory`, with the folders around it if they are only its own
     const char *work, *user, *task; // as people name them
     bool has_ended;
-    bool has_results; // it is a job that has succeeded or ended
+    bool has_results; // it is a job whose task has ended
     bool has_volume;
     int64_t allowed;   // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
