@@ -199,6 +199,9 @@ def test_the_status_names_the_command_for_each_lost_volume(secure):
     w.deploy("ann", "mounted", "true")
     w.do("admin", "volume backup")
     secure["a1"].agent.kill_machine()
+    for root in leftovers.find_cgroups(secure.cluster.cgroups_root):  # the empty ones would have gone with the machine
+        for group in filter(pathlib.Path.is_dir, pathlib.Path(root).iterdir()):
+            leftovers.remove_cgroup(group)
     w.do("admin", "node remove a1 --yes --abandon-volumes")
 
     def list_commands():
