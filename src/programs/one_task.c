@@ -390,9 +390,8 @@ void one_task_put_cause(struct buf *message)
     AUTO_FREE char *path = mem_printf("%s/" TASK_FAILURE_FILE, sandbox != NULL ? sandbox : ".");
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     // The executor may have more rights than the task, so the file must be no link to another.
-    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode) || file.st_nlink != 1)
-        return;
-    ssize_t size = read(fd, text, sizeof(text));
+    bool is_own = fd >= 0 && fstat(fd, &file) == 0 && S_ISREG(file.st_mode) && file.st_nlink == 1;
+    ssize_t size = is_own ? read(fd, text, sizeof(text)) : readlink(path, text, sizeof(text));
     for (ssize_t i = 0; i < size && text[i] != '\n'; i++)
         buf_printf(message, "%s%c", i == 0 ? ": " : "",
                    text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');

@@ -30,8 +30,9 @@
 enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 
 // A task may say why it failed in this file of its sandbox. The executor adds the first line to its
-// message.
+// message. On a full disk, it is a symbolic link whose target is that line: a short one needs no block.
 #define TASK_FAILURE_FILE "mesos-failure.txt"
+#define TASK_FAILURE_SHORT_TEXT "cannot write to its sandbox"
 // If that line is "MARK Not started: CAUSE", the task's program has not begun. The framework draws
 // the mark for each launch, and keeps it from the program. A task that opens its files itself, as
 // mesos-slurm-node does, finds the mark in the first variable. With the second, such a task does

@@ -233,7 +233,11 @@ static void write_failure(const struct node *node, const char *mark, const struc
 {
     const char *line = arena_printf(node->arena, "%s%s\n", mark, err->text);
     umask(022);
-    (void)file_write(failure_path(node), line, strlen(line), NULL);
+    if (file_write(failure_path(node), line, strlen(line), NULL) == 0)
+        return;
+    (void)unlink(failure_path(node));
+    if (symlink(arena_printf(node->arena, "%s" TASK_FAILURE_SHORT_TEXT, mark), failure_path(node)) < 0)
+        perror(failure_path(node));
 }
 
 // Tells the service that another node may try. Returns `code`.
@@ -249,7 +253,8 @@ static void revoke_mark(const struct node *node)
     const char *mark = node_getenv(TASK_MARK_VARIABLE);
     AUTO_CLOSE int fd = open(failure_path(node), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     char *text = arena_zalloc(node->arena, strlen(mark) + 1);
-    if (fd >= 0 && read(fd, text, strlen(mark)) > 0 && strcmp(text, mark) == 0)
+    if ((readlink(failure_path(node), text, strlen(mark)) > 0 || read(fd, text, strlen(mark)) > 0) &&
+        strcmp(text, mark) == 0)
         unlink(failure_path(node));
 }
 
@@ -599,7 +604,7 @@ static int run(struct node *node, struct error *err)
     node_make_own_variables(node);
     int r = node->needs_tls ? write_key_file(node, err) : 0;
     if (r < 0)
-        return r;
+        return node->rank == 0 ? refuse(node, r, err) : r;
     if (node->rank == 0)
         node_make_environment(node, &addresses);
     sigset_t all;

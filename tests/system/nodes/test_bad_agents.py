@@ -47,15 +47,15 @@ def test_what_can_never_start_ends_with_its_reason(cluster):
         assert element["taskId"].endswith("._app.3")
 
 
-def start_without_folder(cluster, good_count):
-    """The agent `bad` sees an empty folder in place of the shared one."""
+def start_without_folder(cluster, good_count, fault='mount -t tmpfs -o ro none "$0"'):
+    """The agent `bad` sees an empty folder in place of the shared one, or has another fault."""
     shared = pathlib.Path(cluster.path("shared"))
     shared.mkdir()
     master = cluster.start_master(allocation_interval="50ms")
-    hide = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o ro none "$0" && exec "$@"', str(shared)]
+    hide = ["unshare", "--mount", "sh", "-c", fault + ' && exec "$@"', str(shared)]
     for name in ["bad"] + ["good%d" % i for i in range(good_count)]:
         port = find_port()
-        cluster.start_agent(hostname=name, prefix=hide if name == "bad" else (),
+        cluster.start_agent(hostname=name, prefix=hide if name == "bad" else (), work_dir=cluster.path(name),
                             resources="cpus:%d;mem:8000;ports:[%d-%d]" % (4 if name == "bad" else 1, port, port))
     service = Marathon(cluster, master).start()
     environment = {"PATH": "%s/slurm:%s:/usr/bin:/bin" % (BIN, BIN), "MESOS_MASTER": master.address, "HOME": cluster.directory,
@@ -76,6 +76,19 @@ def test_a_node_without_the_shared_folder_eats_no_backlog(cluster):
         mesos queue nodes | grep -c 'bad  *resting .*cannot enter'
         await "squeue -h -j $array | grep NodeCannotStart"
         scancel $filler; await '[ -z "$(squeue -h)" ]'; sort ran | xargs""") == ["1", "bad", "1", "1 2 3 4 5 6 job"]
+
+
+@pytest.mark.root
+def test_a_job_starts_elsewhere_if_its_sandbox_has_no_room(cluster):
+    """The disk has filled so recently that its agent does not know."""
+    sandboxes = cluster.path("bad/slaves")
+    fill = f"mkdir -p {sandboxes} && mount -t tmpfs -o size=4k none {sandboxes} && head -c 4k /dev/zero >{sandboxes}/.filler"
+    service, shared, shell = start_without_folder(cluster, 1, fill)
+    hold = "filler=$(submit -w good0 --wrap='touch full; sleep 100'); await 'test -e full'\n"
+    release = "\nawait \"mesos job runs $id | grep 'Not started: cannot write'\"; scancel $filler; ended $id; cat ran; rm ran full"
+    assert shell(hold + "id=$(submit --wrap='echo sbatch >>ran')" + release) == ["sbatch"]
+    (shared / "job.sh").write_text(f"#!/bin/sh\necho script >>{shared}/ran\n")
+    assert shell(hold + "id=$(mesos job submit --sandbox ./job.sh)" + release) == ["script"]
 
 
 @pytest.mark.root

@@ -211,9 +211,10 @@ static char *fill_argument(const struct making *t, const char *text)
 static char *define_failure(const struct making *t, const char *mark)
 {
     return arena_printf(t->arena,
-                        "fail() { printf '%s%%s\\n' \"$1\" >\"$MESOS_SANDBOX\"/" TASK_FAILURE_FILE
-                        "; exit 126; }\n",
-                        mark);
+                        "fail() { f=\"$MESOS_SANDBOX\"/" TASK_FAILURE_FILE "; "
+                        "printf '%s%%s\\n' \"$1\" >\"$f\" || "
+                        "command -p ln -sf '%s" TASK_FAILURE_SHORT_TEXT "' \"$f\"; exit 126; }\n",
+                        mark, mark);
 }
 
 // Ends the last command. If that fails, the executor adds the words to the task's message.
