@@ -79,16 +79,18 @@ def test_a_node_without_the_shared_folder_eats_no_backlog(cluster):
 
 
 @pytest.mark.root
-def test_a_job_starts_elsewhere_if_its_sandbox_has_no_room(cluster):
-    """The disk has filled so recently that its agent does not know."""
+@pytest.mark.parametrize("command", ["submit ../job.sh", "mesos job submit --sandbox ../job.sh"])
+def test_a_job_starts_elsewhere_if_its_sandbox_has_no_room(cluster, command):
+    """The script takes the last room, before the agent knows of a full disk."""
     sandboxes = cluster.path("bad/slaves")
-    fill = f"mkdir -p {sandboxes} && mount -t tmpfs -o size=4k none {sandboxes} && head -c 4k /dev/zero >{sandboxes}/.filler"
-    service, shared, shell = start_without_folder(cluster, 1, fill)
-    hold = "filler=$(submit -w good0 --wrap='touch full; sleep 100'); await 'test -e full'\n"
-    release = "\nawait \"mesos job runs $id | grep 'Not started: cannot write'\"; scancel $filler; ended $id; cat ran; rm ran full"
-    assert shell(hold + "id=$(submit --wrap='echo sbatch >>ran')" + release) == ["sbatch"]
-    (shared / "job.sh").write_text(f"#!/bin/sh\necho script >>{shared}/ran\n")
-    assert shell(hold + "id=$(mesos job submit --sandbox ./job.sh)" + release) == ["script"]
+    service, shared, shell = start_without_folder(cluster, 1, f"mkdir -p {sandboxes} && mount -t tmpfs -o size=32k none {sandboxes}")
+    (shared / "job.sh").write_text(f"#!/bin/sh\necho once >>{shared}/ran\n" + "# comment\n" * 5000)
+    (shared / "job.sh").chmod(0o755)
+    assert shell(f"""
+        filler=$(submit -w good0 --wrap='touch full; sleep 100'); await 'test -e full'
+        id=$({command})
+        await "mesos job runs $id | grep 'Not started: cannot write to its sandbox'"
+        scancel $filler; ended $id; cat ../ran""") == ["once"]
 
 
 @pytest.mark.root
