@@ -30,7 +30,7 @@
 enum { TASK_PREPARE_SHELL_WORDS = 4 }; // the arguments before PROGRAM
 
 // A task may say why it failed in this file of its sandbox. The executor adds the first line to its
-// message. On a full disk, it is a symbolic link whose target is that line: a short one needs no block.
+// message. On a full disk, it is a symbolic link to that line, since a short one needs no block.
 #define TASK_FAILURE_FILE "mesos-failure.txt"
 #define TASK_FAILURE_SHORT_TEXT "cannot write to its sandbox"
 // If that line is "MARK Not started: CAUSE", the task's program has not begun. The framework draws

@@ -29,6 +29,6 @@ bool parent_acl_is_closed(const char *parent);
 // Closes `parent`, and admits `users` beside those that it admits already.
 [[nodiscard]] int parent_acl_admit(const char *parent, const struct buf *users, struct error *err);
 // Removes all but `users` from a closed `parent`, and adds nobody. One that has changed since
-// `listed_at`, in nanoseconds since 1970, stays as it is. For an open one, this is parent_acl_admit.
+// `listed_at`, in nanoseconds since 1970, stays as it is. An open one gets parent_acl_admit.
 [[nodiscard]] int parent_acl_keep_only(const char *parent, const struct buf *users,
                                        int64_t listed_at, struct error *err);

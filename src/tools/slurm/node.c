@@ -236,7 +236,8 @@ static void write_failure(const struct node *node, const char *mark, const struc
     if (file_write(failure_path(node), line, strlen(line), NULL) == 0)
         return;
     (void)unlink(failure_path(node));
-    if (symlink(arena_printf(node->arena, "%s" TASK_FAILURE_SHORT_TEXT, mark), failure_path(node)) < 0)
+    if (symlink(arena_printf(node->arena, "%s" TASK_FAILURE_SHORT_TEXT, mark), failure_path(node)) <
+        0)
         perror(failure_path(node));
 }
 
@@ -253,7 +254,8 @@ static void revoke_mark(const struct node *node)
     const char *mark = node_getenv(TASK_MARK_VARIABLE);
     AUTO_CLOSE int fd = open(failure_path(node), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     char *text = arena_zalloc(node->arena, strlen(mark) + 1);
-    if ((readlink(failure_path(node), text, strlen(mark)) > 0 || read(fd, text, strlen(mark)) > 0) &&
+    if ((readlink(failure_path(node), text, strlen(mark)) > 0 ||
+         read(fd, text, strlen(mark)) > 0) &&
         strcmp(text, mark) == 0)
         unlink(failure_path(node));
 }

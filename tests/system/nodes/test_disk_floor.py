@@ -149,7 +149,8 @@ def test_results_of_a_former_agent_wait_for_their_delay(cluster, master):
     ("exec 5>gone; rm gone; " + slowly("head -c 1M /dev/zero >&5"), 1),
     ("cd {disk}/home; " + slowly("head -c 500K /dev/zero >$i"), 1),
     (slowly("mkdir {disk}/home/$i; head -c 500K /dev/zero >{disk}/home/$i/part"), 1),
-    ("python3 -c \"import time\nfor i in range(70): open('{disk}/home/%d' % i, 'wb').write(bytes(500000)); time.sleep(0.05)\ntime.sleep(1000)\"", 1),
+    ("python3 -c \"import time\nfor i in range(70): open('{disk}/home/%d' % i, 'wb').write(bytes(500000)); "
+     "time.sleep(0.05)\ntime.sleep(1000)\"", 1),
     ("exec 5>{disk}/home/open; " + slowly("head -c 500K /dev/zero >&5"), 1),
     ("exec 5>{disk}/home/open; " + slowly("fallocate -l $((i * 500))K {disk}/home/open"), 1),
     ("while :; do head -c 200K /dev/zero >>scratch; sleep 0.05; done 2>&-", 4),

@@ -495,8 +495,7 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
     holders_name(task, m->arena, files);
     files->has_ended = e->state == EXECUTOR_TERMINATED;
     files->has_results =
-        (files->has_ended || task_state_is_terminal(task->state)) &&
-        agent_job_name_size(e->id) > 0;
+        (files->has_ended || task_state_is_terminal(task->state)) && agent_job_name_size(e->id) > 0;
     if (!files->has_ended)
         files->allowed = (int64_t)agent_executor_limits(e).disk_bytes;
     map_put(&m->executors, e->container_id, files);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps the rows of ended tasks in plain files while they wait for the database, so that a master
-// that is killed loses none. The row of a task that has run for a second is synced, so it outlasts a
-// power cut too. Shorter tasks would spend much of their time on that, since launches wait for it.
+// that is killed loses none. The row of a task that has run for a second is synced, so it outlasts
+// a power cut too. Shorter tasks would lose much time, since launches wait for the sync.
 
 #pragma once
 
