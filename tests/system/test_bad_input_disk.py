@@ -90,7 +90,7 @@ def check_not_offered(agent, master, reason):
 def check_well(agent, master, scheduler):
     assert agent.get("/health").status == 200
     wait_for(lambda: master.state()["slaves"][0]["used_resources"]["cpus"] == 0, what="the resources to come back")
-    assert master.state()["slaves"][0]["active"]
+    wait_for(lambda: master.state()["slaves"][0]["active"], what="the agent to take tasks")
 
 
 def test_no_inode_left(agent, master, scheduler, disk):
