@@ -104,6 +104,7 @@ def test_a_killed_master_loses_no_row(cluster, master, agent):
 
 
 @pytest.mark.root
+@pytest.mark.rest
 def test_a_power_cut_loses_no_row(cluster):
     ext4_ioc_shutdown, without_flush = 0x8004587D, 2
     image, place = cluster.path("image"), cluster.path("disk")
