@@ -8,6 +8,7 @@
 // grant is recorded, and exempt. The other rights of the same account or project are not.
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "access/internal.h"
 #include "access/secrets.h"
@@ -318,6 +319,8 @@ bool access_take_lost_roster(struct access *a, const Meseta__Roster__Roster *los
     if (!is_of_lost_masters(a, lost))
         return false;
     cluster.lost_version = lost->version;
+    // The restored rosters pass it, whatever the clocks say: an equal version means equal content.
+    cluster.version = MAX(cluster.version, lost->version + 1);
     access_put(a, ACCESS_CLUSTER, "", &cluster.base);
     return true;
 }

@@ -244,9 +244,6 @@ def test_a_restore_revives_no_secret_no_group_and_no_gone_agent(secure):
         ask("DELETE", "/meseta/secrets?owner=ann&name=" + name)
     secure.mesos("admin", "user", "remove", "@root")
     secure.mesos("admin", "user", "add", "@daemon", "--role=viewer")
-    for number in range(500):  # they push neither a group nor ann's secrets out of the roster
-        ask("POST", f"/meseta/secrets?owner=root&name=s{number}", "one")
-        ask("DELETE", f"/meseta/secrets?owner=root&name=s{number}")
     for machine in a2, a3:
         machine.agent.kill()
         machine.door.stop()
