@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 
 int main(int argc, char **argv)
 {

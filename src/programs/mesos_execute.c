@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/cli_config.h"
 #include "execute/execute.h"
+#include "remote/cli_config.h"
 
 int main(int argc, char **argv)
 {

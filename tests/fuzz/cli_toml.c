@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "cli/cli_toml.h"
+#include "remote/cli_toml.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

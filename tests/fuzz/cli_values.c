@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cli/cli_times.h"
-#include "cli/service/forward_port.h"
+#include "cli/app/forward_port.h"
 #include "container/output_times.h"
+#include "remote/cli_times.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "cli/backup/contents.h"
+#include "cli/cluster/backup/contents.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/compose/compose.h"
+#include "compose/compose.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "cli/document/document.h"
+#include "document/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

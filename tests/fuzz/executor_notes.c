@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cli/cli_notes.h"
+#include "remote/cli_notes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -33,9 +33,11 @@ ORDER = ["base", "wire", "core/model", "core/auth", "core/rollout", "core/access
          "io/env", "io/net", "io/membership", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/settings", "daemons/api", "daemons/account",
          "daemons/agentd", "daemons/masterd", "daemons/door", "daemons/dashboard", "tools/client", "daemons/marathond",
-         "tools/executor", "tools/cli", "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
+         "tools/executor", "tools/remote", "tools/document", "tools/compose", "tools/cli",
+         "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
 # By the name that includes have for it.
 RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
+RANKS["cli"] = RANKS["compose"] = RANKS["remote"]  # tools/remote still includes the floors above it
 
 # Longer than the habit allows, each for its reason.
 LINES_MAX = 900
@@ -97,7 +99,7 @@ def check_gate():
              # The domain socket hands on two paths, and refuses the others. What mesos-mpirun, the door and `mesos dashboard` serve is no API.
              r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c",
                                                                  "src/daemons/door/socket.c", "src/daemons/door/ports.c",
-                                                                 "src/tools/cli/browser/browser_ports.c")}
+                                                                 "src/tools/cli/dashboard/browser_ports.c")}
     return ["%s: %s leads past the gate" % (path, match.group(0)) for path in find_sources(("src",), (".c",))
             for door, files in doors.items() if path not in files for match in re.finditer(door, read(path))]
 

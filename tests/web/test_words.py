@@ -84,7 +84,7 @@ def test_every_kind_of_trouble_has_its_words():
 def test_page_and_commands_have_words_for_each_reason_of_the_queue():
     source = read_c(os.path.join(ROOT, "src", "core", "marathon", "batch", "queue", "forecast.c"))
     of_queue = set(re.findall(r'"([A-Z][a-z]\w+)"', source))
-    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "service", "cli_run_words.c"))
+    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "frame", "shared", "cli_run_words.c"))
     of_commands = dict(re.findall(r'^    \{"(\w+)", "(.*)"\},$', source, re.M))
     source = read(os.path.join(ASSETS, "services", "run_words.js"))
     assert "Resources" in of_queue and of_queue <= set(of_commands)
@@ -169,7 +169,7 @@ def test_no_string_is_outside_of_the_table():
 
 
 def test_page_and_commands_have_the_same_states_of_apps():
-    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "service", "cli_apps.c"))
+    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "app", "cli_apps.c"))
     source += read_c(os.path.join(ROOT, "src", "core", "marathon", "apps", "once.c"))  # the commands print its states as they come
     table = re.search(r"(?s)const STATES = \{.*?\};", read(os.path.join(ASSETS, "services", "bits.js")))[0]
     assert [text for text in find_texts(table) if '"%s"' % text.lower() not in source] == []

@@ -2,18 +2,18 @@
 //
 // The groups of commands, the commands of one word, and the flags that all commands share.
 
-#include "cli/cli_commands.h"
+#include "cli/frame/cli_commands.h"
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/access/cli_access.h"
-#include "cli/browser/cli_dashboard.h"
+#include "cli/cluster/join/cli_login.h"
+#include "cli/dashboard/cli_dashboard.h"
 #include "cli/ingress/cli_ingress.h"
-#include "cli/join/cli_login.h"
 #include "cli/node/cli_node.h"
 #include "cli/status/cli_status.h"
+#include "remote/cli_access.h"
 
 const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",

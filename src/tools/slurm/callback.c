@@ -19,7 +19,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "env/own_address.h"
 #include "membership/membership_client.h"
 #include "model/sentences.h"

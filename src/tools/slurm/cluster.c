@@ -11,9 +11,9 @@
 
 #include "base/map.h"
 #include "base/text.h"
-#include "cli/cli_membership.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "model/attributes.h"
+#include "remote/cli_membership.h"
 #include "slurm/views.h"
 #include "wire/shape.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "net/tls.h"
 #include "slurm/slurm.h"
 

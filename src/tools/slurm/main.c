@@ -15,7 +15,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_membership.h"
+#include "remote/cli_membership.h"
 #include "slurm/container.h"
 #include "slurm/slurm.h"
 

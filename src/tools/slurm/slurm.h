@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 #include "model/node_name.h"
 #include "slurm/options.h"
 #include "slurm/step.h"

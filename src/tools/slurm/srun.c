@@ -15,7 +15,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "mpirun/mpirun.h"
 #include "slurm/container.h"
 #include "slurm/pmi.h"

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "slurm/views.h"
 
 #define FORMAT                                                                                     \

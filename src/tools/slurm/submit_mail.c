@@ -3,8 +3,8 @@
 // Warns if --mail-type will send no mail. The job runs anyway: many scripts have a placeholder as
 // their address.
 
-#include "cli/service/cli_features.h"
 #include "model/job_mail.h"
+#include "remote/cli_features.h"
 #include "slurm/submit.h"
 
 void slurm_check_mail(struct slurm *s)

@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/service/cli_clock_span.h"
+#include "remote/cli_clock_span.h"
 #include "slurm/words.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400, PADDING_MAX = 10 };

@@ -11,8 +11,8 @@
 
 #include <string.h>
 
-#include "cli/cli_notes.h"
-#include "cli/service/cli_app.h"
+#include "cli/app/cli_app.h"
+#include "remote/cli_notes.h"
 
 #define STAMP "1230 03:35:52.123456    47 "
 

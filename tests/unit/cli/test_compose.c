@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "cli/compose/reader.h"
+#include "compose/reader.h"
 #include "model/file_bundle.h"
 #include "model/image_report.h"
 

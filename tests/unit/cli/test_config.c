@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/cli_config.h"
+#include "remote/cli_config.h"
 
 static int read_text(struct arena *arena, const char *text, struct cli_config *config,
                      struct error *err)

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/document/document.h"
+#include "document/document.h"
 
 // `json` has ' for ".
 static void expect(enum document_kind kind, const char *yaml, const char *json)

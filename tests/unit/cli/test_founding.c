@@ -13,7 +13,7 @@
 
 #include "auth/roster.h"
 #include "base/mem.h"
-#include "cli/join/founding.h"
+#include "cli/cluster/join/founding.h"
 
 enum { NOW = 1800000000, DAY = 24 * 3600 };
 

@@ -13,7 +13,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "cli/cli_installed.h"
+#include "remote/cli_installed.h"
 
 // Each row adds or replaces a file.
 static void test_the_order_of_files(void **state)

@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/cli.h"
-#include "cli/cli_walk.h"
+#include "cli/frame/cli.h"
+#include "remote/cli_walk.h"
 #include "wire/json_tree.h"
 
 static void values_read_well(void **state)

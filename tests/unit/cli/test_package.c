@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cli/packages/package.h"
+#include "cli/package/package.h"
 
 static const char *catalogue;
 

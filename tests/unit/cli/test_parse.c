@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 
 enum { WORDS_MAX = 16 };
 

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/cli_lines.h"
-#include "cli/service/cli_app.h"
-#include "cli/service/cli_runs.h"
+#include "cli/app/cli_app.h"
+#include "cli/frame/cli_lines.h"
+#include "cli/job/cli_runs.h"
 
 static struct cli cli;
 

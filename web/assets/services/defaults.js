@@ -46,7 +46,7 @@ function defaultAt(root, path) {
   return nodes.find((node) => 'default' in node)?.default;
 }
 
-/** What each service of a Compose file has, unless the file says otherwise (src/tools/cli/compose). */
+/** What each service of a Compose file has, unless the file says otherwise (src/tools/compose). */
 const OF_COMPOSE = new Map(Object.entries({
   'container.runtime': 'oci', 'networks[0].mode': 'container/bridge', 'resourceLimits.cpus': 'unlimited', taskKillGracePeriodSeconds: 10,
   'upgradeStrategy.awaitHealth': false, 'healthChecks[0].protocol': 'COMMAND', 'healthChecks[0].timeoutSeconds': 30,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The first half of a drain: the apps move off an agent, by the rules of src/tools/cli/cli_drain.c.
+// The first half of a drain: the apps move off an agent, by the rules of src/tools/cli/node/cli_drain.c.
 // ../parts/drain.js sends the browser here, and has the master kill the other tasks when it returns.
 import { html, useLayoutEffect, useRef, useState } from '../lib.js';
 import { useLive } from '../data.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Why elements of a run have not completed. The service groups them by how they ended. One exit code may hide several errors, so
-// the page reads the last lines of some examples, and groups those too. src/tools/cli/service/cli_run_endings.c has the same rules.
+// the page reads the last lines of some examples, and groups those too. src/tools/cli/job/cli_run_endings.c has the same rules.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { whyUnread } from '../files.js';
 import { number } from '../format.js';

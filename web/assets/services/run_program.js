@@ -43,7 +43,7 @@ function lettersOf(run, { number, index, hosts }) {
 
 /**
  * The file of a stream, or undefined if that is in the sandbox. Without an element, it is the file's pattern.
- * src/tools/cli/service/cli_run_logs.c has the same rules.
+ * src/tools/cli/job/cli_run_logs.c has the same rules.
  * @type {(run: Run, stream: 'stdout' | 'stderr', element?: Element) => string | undefined}
  */
 export function fileOf(run, stream, element) {

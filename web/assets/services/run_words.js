@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words for runs and their elements. They are those of the commands (src/tools/cli/service/cli_run_words.c).
+// The words for runs and their elements. They are those of the commands (src/tools/cli/frame/shared/cli_run_words.c).
 import { html } from '../lib.js';
 import { href, seg } from '../router.js';
 import { duration, megabytes } from '../format.js';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A stack's deploys, from the versions of its group. src/tools/cli/stack/stack_rollback.c has the same rules.
+// A stack's deploys, from the versions of its group. src/tools/cli/app/stack/stack_rollback.c has the same rules.
 import { useEffect, useState } from '../lib.js';
 import { Refresher, getJson } from '../data.js';
 import { compare, definitionOf } from './compare.js';

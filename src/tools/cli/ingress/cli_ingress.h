@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 
 enum { CLI_INGRESS_PATIENCE_S = 200, CLI_INGRESS_PAUSE_US = 500000 }; // lego gets 180 seconds
 

@@ -8,11 +8,11 @@
 
 #include "base/codes.h"
 #include "base/text.h"
-#include "cli/access/cli_access.h"
-#include "cli/access/cli_owner.h"
-#include "cli/cli_commands.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_owner.h"
 #include "cli/ingress/cli_ingress.h"
+#include "remote/cli_access.h"
 
 #define PATH "/v2/ingress"
 #define DASHBOARD_OWNER "(dashboard)"

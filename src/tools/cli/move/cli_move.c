@@ -14,9 +14,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/cli_commands.h"
-#include "cli/cli_parts.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_parts.h"
 
 #define RECORD_SIZE_MAX ((size_t)1 << 30)
 #define TIMEOUT_DEFAULT "10mins"

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/map.h"
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 #include "wire/json_tree.h"
 
 enum move_kind { MOVE_MESOS, MOVE_MESETA };

@@ -8,7 +8,7 @@
 #include "auth/acls.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/move/cli_move.h"
 
 // ---- what the masters must show ----

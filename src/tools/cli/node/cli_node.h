@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 #include "model/node_name.h"
 #include "wire/json_tree.h"
 

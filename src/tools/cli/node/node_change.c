@@ -8,10 +8,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/access/cli_access.h"
-#include "cli/cli_drain.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
+#include "cli/node/cli_drain.h"
 #include "cli/node/cli_node.h"
+#include "remote/cli_access.h"
 
 // ---- label ----
 

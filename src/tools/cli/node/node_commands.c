@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/cli_commands.h"
-#include "cli/cli_drain.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/node/cli_drain.h"
 #include "cli/node/cli_node.h"
 
 const struct cli_command cli_node_commands[] = {

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/access/cli_access.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_node.h"
+#include "remote/cli_access.h"
 
 // Adds the GPUs of an agent in /slaves.
 static void add_gpus(struct cli *cli, const struct cli_node *node, const struct json_tree *agent,

@@ -8,12 +8,12 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/access/cli_access.h"
-#include "cli/cli_drain.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
+#include "cli/node/cli_drain.h"
 #include "cli/node/cli_node.h"
 #include "cli/volume/cli_volume.h"
 #include "model/task_state.h"
+#include "remote/cli_access.h"
 
 struct cost {
     const struct cli_node *node;

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_node.h"
 
 static const char *const amount_names[] = {"cpus", "mem", "disk", "gpus"};

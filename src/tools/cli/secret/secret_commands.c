@@ -9,12 +9,12 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/access/cli_access.h"
-#include "cli/access/cli_owner.h"
-#include "cli/cli_commands.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_owner.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/secret/cli_secret.h"
 #include "model/stored_secret.h"
+#include "remote/cli_access.h"
 
 // Finds the owner, and whether it has the command's secret. A caller without rights fails here,
 // before she types a value.

@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/status/roll_call.h"
 #include "membership/membership_client.h"
 #include "model/trouble.h"

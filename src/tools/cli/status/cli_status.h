@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "cli/cli_commands.h"
+#include "cli/frame/cli_commands.h"
 
 int cli_status(struct cli *cli, struct error *err);
 void cli_status_put_brief(struct cli *cli); // the leading master's troubles, one line each

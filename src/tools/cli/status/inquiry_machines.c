@@ -6,7 +6,7 @@
 
 #include "base/host.h"
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 #include "model/node_name.h"
 #include "replica/zookeeper/zk.h"

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 
 // `name` is the daemon's in its group.

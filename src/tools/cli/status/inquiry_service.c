@@ -3,7 +3,7 @@
 // Asks the service what the stop would cost its apps and jobs.
 
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 
 enum { TARGET_SIZE_MAX = 6000 }; // of one question to the service; proxies take that

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 #include "model/node_name.h"
 

@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 #include "replica/follow/master_list.h"
 #include "wire/json_tree.h"
 

@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "cli/cli_parts.h"
+#include "cli/frame/shared/cli_parts.h"
 
 // ---- asking the service and the agents (volume_ask.c) ----
 

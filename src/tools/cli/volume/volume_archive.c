@@ -11,7 +11,7 @@
 #include <zlib.h>
 
 #include "base/mem.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 #include "cli/volume/volume_transfer.h"
 #include "marathon/definition/volume.h"

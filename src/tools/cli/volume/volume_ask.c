@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 #include "marathon/definition/volume.h"
 

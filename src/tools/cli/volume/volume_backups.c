@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/access/cli_owner.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_owner.h"
 #include "cli/volume/cli_volume.h"
 
 // ---- requests ----

@@ -11,8 +11,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/access/cli_owner.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_owner.h"
 #include "cli/volume/cli_volume.h"
 #include "marathon/definition/volume.h"
 

@@ -2,8 +2,8 @@
 //
 // The table of `mesos volume`.
 
-#include "cli/access/cli_owner.h"
-#include "cli/cli_commands.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_owner.h"
 #include "cli/volume/cli_volume.h"
 
 #define NAME ONE("NAME", CLI_TEXT)

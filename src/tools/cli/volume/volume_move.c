@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/cli_progress.h"
+#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 
 struct move {

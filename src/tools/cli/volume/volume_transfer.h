@@ -6,7 +6,7 @@
 
 #pragma once
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 
 struct cli_volume_transfer {
     const struct address *agent;
