@@ -15,8 +15,7 @@
 
 enum { MOUNTINFO_SIZE_MAX = 16 * 1024 * 1024 };
 
-// Decodes the \ooo escapes for space, tab, newline and backslash, in place.
-static void unescape(char *text)
+void mountinfo_unescape(char *text)
 {
     char *out = text;
     for (const char *in = text; *in != '\0';) {
@@ -80,7 +79,7 @@ static void take_line(struct cgroup_mounts *mounts, char *line, const char *pref
     }
     if (type == NULL || options == NULL || mount == NULL)
         return;
-    unescape(mount);
+    mountinfo_unescape(mount);
     if (strcmp(type, "cgroup2") == 0) {
         if (offer(&mounts->v2, mount, preferred)) {
             mounts->v2_is_closed =

@@ -16,6 +16,8 @@ struct cgroup_mounts {
     bool v2_has[CGROUP_CONTROLLER_COUNT];
 };
 
+// Decodes the \ooo escapes for space, tab, newline and backslash, in place.
+void mountinfo_unescape(char *text);
 // Reads /proc/self/mountinfo. Of several mounts, the one under `preferred` wins.
 int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, struct error *err);
 // The same, from a text.

@@ -29,6 +29,8 @@ pytestmark = pytest.mark.root
 MB = 1 << 20
 STOPPED = "filling the disk of its node"
 DELETED = "has deleted the files of this task"
+WRITE = "dd status=none if=/dev/zero bs=500K count=1 of="  # a redirected file would be closed by the shell, which goes on
+NO_FANOTIFY = ["setpriv", "--bounding-set=-sys_admin"]
 
 
 def slowly(step):
@@ -38,9 +40,9 @@ def slowly(step):
 class Site:
     """One agent on a disk of 64 MB."""
 
-    def __init__(self, cluster, master, **flags):
+    def __init__(self, cluster, master, prefix=(), **flags):
         self.cluster, self.master, self.disk = cluster, master, Disk(cluster, "64m,nr_inodes=5000")
-        self.agent = cluster.start_agent(master, prefix=self.disk.prefix, work_dir=self.disk.path + "/work",
+        self.agent = cluster.start_agent(master, prefix=[*self.disk.prefix, *prefix], work_dir=self.disk.path + "/work",
                                          resources="cpus:8;mem:4096;disk:1000", **flags)
         self.service, self.mesos = Marathon(cluster, master).start(), Cli(cluster, master)
         self.scheduler = None
@@ -151,11 +153,12 @@ def test_results_of_a_former_agent_wait_for_their_delay(cluster, master):
     (slowly("mkdir {disk}/home/$i; head -c 500K /dev/zero >{disk}/home/$i/part"), 1),
     ("python3 -c \"import time\nfor i in range(70): open('{disk}/home/%d' % i, 'wb').write(bytes(500000)); "
      "time.sleep(0.05)\ntime.sleep(1000)\"", 1),
+    (slowly(WRITE + "{disk}/home/$i"), 1),
     ("exec 5>{disk}/home/open; " + slowly("head -c 500K /dev/zero >&5"), 1),
     ("exec 5>{disk}/home/open; " + slowly("fallocate -l $((i * 500))K {disk}/home/open"), 1),
     ("while :; do head -c 200K /dev/zero >>scratch; sleep 0.05; done 2>&-", 4),
 ], ids=["append", "stdout", "fallocate", "inodes", "deleted", "current-directory", "closed-elsewhere", "closed-by-one-process",
-        "open-elsewhere", "allocated-elsewhere", "several"])
+        "closed-by-ended-processes", "open-elsewhere", "allocated-elsewhere", "several"])
 def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
     os.mkdir(site.disk.inside + "/home")
     result, quiet, volume = site.produce(2), site.start_quiet_job(8), site.create_volume("db", 25)
@@ -174,22 +177,47 @@ def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
         site.mesos.fails(["job", "logs", f"{filler}_1"], NOT_FOUND, DELETED)
 
 
+def test_a_task_with_a_busy_volume_fills_the_disk_by_short_processes(site):
+    """As a database does that archives its log with cp."""
+    os.mkdir(site.disk.inside + "/home")
+    volume, _ = site.create_volume("db", 25), site.create_volume("own", 1)
+    filler = site.launch(slowly(f"date >>data/log; {WRITE}{site.disk.path}/home/$i"),
+                         container={"type": "MESOS", "volumes": [mount("own")]})
+    assert STOPPED in site.scheduler.wait_end(filler)["message"]
+    Path(volume, "table").write_bytes(bytes(20 * MB))
+
+
+def test_a_filler_is_found_without_fanotify(cluster, master):
+    site = Site(cluster, master, prefix=NO_FANOTIFY)
+    os.mkdir(site.disk.inside + "/home")
+    quiet, volume = site.start_quiet_job(8), site.create_volume("db", 25)
+    filler = submit(site.service, slowly(f"mkdir {site.disk.path}/home/$i; head -c 500K /dev/zero >{site.disk.path}/home/$i/part"))
+    assert [(one["state"], STOPPED in one["message"]) for one in wait_ended(site.service, filler, 60)] == [("FAILED", True)]
+    Path(volume, "table").write_bytes(bytes(20 * MB))
+    assert site.state(quiet) == "RUNNING" and "fanotify: Operation not permitted" in site.agent.read_log()
+
+
 def test_a_busy_database_stays_while_its_user_fills_the_disk(site):
     volume = Path(site.create_volume("db", 10))
     database = site.launch("while :; do head -c 2M /dev/zero >data/table; sleep 0.05; done 2>&-",
                            container={"type": "MESOS", "volumes": [mount("db")]})
     wait_for((volume / "table").exists, what="the database")
-    subprocess.run(f"for i in $(seq 110); do head -c 500K /dev/zero >{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
+    subprocess.run(f"for i in $(seq 110); do {WRITE}{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
     assert site.scheduler.states_of(database)[-1] == "TASK_RUNNING" and not list_problems(site.master, "agent_stopped_filler")
 
 
-def test_a_job_that_rewrites_its_checkpoint_stays(site):
+@pytest.mark.parametrize("prefix, uid", [([], 0), (NO_FANOTIFY, 1)], ids=["watched", "searched"])
+def test_a_job_that_rewrites_its_checkpoint_stays(cluster, master, prefix, uid):
+    """`uid` owns the files that fill the disk. A search knows no more of their writer."""
+    site = Site(cluster, master, prefix=prefix)
     site.create_volume("db", 25)
     path = site.disk.path + "/checkpoint"
     job = submit(site.service, f"while :; do head -c 400K /dev/zero >{path}.new; mv {path}.new {path}; sleep 0.01; done")
     wait_for(lambda: os.path.exists(site.disk.inside + "/checkpoint"), what="the checkpoint")
     for number in range(90):
-        Path(site.disk.inside, str(number)).write_bytes(bytes(MB // 2))
+        with Path(site.disk.inside, str(number)).open("wb") as file:
+            os.fchown(file.fileno(), uid, -1)
+            file.write(bytes(MB // 2))
         time.sleep(0.05)
     assert site.state(job) == "RUNNING" and not list_problems(site.master, "agent_stopped_filler")
 

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "container/cgroup_mounts.h"
 
 enum {
     BLOCK_SIZE = 512,
@@ -25,11 +26,20 @@ enum {
     SIZES_MAX = 100000,
     BUFFER_SIZE = 64 << 10,
     READS_MAX = 64, // enough for the kernel's whole queue, though writers go on filling it
+    MOUNTINFO_SIZE_MAX = 16 << 20,
+};
+
+// A mount namespace has its own copy of each mount. So a watch on those hears only its processes.
+struct followed {
+    long id;
+    int fd;
+    bool is_wanted; // since the last collection
 };
 
 struct closed_watch {
-    int fd;           // -1: the kernel has refused
-    struct map sizes; // path -> int64_t: its bytes
+    int fd;              // -1: the kernel has refused
+    struct map sizes;    // path -> int64_t: its bytes
+    struct map followed; // key of a namespace -> struct followed
 };
 
 struct collecting {
@@ -38,22 +48,47 @@ struct collecting {
     int64_t since;
     struct arena *arena;
     struct map sums;
-    int64_t total; // also of the files in the work directory
+    struct map spaces; // key of a pid -> struct followed: where it has closed a file
+    int64_t total;     // also of the files in the work directory
     bool has_overflowed;
 };
 
 // Events have handles and not descriptors, which would keep the room of deleted files.
+static int open_queue(void)
+{
+    return fanotify_init(FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
+}
+
 struct closed_watch *closed_watch_new(const char *work_dir)
 {
     struct closed_watch *w = mem_zalloc(sizeof(*w));
-    w->fd = fanotify_init(FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
+    w->fd = open_queue();
     if (w->fd < 0 || fanotify_mark(w->fd, FAN_MARK_ADD | FAN_MARK_FILESYSTEM, FAN_CLOSE_WRITE,
                                    AT_FDCWD, work_dir) < 0) {
-        log_info("Outside the work directory, only open files count as a task's. fanotify: %s",
+        log_info("The agent must search for tasks' files outside its work directory. fanotify: %s",
                  strerror(errno));
         fd_close_at(&w->fd);
     }
     return w;
+}
+
+bool closed_is_watching(const struct closed_watch *w)
+{
+    return w->fd >= 0;
+}
+
+// Ends the watches of the namespaces that are not wanted, or of all.
+static void drop_followed(struct closed_watch *w, bool drops_all)
+{
+    MAP_FOREACH (&w->followed, entry) {
+        struct followed *one = entry->value;
+        bool stays = one->is_wanted && !drops_all;
+        one->is_wanted = false;
+        if (stays)
+            continue;
+        fd_close_at(&one->fd);
+        mem_free(map_remove(&w->followed, entry->key));
+    }
 }
 
 static void forget_sizes(struct closed_watch *w)
@@ -69,6 +104,8 @@ void closed_watch_free(struct closed_watch *w)
         return;
     fd_close_at(&w->fd);
     forget_sizes(w);
+    drop_followed(w, true);
+    map_free(&w->followed);
     mem_free(w);
 }
 
@@ -86,8 +123,49 @@ static void add(struct map *sums, struct arena *arena, const char *key, struct c
 
 static const char *write_key(enum closed_by by, long id, char key[KEY_SIZE])
 {
-    text_format(key, KEY_SIZE, "%s %ld", by == CLOSED_BY_PID ? "pid" : "uid", id);
+    text_format(key, KEY_SIZE, "%d %ld", (int)by, id);
     return key;
+}
+
+// Watches each mount of the disk that the process has.
+static void mark_mounts(int fd, long pid, const struct statx *disk)
+{
+    AUTO_FREE char *path = mem_printf("/proc/%ld/mountinfo", pid);
+    AUTO_FREE char *device = mem_printf("%u:%u", disk->stx_dev_major, disk->stx_dev_minor);
+    AUTO_FREE char *text = NULL;
+    if (file_read(path, MOUNTINFO_SIZE_MAX, &text, NULL, NULL) < 0)
+        return;
+    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        char *fields[5]; // id, parent, device, root, mount point
+        for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
+            fields[i] = strsep(&line, " ");
+        if (fields[4] == NULL || strcmp(fields[2], device) != 0)
+            continue;
+        mountinfo_unescape(fields[4]);
+        AUTO_FREE char *point = mem_printf("/proc/%ld/root%s", pid, fields[4]);
+        (void)fanotify_mark(fd, FAN_MARK_ADD | FAN_MARK_MOUNT, FAN_CLOSE_WRITE, AT_FDCWD, point);
+    }
+}
+
+long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
+{
+    AUTO_FREE char *path = mem_printf("/proc/%ld/ns/mnt", pid);
+    struct stat space, own;
+    if (w->fd < 0 || stat(path, &space) < 0 || stat("/proc/self/ns/mnt", &own) < 0 ||
+        space.st_ino == own.st_ino)
+        return 0;
+    char key[KEY_SIZE];
+    const long id = (long)space.st_ino;
+    struct followed *one = map_get(&w->followed, write_key(CLOSED_BY_NAMESPACE, id, key));
+    if (one == NULL) {
+        one = mem_dup(&(struct followed){.id = id, .fd = open_queue()}, sizeof(*one));
+        map_put(&w->followed, key, one);
+    }
+    if (one->is_wanted)
+        return 0;
+    one->is_wanted = true;
+    mark_mounts(one->fd, pid, disk); // each time, since it may have new ones
+    return id;
 }
 
 // Returns what the file has gained since its path was last seen.
@@ -121,17 +199,32 @@ static void take_event(struct closed_watch *w, struct collecting *c,
     c->total += gain;
     if (text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/')
         return;
-    bool runs = event->pid > 0 && kill(event->pid, 0) == 0;
-    write_key(runs ? CLOSED_BY_PID : CLOSED_BY_UID, runs ? event->pid : (long)file.stx_uid, key);
+    const struct followed *space = map_get(&c->spaces, write_key(CLOSED_BY_PID, event->pid, key));
+    if (space != NULL)
+        write_key(CLOSED_BY_NAMESPACE, space->id, key);
+    else if (event->pid <= 0 || kill(event->pid, 0) < 0)
+        write_key(CLOSED_BY_UID, (long)file.stx_uid, key);
     add(&c->sums, c->arena, key, (struct closed_files){gain, dirname(path)});
 }
 
-// Empties the queue. `c` is NULL if the events are of no interest.
-static void read_events(struct closed_watch *w, struct collecting *c)
+void closed_add_found(struct closed_watch *w, const char *path, const struct statx *file,
+                      int64_t since, struct arena *arena, struct map *sums)
 {
+    char key[KEY_SIZE];
+    AUTO_FREE char *folder = mem_strdup(path);
+    add(sums, arena, write_key(CLOSED_BY_UID, (long)file->stx_uid, key),
+        (struct closed_files){note_size(w, path, file, since), dirname(folder)});
+}
+
+// Empties the queue of that namespace, or else of the disk. `c` is NULL if the events are of no
+// interest.
+static void read_events(struct closed_watch *w, struct followed *space, struct collecting *c)
+{
+    const int fd = space != NULL ? space->fd : w->fd;
+    char key[KEY_SIZE];
     AUTO_FREE char *buffer = mem_alloc(BUFFER_SIZE);
     ssize_t size;
-    for (int i = 0; i < READS_MAX && (size = read(w->fd, buffer, BUFFER_SIZE)) > 0; i++) {
+    for (int i = 0; i < READS_MAX && (size = read(fd, buffer, BUFFER_SIZE)) > 0; i++) {
         // The kernel aligns events to four bytes, and their struct needs eight.
         union {
             struct fanotify_event_metadata head;
@@ -139,7 +232,10 @@ static void read_events(struct closed_watch *w, struct collecting *c)
         } event;
         for (ssize_t at = 0; c != NULL && at < size; at += event.head.event_len) {
             memcpy(event.bytes, buffer + at, MIN(sizeof(event), (size_t)(size - at)));
-            take_event(w, c, &event.head);
+            if (space == NULL)
+                take_event(w, c, &event.head);
+            else
+                map_put(&c->spaces, write_key(CLOSED_BY_PID, event.head.pid, key), space);
         }
     }
 }
@@ -147,7 +243,8 @@ static void read_events(struct closed_watch *w, struct collecting *c)
 void closed_skip(struct closed_watch *watch)
 {
     forget_sizes(watch);
-    read_events(watch, NULL);
+    drop_followed(watch, true);
+    read_events(watch, NULL, NULL);
 }
 
 void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since, int64_t growth,
@@ -157,7 +254,11 @@ void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t si
     AUTO_ARENA struct arena *scratch = arena_new(0, 0);
     struct collecting c = {
         .work_dir = work_dir, .disk_fd = disk_fd, .since = since, .arena = scratch};
-    read_events(watch, &c);
+    MAP_FOREACH (&watch->followed, entry)
+        read_events(watch, entry->value, &c);
+    read_events(watch, NULL, &c);
+    map_free(&c.spaces);
+    drop_followed(watch, false);
     double scale = c.has_overflowed && c.total > 0 ? MAX((double)growth / (double)c.total, 1) : 1;
     MAP_FOREACH (&c.sums, entry) {
         const struct closed_files *sum = entry->value;

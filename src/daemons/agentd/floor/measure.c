@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdlib.h>
@@ -33,6 +34,7 @@
 #define LOOK_FLAGS (AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC) // so that no file server is asked
 #define RECENT_NS (3600 * NS_PER_S) // without a baseline, files changed since then are growth
 #define TICK_NS (10 * NS_PER_MS)    // files' times lag by this much
+#define SEARCH_NS (2 * NS_PER_S)    // for the first task of a measurement; less for the others
 #define LOOK_MASK (STATX_BASIC_STATS | STATX_BTIME)
 
 enum {
@@ -58,6 +60,8 @@ struct tally {
     int64_t deadline;        // monotonic; 0: none
     int64_t amount[FLOOR_UNITS];
     int64_t changed[FLOOR_UNITS]; // in the files that have changed since then
+    struct measurement *finder;   // gets those as closed files, unless it is NULL
+    struct buf path;              // of the file; only for `finder`
 };
 
 static bool is_on_disk(const struct statx *top, const struct statx *file)
@@ -118,13 +122,23 @@ static void walk(struct tally *t, int at, const char *name, int depth)
     if (is_since(file.stx_ctime, t->since)) {
         t->changed[FLOOR_FILES]++;
         t->changed[FLOOR_BYTES] += bytes_of(&file);
+        struct measurement *m = t->finder;
+        if (m != NULL && S_ISREG(file.stx_mode))
+            closed_add_found(m->watch, t->path.data, &file, t->since, m->arena, &m->closed);
     }
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
         return;
-    for (const struct dirent *entry; !is_late(t) && (entry = readdir(stream)) != NULL;)
-        if (!is_dots(entry->d_name))
-            walk(t, dirfd(stream), entry->d_name, depth + 1);
+    const size_t size = t->path.size;
+    for (const struct dirent *entry; !is_late(t) && (entry = readdir(stream)) != NULL;) {
+        if (is_dots(entry->d_name))
+            continue;
+        if (t->finder != NULL) {
+            t->path.size = size;
+            buf_printf(&t->path, "/%s", entry->d_name);
+        }
+        walk(t, dirfd(stream), entry->d_name, depth + 1);
+    }
     closedir(stream);
 }
 
@@ -149,10 +163,12 @@ static void note_place(struct measurement *m, struct executor_files *e, const ch
 }
 
 // Adds its files to `now`. Without a baseline, it adds those that are not recent to `before`.
-static void add_directory(struct measurement *m, struct executor_files *e, const char *path,
+// Returns whether one is recent, or has changed since the baseline.
+static bool add_directory(struct measurement *m, struct executor_files *e, const char *path,
                           int64_t now[FLOOR_UNITS], int64_t before[FLOOR_UNITS])
 {
-    struct tally t = {.top = &m->top, .since = m->started.wall - RECENT_NS};
+    struct tally t = {.top = &m->top,
+                      .since = m->baseline_time - (m->has_baseline ? TICK_NS : RECENT_NS)};
     walk(&t, AT_FDCWD, path, 0);
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         now[unit] += t.amount[unit];
@@ -160,6 +176,7 @@ static void add_directory(struct measurement *m, struct executor_files *e, const
     }
     if (e != NULL)
         note_place(m, e, path, t.amount);
+    return t.changed[FLOOR_FILES] > 0;
 }
 
 // ---- processes ----
@@ -171,6 +188,7 @@ struct search {
     int64_t created, changed; // bytes in its open files: the growth of new ones; changed ones
     int64_t closed;           // bytes in files that it has closed
     const char *folder;       // of one of those
+    struct map directories;   // as keys: its current ones, if closed files need a search
 };
 
 // A process with mounts of its own, as in an image, has other names for the sandbox's files.
@@ -235,6 +253,24 @@ static int64_t read_written(const struct measurement *m, long pid)
     return line != NULL ? strtoll(line + strlen(key), NULL, 10) : 0;
 }
 
+// Adds what the process has closed, or notes where to search for that.
+static void add_closed_of(struct search *s, long pid)
+{
+    struct measurement *m = s->m;
+    add_closed(s, CLOSED_BY_PID, pid);
+    if (m->watch == NULL)
+        return;
+    if (closed_is_watching(m->watch)) {
+        add_closed(s, CLOSED_BY_NAMESPACE,
+                   s->e->has_volume ? closed_follow(m->watch, pid, &m->top) : 0);
+        return;
+    }
+    AUTO_FREE char *link = mem_printf("/proc/%ld/cwd", pid);
+    char path[PATH_MAX] = "";
+    if (readlink(link, path, sizeof(path) - 1) > 1) // "/" would take all the time
+        map_put(&s->directories, path, s);
+}
+
 static void add_process(struct search *s, long pid, int depth)
 {
     AUTO_FREE char *fds = mem_printf("/proc/%ld/fd", pid);
@@ -246,7 +282,7 @@ static void add_process(struct search *s, long pid, int depth)
             add_open_file(s, dirfd(stream), entry->d_name);
     closedir(stream);
     s->e->now.written += read_written(s->m, pid);
-    add_closed(s, CLOSED_BY_PID, pid);
+    add_closed_of(s, pid);
     AUTO_FREE char *pattern = mem_printf("/proc/%ld/task/*/children", pid);
     glob_t threads;
     if (depth >= DEPTH_MAX || glob(pattern, GLOB_NOSORT, NULL, &threads) != 0)
@@ -274,13 +310,47 @@ static void search_engine_volume(struct search *s, const char *path)
     note_place(s->m, s->e, path, (int64_t[]){t.amount[FLOOR_BYTES], 0});
 }
 
+static void search_directory(struct measurement *m, const char *path)
+{
+    struct statx top;
+    if (statx(AT_FDCWD, path, LOOK_FLAGS, LOOK_MASK, &top) < 0 || !is_outside(m, path, &top))
+        return;
+    struct tally t = {.top = &m->top,
+                      .since = m->baseline_time - TICK_NS,
+                      .deadline = m->search_until,
+                      .finder = m};
+    buf_puts(&t.path, strcmp(path, "/") != 0 ? path : "");
+    walk(&t, AT_FDCWD, path, 0);
+    buf_free(&t.path);
+}
+
+// Finds closed files without fanotify. The likely places come first, since the time is limited.
+static void search_closed(struct search *s)
+{
+    struct measurement *m = s->m;
+    const bool is_first = m->search_until == 0;
+    m->search_until = measure_read_clock() + (is_first ? SEARCH_NS : SEARCH_NS / 20);
+    MAP_FOREACH (&s->directories, entry)
+        search_directory(m, entry->key);
+    if (!is_first)
+        return;
+    search_directory(m, "/tmp");
+    search_directory(m, "/var/tmp");
+    AUTO_FREE char *path = mem_strdup(m->work_dir);
+    struct statx top = m->top;
+    while ((top.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 && strcmp(path, "/") != 0 &&
+           statx(AT_FDCWD, dirname(path), LOOK_FLAGS, LOOK_MASK, &top) == 0)
+        continue;
+    search_directory(m, path);
+}
+
 // Books the files that it has closed, up to what it has written to unknown places. Its user's ended
-// processes count as its own, unless it has a volume, where all those bytes may have gone.
+// processes count as its own, unless all those bytes may have gone to its volume.
 static void book_closed(struct search *s, int64_t elsewhere)
 {
     struct executor_files *e = s->e;
     struct stat sandbox;
-    if (!e->has_volume && stat(e->directory, &sandbox) == 0)
+    if (!e->has_changed_volume && stat(e->directory, &sandbox) == 0)
         add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
     s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
     e->now.closed = MAX(e->before.closed + s->closed, 0);
@@ -321,9 +391,13 @@ static void measure_executor(struct measurement *m, struct executor_files *e)
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
     int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s.created, 0);
     const char *const *volumes = (const void *)e->engine_volumes.data;
-    if (level->headroom < 0 && 2 * elsewhere >= level->step)
+    if (level->headroom < 0 && 2 * elsewhere >= level->step) {
         for (size_t i = 0; i < e->engine_volumes.size / sizeof(*volumes); i++)
             search_engine_volume(&s, volumes[i]);
+        if (m->watch != NULL && !closed_is_watching(m->watch) && !e->has_changed_volume)
+            search_closed(&s);
+    }
+    map_free(&s.directories);
     book_closed(&s, elsewhere);
     e->outside_growth = m->has_baseline ? s.created + MIN(s.changed, elsewhere) + s.closed : 0;
 }
@@ -394,6 +468,8 @@ static void read_closed(struct measurement *m, struct closed_watch *watch)
 {
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     if (m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve)
+        m->watch = watch;
+    if (m->watch != NULL)
         closed_collect(watch, m->work_dir, m->baseline_time - TICK_NS, m->growth[FLOOR_BYTES],
                        m->arena, &m->closed);
     else
@@ -410,7 +486,10 @@ void measurement_run(struct measurement *m, struct closed_watch *watch)
     m->is_in_memory = kind.f_type == TMPFS_MAGIC;
     MAP_FOREACH (&m->volumes, entry) {
         struct volume_files *v = entry->value;
-        add_directory(m, NULL, entry->key, v->now, v->before);
+        bool has_changed = add_directory(m, NULL, entry->key, v->now, v->before);
+        struct executor_files *const *users = (const void *)v->users.data;
+        for (size_t i = 0; i < v->users.size / sizeof(*users); i++)
+            users[i]->has_changed_volume |= has_changed;
         if (v->now[FLOOR_FILES] > 0) // or else it is on another disk
             m->promised += MAX(v->size - v->now[FLOOR_BYTES], 0);
         m->promised -= v->is_exported ? v->now[FLOOR_BYTES] : 0;

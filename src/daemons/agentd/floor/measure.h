@@ -15,9 +15,9 @@ struct executor_files {
     const char *folder; // `directory`, with the folders around it if they are only its own
     const char *work, *user, *task; // as people name them
     bool has_ended;
-    bool has_results; // it is a job whose task has ended
-    bool has_volume;
-    int64_t allowed;   // its resource `disk`, in bytes
+    bool has_results;                    // it is a job whose task has ended
+    bool has_volume, has_changed_volume; // the latter since the baseline
+    int64_t allowed;                     // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
     struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
     struct buf pids;           // pid_t: its containers' first processes
@@ -61,8 +61,10 @@ struct measurement {
     // Private.
     struct statx top; // the work directory
     bool is_in_memory;
-    struct map seen;   // the inodes of open files that have been counted
-    struct map closed; // sums of closed.h, since the baseline
+    struct closed_watch *watch; // NULL far above the floor
+    int64_t search_until;       // monotonic; 0: no search has begun
+    struct map seen;            // the inodes of open files that have been counted
+    struct map closed;          // sums of closed.h, since the baseline
 };
 
 // The former measurements may be the same, or NULL, and are not kept.
