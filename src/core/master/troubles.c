@@ -89,9 +89,9 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
     trouble_confine(trouble, master_node_name(a), "mesos-agent", "mesos-slave");
     return trouble_is_of_machine(trouble->kind) || trouble->kind == TROUBLE_AGENT_DISK_FULL ||
            trouble->kind == TROUBLE_AGENT_CANNOT_START_TASKS ||
-           trouble->kind == TROUBLE_AGENT_PART_BROKEN || trouble->kind == TROUBLE_AGENT_UNHEALTHY ||
-           trouble->kind == TROUBLE_GPU_FAILED || trouble->kind == TROUBLE_FEATURE_LOST ||
-           trouble->kind == TROUBLE_PORTS_UNGUARDED ||
+           trouble->kind == TROUBLE_AGENT_PART_BROKEN || trouble->kind == TROUBLE_AGENT_DISK_OPEN ||
+           trouble->kind == TROUBLE_AGENT_UNHEALTHY || trouble->kind == TROUBLE_GPU_FAILED ||
+           trouble->kind == TROUBLE_FEATURE_LOST || trouble->kind == TROUBLE_PORTS_UNGUARDED ||
            trouble->kind == TROUBLE_AGENT_DELETED_RESULTS || trouble->user != NULL;
 }
 

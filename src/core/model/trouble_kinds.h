@@ -275,6 +275,9 @@
       "Agent {0} cannot use {1}, and starts no task that needs it. It says: \"{2}\"",              \
       "Fix that on its node, and restart the agent. Its tasks survive the restart.",               \
       "journalctl -u mesos-slave -n 50")                                                           \
+    K(AGENT_DISK_OPEN, "agent_disk_open", WARNING, "agent",                                        \
+      "The volume at {1} on agent {0} is closed to other users only by its own mode.",             \
+      "Mount that disk alone in a directory of mode 700: see docs/troubleshooting/disks.md.", "")  \
     K(FEATURE_LOST, "feature_lost", WARNING, "agent",                                              \
       "Node {0} has lost its feature {1}. It says: \"{2}\"",                                       \
       "Fix that on the node, and restart the agent. Or take the feature out of that node's "       \

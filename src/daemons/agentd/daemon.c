@@ -644,6 +644,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     env_timer_cancel(d->env, &d->disk_timer);
     env_timer_cancel(d->env, &d->disk_recheck);
     map_free(&d->disk_checks);
+    map_free(&d->open_disks);
     env_timer_cancel(d->env, &d->leave_timer);
     env_timer_cancel(d->env, &d->address_timer);
     master_probe_free(d->master_probe);

@@ -119,6 +119,7 @@ struct agent_daemon {
     struct agent_unlimited unlimited;
     struct timer disk_recheck; // for the broken disks of volumes
     struct map disk_checks;    // disk -> its check, while that runs
+    struct map open_disks;     // as keys: MOUNT disks whose volumes lack a closed parent
     struct agent_images *images;
     struct agent_contents *contents;   // of volumes
     struct agent_uploads *uploads;     // of jobs

@@ -5,6 +5,9 @@
 // same look finds *strays*: the data of volumes that the checkpoints have lost. A stray, or a disk
 // that fails, is a broken part (container/parts.h). A disk is checked again until it is back.
 // The master is told of all broken parts from here.
+//
+// In a secure cluster, a MOUNT disk without a closed parent (container/parent_acl.h) is broken too.
+// If it has a volume already, it stays in use, and is reported as *open*.
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,6 +21,7 @@
 #include "base/mem.h"
 #include "container/disk_marks.h"
 #include "container/features/features.h"
+#include "container/parent_acl.h"
 #include "container/parts.h"
 #include "container/volume_record.h"
 #include "model/broken_parts.h"
@@ -62,6 +66,8 @@ struct disk_check {
     bool is_repeated;
     char *work_dir, *disk;
     unsigned flags;
+    bool needs_parent;  // a closed one
+    bool is_open;       // it lacks that
     bool is_unmarked;   // it gets its mark only with its first volume
     struct map volumes; // the paths of the agent's volumes there
     struct map strays;  // as keys
@@ -96,6 +102,17 @@ static void find_strays(struct disk_check *check, const char *folder, int depth)
     closedir(stream);
 }
 
+static void check_parent(struct disk_check *check)
+{
+    AUTO_FREE char *parent = parent_acl_find_of_mount(check->disk);
+    if (parent == NULL && (check->flags & DISK_HAS_VOLUMES) != 0)
+        check->is_open = true;
+    else if (parent == NULL)
+        check->result = error_set(&check->err, -EPERM,
+                                  "Other users could reach a volume there. Mount the disk alone in "
+                                  "a directory of mode 700: see docs/troubleshooting/disks.md");
+}
+
 // A MOUNT disk with a stray must not be offered: a new volume would get the data, and destroy them.
 static void check_on_thread(struct env_work *work)
 {
@@ -114,6 +131,8 @@ static void check_on_thread(struct env_work *work)
         getxattr(check->disk, VOLUME_ATTRIBUTE, NULL, 0) >= 0 &&
         volume_has_content(check->disk, &has_content, NULL) == 0 && has_content)
         check->result = describe_stray(&check->err);
+    if (check->result == 0 && check->needs_parent)
+        check_parent(check);
 }
 
 static void check_free(struct env_work *work)
@@ -170,11 +189,22 @@ static bool take_result(struct agent_daemon *d, const char *disk, const struct e
     return is_news;
 }
 
+// Returns whether it is news that the disk is open, or is not.
+static bool take_openness(struct agent_daemon *d, const struct disk_check *check)
+{
+    if (!check->is_open)
+        return map_remove(&d->open_disks, check->disk) != NULL;
+    env_timer_set(d->env, &d->disk_recheck, RECHECK_NS);
+    return map_put(&d->open_disks, check->disk, d) == NULL;
+}
+
 static void on_checked(struct env_work *work)
 {
     const struct disk_check *check = CONTAINER_OF(work, struct disk_check, work);
     struct agent_daemon *d = check->daemon;
     map_remove(&d->disk_checks, check->disk);
+    if (take_openness(d, check))
+        agent_troubles_look_soon(d);
     if (take_result(d, check->disk, check->result < 0 ? &check->err : NULL)) {
         agent_tell_broken_parts(d);
         agent_troubles_look_soon(d);
@@ -207,6 +237,7 @@ static void check_disks(struct agent_daemon *d, enum occasion occasion)
         if (check == NULL) {
             check = add_check(d, &checks, disk);
             check->flags = DISK_IS_UNUSED | (places[i].is_mount ? DISK_IS_MOUNT : 0);
+            check->needs_parent = places[i].is_mount && acls_has_roster(d->agent->options.acls);
         }
         check->flags |= places[i].is_volume ? DISK_HAS_VOLUMES : 0;
         if (places[i].is_volume)
@@ -217,8 +248,8 @@ static void check_disks(struct agent_daemon *d, enum occasion occasion)
         add_check(d, &checks, main_disk)->is_unmarked = true;
     MAP_FOREACH (&checks, entry) {
         struct disk_check *check = entry->value;
-        bool is_due =
-            occasion != WHILE_BROKEN || map_has(parts_broken(d->containerizer), check->disk);
+        bool is_due = occasion != WHILE_BROKEN || map_has(&d->open_disks, check->disk) ||
+                      map_has(parts_broken(d->containerizer), check->disk);
         if (!is_due || map_has(&d->disk_checks, check->disk)) {
             check_free(&check->work);
             continue;
@@ -263,6 +294,7 @@ void agent_disks_check(struct agent_daemon *d)
         AUTO_FREE char *disk = mem_strdup(check->disk);
         if (env_work_await(d->env, &check->work, patience_ns)) {
             take_result(d, disk, check->result < 0 ? &check->err : NULL);
+            take_openness(d, check);
             report_strays(d, check);
             check_free(&check->work);
             continue;

@@ -75,6 +75,11 @@ static void judge_parts(struct agent_troubles *t, const char *host, struct insta
                                         .values = {entry->key, part->why.text}};
         troubles_raise(t->set, &trouble, now);
     }
+    MAP_FOREACH (&t->daemon->open_disks, entry) {
+        const struct trouble trouble = {TROUBLE_AGENT_DISK_OPEN, host, entry->key,
+                                        .values = {entry->key}};
+        troubles_raise(t->set, &trouble, now);
+    }
     for (enum feature one = 0; one < FEATURE_COUNT; one++) {
         const struct feature_finding *finding = features_find(t->daemon->containerizer, one);
         const struct trouble trouble = {TROUBLE_FEATURE_LOST, host, feature_name(one),

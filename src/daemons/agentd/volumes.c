@@ -278,8 +278,13 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
-    if (r == 0 && place.is_mount)
+    if (r == 0 && place.is_mount) {
         (void)removexattr(removal->path, VOLUME_ATTRIBUTE);
+        // The disk's next volume may be somebody else's.
+        AUTO_FREE char *parent = parent_acl_find_of_mount(removal->path);
+        if (parent != NULL)
+            r = parent_acl_keep_only(parent, &(struct buf){0}, INT64_MAX, &removal->err);
+    }
     removal->result = r < 0 ? r : path_remove_tree(record, &removal->err);
 }
 

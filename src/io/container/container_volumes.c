@@ -23,6 +23,7 @@
 #include "base/text.h"
 #include "container/isolators/isolator.h"
 #include "container/oci/ranges.h"
+#include "container/parent_acl.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
 #include "container/volume_staging.h"
@@ -75,7 +76,11 @@ static bool is_of_container(const char *path, uid_t uid)
 // Opens the way for a container that follows a link to the volume.
 static int admit(const char *path, const struct stat *there, struct error *err)
 {
-    AUTO_FREE char *parent = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
+    AUTO_FREE char *parent = *lookup_detail(path, DETAIL_IS_MOUNT) != '\0'
+                                 ? parent_acl_find_of_mount(path)
+                                 : mem_strndup(path, (size_t)(strrchr(path, '/') - path));
+    if (parent == NULL)
+        return 0; // the agent reports such a disk
     const char *user = lookup_detail(path, DETAIL_LINKED_USER);
     bool is_among_strangers = *lookup_detail(path, DETAIL_IS_AMONG_STRANGERS) != '\0';
     int code = places_admit(parent, user, is_among_strangers, err);
@@ -164,7 +169,7 @@ static int begin_giving(struct container *container, const struct container_volu
     if (code < 0)
         return code;
     bool is_named = volume_find_label(volume->resource, VOLUME_LABEL_NAME) != NULL;
-    bool needs_parent = container_volume_is_of_role(volume) && !container->spec->is_docker &&
+    bool needs_parent = volume->resource != NULL && !is_named && !container->spec->is_docker &&
                         !container_mounts_volume(container, volume) &&
                         !container_gives_view(container, volume);
     const char *linked_user = needs_parent ? places_name_user(container, uid) : "";

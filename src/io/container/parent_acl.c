@@ -2,7 +2,10 @@
 
 #include "container/parent_acl.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
+#include <limits.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
 #include <pthread.h>
@@ -57,6 +60,20 @@ bool parent_acl_is_closed(const char *parent)
 {
     struct stat there;
     return stat(parent, &there) == 0 && is_closed(&there);
+}
+
+char *parent_acl_find_of_mount(const char *disk)
+{
+    char path[PATH_MAX];
+    const char *parent = realpath(disk, path) != NULL ? dirname(path) : NULL;
+    DIR *stream = parent != NULL && parent_acl_is_closed(parent) ? opendir(parent) : NULL;
+    if (stream == NULL)
+        return NULL;
+    int count = 0;
+    while (readdir(stream) != NULL)
+        count++;
+    closedir(stream);
+    return count == 3 ? mem_strdup(parent) : NULL; // with "." and ".."
 }
 
 static bool admits(const struct acl *acl, uid_t uid)

@@ -5,6 +5,9 @@
 // `roles/ROLE`. It stays the agent's, since its owner could swap paths under the agent. Its ACL
 // gives the search right to single users, since people often share a group.
 //
+// The volume of a MOUNT disk is its mount point, so that parent is the admin's. She closes it, and
+// the agent then keeps its ACL.
+//
 // On a file system without ACLs, all users get the search right, and only the modes below count.
 //
 // `users` holds values of uid_t. All functions may block, and are safe on any thread.
@@ -26,6 +29,9 @@ static inline void parent_acl_add_user(struct buf *users, uid_t uid)
 void parent_acl_add_system_users(struct buf *users);
 
 bool parent_acl_is_closed(const char *parent);
+// Returns the parent of a MOUNT disk, behind any links, if it is closed and holds nothing else.
+// Otherwise it returns NULL. The caller frees it.
+char *parent_acl_find_of_mount(const char *disk);
 // Closes `parent`, and admits `users` beside those that it admits already.
 [[nodiscard]] int parent_acl_admit(const char *parent, const struct buf *users, struct error *err);
 // Removes all but `users` from a closed `parent`, and adds nobody. One that has changed since

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is ann's is closed to bob, whatever modes her task sets (docs/reference/authentication.md)."""
 
+import json
 import os
 import pathlib
 import re
@@ -9,7 +10,7 @@ import subprocess
 
 import pytest
 
-from harness import Scheduler, is_running, make_task, wait_for
+from harness import Scheduler, is_running, make_task, scalar, wait_for
 from imaged import find_programs
 from lib.oci_tasks import save_images
 from secure import UIDS
@@ -29,7 +30,7 @@ def as_user(uid, script):
 class Node:
     """A secure cluster of one agent, whose users all have ann's primary group."""
 
-    def __init__(self, secure, **service_flags):
+    def __init__(self, secure, agent_flags=None, **service_flags):
         passwd = pathlib.Path(secure.cluster.path("passwd"))
         passwd.write_text(re.sub(r"(?m)^(bob|eve)(:x:\d+):\d+", rf"\1\2:{UIDS['ann']}", passwd.read_text()))
         secure.start(services=True, people=["ann", "bob"],
@@ -37,7 +38,7 @@ class Node:
                      master_flags={"allocation_interval": "50ms"}, agent_flags={
             "image_providers": "docker", "docker_registry": save_images(secure.cluster.path("images"), plain={}),
             "docker_store_dir": secure.cluster.path("store"), "isolation": "filesystem/linux", "launcher": "linux",
-            "launcher_dir": find_programs(secure.cluster)})
+            "launcher_dir": find_programs(secure.cluster), **(agent_flags or {})})
         self.secure, self.work = secure, pathlib.Path(secure.agent.flags["work_dir"])
 
     def deploy(self, name, user, script=COUNTS, **container):
@@ -88,6 +89,36 @@ def test_modes_open_nothing(node):
         expect_counting(*folders)
         node.restart_agent()
     assert node.secure.mesos("ann", "app", "exec", "plain", "cat", "data/secret") == "SECRET\n"
+
+
+def test_a_mount_disk_needs_a_closed_parent(secure):
+    parent, root = pathlib.Path(secure.cluster.path("parent")), pathlib.Path(secure.cluster.path("disk"))
+    (parent / "data").mkdir(parents=True)
+    root.symlink_to(parent / "data")
+    disk = {**scalar("disk", 64), "disk": {"source": {"type": "MOUNT", "mount": {"root": str(root)}}}}
+    node = Node(secure, agent_flags={"resources": json.dumps([scalar("cpus", 2), scalar("mem", 1024), disk])})
+
+    def list_problems():
+        return [one["kind"] for one in secure.masters.ask("GET", "/troubles").json()["troubles"] if str(root) in one["text"]]
+
+    assert secure.service.ask("PUT", "/v2/apps/db", {
+        "user": "ann", "cpus": 0.1, "mem": 32, "cmd": f"{OPENS}; {COUNTS}", "container": {"type": "MESOS", "volumes": [
+            {"containerPath": "data", "mode": "RW", "persistent": {"type": "mount", "size": 1}}]}}).status == 201
+    wait_for(lambda: list_problems() == ["agent_part_broken"], 30, "the refusal")
+    assert not (root / "secret").exists()
+    parent.chmod(0o700)
+    wait_for((root / "count").exists, 60, "the app")
+    assert [node.read(UIDS[who], root) for who in ("ann", "bob")] == ["SECRET\n", ""]
+
+    (parent / "other").mkdir()
+    node.restart_agent()
+    wait_for(lambda: list_problems() == ["agent_disk_open"], 30, "the warning")
+    expect_counting(root)
+    (parent / "other").rmdir()
+    wait_for(lambda: not list_problems(), 30, "the warning's end")
+
+    secure.mesos("admin", "app", "delete", "db", "--yes")
+    wait_for(lambda: subprocess.run(["test", "-e", root], user=UIDS["ann"], check=False).returncode == 1, 60, "the end of ann's right")
 
 
 def test_a_pod_reaches_only_its_own_volumes(secure):

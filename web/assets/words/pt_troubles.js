@@ -111,6 +111,8 @@ export default {
     'Corrija isso no nó dele. O agente volta a aceitar tarefas quando as montagens exigidas estiverem presentes e o script de saúde tiver sucesso.'],
   agent_cannot_start_tasks: ['O agente {0} não aceita tarefas. Ele diz: "{1}"',
     'Corrija isso na máquina dele; o agente tenta de novo sozinho em até 15 segundos.'],
+  agent_disk_open: ['O volume em {1} no agente {0} só está fechado a outros usuários pelo seu próprio modo.',
+    'Monte esse disco sozinho em um diretório de modo 700: veja docs/troubleshooting/disks.md.'],
   agent_part_broken: ['O agente {0} não consegue usar {1} e não inicia tarefas que precisem disso. Ele diz: "{2}"',
     'Corrija isso no nó dele e reinicie o agente. As tarefas sobrevivem ao reinício.'],
   feature_lost: ['O nó {0} perdeu o recurso {1}. Ele diz: "{2}"',
