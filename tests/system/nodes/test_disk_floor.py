@@ -197,9 +197,10 @@ def test_a_filler_is_found_without_fanotify(cluster, master):
     assert site.state(quiet) == "RUNNING" and "fanotify: Operation not permitted" in site.agent.read_log()
 
 
-def test_a_busy_database_stays_while_its_user_fills_the_disk(site):
+@pytest.mark.parametrize("table", ["data/table", "table"])
+def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table):
     volume = Path(site.create_volume("db", 10))
-    database = site.launch("while :; do head -c 2M /dev/zero >data/table; sleep 0.05; done 2>&-",
+    database = site.launch(f"touch data/table; while :; do head -c 2M /dev/zero >{table}; sleep 0.05; done 2>&-",
                            container={"type": "MESOS", "volumes": [mount("db")]})
     wait_for((volume / "table").exists, what="the database")
     subprocess.run(f"for i in $(seq 110); do {WRITE}{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)

@@ -27,6 +27,7 @@ enum {
     BUFFER_SIZE = 64 << 10,
     READS_MAX = 64, // enough for the kernel's whole queue, though writers go on filling it
     MOUNTINFO_SIZE_MAX = 16 << 20,
+    FOLLOWED_MAX = 64, // half of the queues that Linux gives a user
 };
 
 // A mount namespace has its own copy of each mount. So a watch on those hears only its processes.
@@ -158,7 +159,10 @@ long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
     const long id = (long)space.st_ino;
     struct followed *one = map_get(&w->followed, write_key(CLOSED_BY_NAMESPACE, id, key));
     if (one == NULL) {
-        one = mem_dup(&(struct followed){.id = id, .fd = open_queue()}, sizeof(*one));
+        int fd = w->followed.count < FOLLOWED_MAX ? open_queue() : -1;
+        if (fd < 0)
+            return 0;
+        one = mem_dup(&(struct followed){.id = id, .fd = fd}, sizeof(*one));
         map_put(&w->followed, key, one);
     }
     if (one->is_wanted)

@@ -29,7 +29,8 @@ void closed_watch_free(struct closed_watch *watch);          // NULL is fine
 bool closed_is_watching(const struct closed_watch *watch);
 
 // Follows the process's mount namespace until the next collection, and returns its id. `disk` is
-// any file there. Returns 0 for the agent's namespace, and for one that is followed already.
+// any file there. Returns 0 for the agent's namespace, for one that is followed already, and if
+// too many are.
 long closed_follow(struct closed_watch *watch, long pid, const struct statx *disk);
 
 // Adds the files outside the work directory to `sums`, whose values are in the arena. An unknown

@@ -107,6 +107,16 @@ static bool is_late(const struct tally *t)
     return t->deadline != 0 && measure_read_clock() > t->deadline;
 }
 
+// A file that a task has open is counted already.
+static void add_found(const struct tally *t, const struct statx *file)
+{
+    struct measurement *m = t->finder;
+    char inode[TEXT_U64_SIZE + 1] = "";
+    text_write_u64(inode, file->stx_ino);
+    if (!map_has(&m->seen, inode))
+        closed_add_found(m->watch, t->path.data, file, t->since, m->arena, &m->closed);
+}
+
 // Follows no link, and enters no mount. So a volume does not count in its sandbox again.
 static void walk(struct tally *t, int at, const char *name, int depth)
 {
@@ -122,9 +132,8 @@ static void walk(struct tally *t, int at, const char *name, int depth)
     if (is_since(file.stx_ctime, t->since)) {
         t->changed[FLOOR_FILES]++;
         t->changed[FLOOR_BYTES] += bytes_of(&file);
-        struct measurement *m = t->finder;
-        if (m != NULL && S_ISREG(file.stx_mode))
-            closed_add_found(m->watch, t->path.data, &file, t->since, m->arena, &m->closed);
+        if (t->finder != NULL && S_ISREG(file.stx_mode))
+            add_found(t, &file);
     }
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
@@ -189,6 +198,7 @@ struct search {
     int64_t closed;           // bytes in files that it has closed
     const char *folder;       // of one of those
     struct map directories;   // as keys: its current ones, if closed files need a search
+    bool is_followed;         // by its mount namespace
 };
 
 // A process with mounts of its own, as in an image, has other names for the sandbox's files.
@@ -253,6 +263,11 @@ static int64_t read_written(const struct measurement *m, long pid)
     return line != NULL ? strtoll(line + strlen(key), NULL, 10) : 0;
 }
 
+static bool has_volume(const struct executor_files *e)
+{
+    return e->volume_count > 0 || e->has_changed_volume;
+}
+
 // Adds what the process has closed, or notes where to search for that.
 static void add_closed_of(struct search *s, long pid)
 {
@@ -261,8 +276,10 @@ static void add_closed_of(struct search *s, long pid)
     if (m->watch == NULL)
         return;
     if (closed_is_watching(m->watch)) {
-        add_closed(s, CLOSED_BY_NAMESPACE,
-                   s->e->has_volume ? closed_follow(m->watch, pid, &m->top) : 0);
+        long id = has_volume(s->e) ? closed_follow(m->watch, pid, &m->top) : 0;
+        s->is_followed |= id != 0;
+        if (!s->e->is_new) // or the id may have been another task's
+            add_closed(s, CLOSED_BY_NAMESPACE, id);
         return;
     }
     AUTO_FREE char *link = mem_printf("/proc/%ld/cwd", pid);
@@ -345,12 +362,13 @@ static void search_closed(struct search *s)
 }
 
 // Books the files that it has closed, up to what it has written to unknown places. Its user's ended
-// processes count as its own, unless all those bytes may have gone to its volume.
+// processes count as its own, unless it is followed, or all those bytes may have gone to its
+// volume.
 static void book_closed(struct search *s, int64_t elsewhere)
 {
     struct executor_files *e = s->e;
     struct stat sandbox;
-    if (!e->has_changed_volume && stat(e->directory, &sandbox) == 0)
+    if (!s->is_followed && !e->has_changed_volume && stat(e->directory, &sandbox) == 0)
         add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
     s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
     e->now.closed = MAX(e->before.closed + s->closed, 0);
@@ -376,7 +394,7 @@ int64_t measure_total(const struct executor_files *e, enum floor_unit unit)
     return own_of(&e->now, unit) + e->volumes[unit] + (unit == FLOOR_BYTES ? e->outside : 0);
 }
 
-static void measure_executor(struct measurement *m, struct executor_files *e)
+static struct search measure_executor(struct measurement *m, struct executor_files *e)
 {
     add_directory(m, e, e->folder, e->now.sandbox, e->before.sandbox);
     const char *const *layers = (const void *)e->layers.data;
@@ -386,20 +404,28 @@ static void measure_executor(struct measurement *m, struct executor_files *e)
     const pid_t *pids = (const void *)e->pids.data;
     for (size_t i = 0; i < e->pids.size / sizeof(*pids); i++)
         add_process(&s, pids[i], 0);
-    s.created = MAX(e->now.created - e->before.created, 0);
+    return s;
+}
+
+// Runs when the open files of all executors are known.
+static void book_outside(struct search *s)
+{
+    struct measurement *m = s->m;
+    struct executor_files *e = s->e;
+    s->created = MAX(e->now.created - e->before.created, 0);
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
-    int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s.created, 0);
+    int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s->created, 0);
     const char *const *volumes = (const void *)e->engine_volumes.data;
     if (level->headroom < 0 && 2 * elsewhere >= level->step) {
         for (size_t i = 0; i < e->engine_volumes.size / sizeof(*volumes); i++)
-            search_engine_volume(&s, volumes[i]);
+            search_engine_volume(s, volumes[i]);
         if (m->watch != NULL && !closed_is_watching(m->watch) && !e->has_changed_volume)
-            search_closed(&s);
+            search_closed(s);
     }
-    map_free(&s.directories);
-    book_closed(&s, elsewhere);
-    e->outside_growth = m->has_baseline ? s.created + MIN(s.changed, elsewhere) + s.closed : 0;
+    map_free(&s->directories);
+    book_closed(s, elsewhere);
+    e->outside_growth = m->has_baseline ? s->created + MIN(s->changed, elsewhere) + s->closed : 0;
 }
 
 // Books a volume to the executor that has written most. A size limits no inodes. What a volume has
@@ -498,8 +524,12 @@ void measurement_run(struct measurement *m, struct closed_watch *watch)
     read_levels(m);
     make_room(m);
     read_closed(m, watch);
+    AUTO_FREE struct search *searches = mem_calloc(m->executors.count + 1, sizeof(*searches));
+    size_t count = 0;
     MAP_FOREACH (&m->executors, entry)
-        measure_executor(m, entry->value);
+        searches[count++] = measure_executor(m, entry->value);
+    for (size_t i = 0; i < count; i++)
+        book_outside(&searches[i]);
     read_levels(m);
     MAP_FOREACH (&m->volumes, entry)
         book_volume(m, entry->key, entry->value);
@@ -529,7 +559,7 @@ int64_t measure_volume_sizes(const struct agent *agent)
 static void add_user(struct volume_files *v, struct executor_files *user)
 {
     buf_append(&v->users, &user, sizeof(user));
-    user->has_volume = true;
+    user->volume_count++;
 }
 
 static void add_volume(struct measurement *m, const struct agent *agent,
@@ -564,6 +594,7 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
         baseline != NULL ? map_get(&baseline->executors, e->container_id) : NULL;
     if (former != NULL)
         files->before = former->now;
+    files->is_new = former == NULL;
     files->created_since =
         former != NULL && former->now.created > 0 ? former->created_since : m->baseline_time;
     files->container_id = arena_strdup(m->arena, e->container_id);
@@ -612,6 +643,7 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
         if (v != NULL)
             add_user(v, files);
     }
+    files->has_changed_volume |= e != NULL && files->volume_count < count + e->named_volumes.count;
 }
 
 // Returns NULL unless the transfer is a live export of a measured volume.

@@ -15,9 +15,11 @@ struct executor_files {
     const char *folder; // `directory`, with the folders around it if they are only its own
     const char *work, *user, *task; // as people name them
     bool has_ended;
-    bool has_results;                    // it is a job whose task has ended
-    bool has_volume, has_changed_volume; // the latter since the baseline
-    int64_t allowed;                     // its resource `disk`, in bytes
+    bool has_results;        // it is a job whose task has ended
+    bool is_new;             // the baseline lacks it
+    size_t volume_count;     // of the measured ones
+    bool has_changed_volume; // since the baseline; one that is not measured counts so
+    int64_t allowed;         // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
     struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
     struct buf pids;           // pid_t: its containers' first processes
