@@ -102,17 +102,6 @@ static void find_strays(struct disk_check *check, const char *folder, int depth)
     closedir(stream);
 }
 
-static void check_parent(struct disk_check *check)
-{
-    AUTO_FREE char *parent = parent_acl_find_of_mount(check->disk);
-    if (parent == NULL && (check->flags & DISK_HAS_VOLUMES) != 0)
-        check->is_open = true;
-    else if (parent == NULL)
-        check->result = error_set(&check->err, -EPERM,
-                                  "Other users could reach a volume there. Mount the disk alone in "
-                                  "a directory of mode 700: see docs/troubleshooting/disks.md");
-}
-
 // A MOUNT disk with a stray must not be offered: a new volume would get the data, and destroy them.
 static void check_on_thread(struct env_work *work)
 {
@@ -131,8 +120,12 @@ static void check_on_thread(struct env_work *work)
         getxattr(check->disk, VOLUME_ATTRIBUTE, NULL, 0) >= 0 &&
         volume_has_content(check->disk, &has_content, NULL) == 0 && has_content)
         check->result = describe_stray(&check->err);
-    if (check->result == 0 && check->needs_parent)
-        check_parent(check);
+    if (check->result < 0 || !check->needs_parent)
+        return;
+    if ((check->flags & DISK_HAS_VOLUMES) != 0)
+        check->is_open = parent_acl_check_mount(check->disk, NULL) < 0;
+    else
+        check->result = parent_acl_check_mount(check->disk, &check->err);
 }
 
 static void check_free(struct env_work *work)

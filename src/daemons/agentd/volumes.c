@@ -41,6 +41,14 @@ struct volume_making {
     struct error err;
 };
 
+// Admits nobody to a MOUNT disk, since its new volume may be another user's than the last.
+static int close_mount(const char *path, struct error *err)
+{
+    int r = parent_acl_check_mount(path, err);
+    AUTO_FREE char *parent = r == 0 ? parent_acl_find_of_mount(path) : NULL;
+    return parent != NULL ? parent_acl_keep_only(parent, &(struct buf){0}, INT64_MAX, err) : r;
+}
+
 static void make_on_thread(struct env_work *work)
 {
     struct volume_making *making = CONTAINER_OF(work, struct volume_making, work);
@@ -50,10 +58,12 @@ static void make_on_thread(struct env_work *work)
         (making->is_mount ? DISK_IS_MOUNT : 0) | (making->has_neighbours ? DISK_HAS_VOLUMES : 0);
     int r = disk_mark_check(making->work_dir, making->disk, flags, err);
     const struct volume_place place = {making->work_dir, path, making->is_mount, false};
+    if (r == 0 && making->closes_parent && making->is_mount && !making->has_neighbours)
+        r = close_mount(path, err);
     if (r == 0)
         r = volume_make_directory(&place, err);
     AUTO_FREE char *parent = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
-    if (r == 0 && making->closes_parent)
+    if (r == 0 && making->closes_parent && !making->is_mount)
         r = parent_acl_admit(parent, &(struct buf){0}, err);
     if (r < 0)
         r = error_wrap(err, r, "Failed to create the persistent volume at '%s'", path);
@@ -105,7 +115,7 @@ bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount)
     making->disk = disk_of_volume(path, is_mount);
     making->is_mount = is_mount;
     making->closes_parent =
-        acls_has_roster(d->agent->options.acls) && !is_mount && !agent_path_is_named(path);
+        acls_has_roster(d->agent->options.acls) && (is_mount || !agent_path_is_named(path));
     making->has_neighbours = agent_disks_have_volumes(d, making->disk);
     map_put(&d->volume_makings, making->path, making);
     env_work_start(d->env, ENV_POOL_VOLUMES, &making->work);
@@ -278,13 +288,8 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
-    if (r == 0 && place.is_mount) {
+    if (r == 0 && place.is_mount)
         (void)removexattr(removal->path, VOLUME_ATTRIBUTE);
-        // The disk's next volume may be somebody else's.
-        AUTO_FREE char *parent = parent_acl_find_of_mount(removal->path);
-        if (parent != NULL)
-            r = parent_acl_keep_only(parent, &(struct buf){0}, INT64_MAX, &removal->err);
-    }
     removal->result = r < 0 ? r : path_remove_tree(record, &removal->err);
 }
 

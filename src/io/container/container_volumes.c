@@ -80,7 +80,7 @@ static int admit(const char *path, const struct stat *there, struct error *err)
                                  ? parent_acl_find_of_mount(path)
                                  : mem_strndup(path, (size_t)(strrchr(path, '/') - path));
     if (parent == NULL)
-        return 0; // the agent reports such a disk
+        return 0; // it is open, or its admin keeps its rights
     const char *user = lookup_detail(path, DETAIL_LINKED_USER);
     bool is_among_strangers = *lookup_detail(path, DETAIL_IS_AMONG_STRANGERS) != '\0';
     int code = places_admit(parent, user, is_among_strangers, err);

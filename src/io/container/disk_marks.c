@@ -84,7 +84,9 @@ bool disk_awaits_mount(const char *path)
     if (table == NULL)
         return false;
     struct mntent row;
-    char line[PATH_MAX];
+    char line[PATH_MAX], real[PATH_MAX];
+    if (realpath(path, real) != NULL)
+        path = real;
     bool awaits = false;
     while (!awaits && getmntent_r(table, &row, line, sizeof(line)) != NULL) {
         awaits = strlen(row.mnt_dir) > 1 && is_at_or_below(path, row.mnt_dir) &&

@@ -65,15 +65,28 @@ bool parent_acl_is_closed(const char *parent)
 char *parent_acl_find_of_mount(const char *disk)
 {
     char path[PATH_MAX];
+    struct stat there;
     const char *parent = realpath(disk, path) != NULL ? dirname(path) : NULL;
-    DIR *stream = parent != NULL && parent_acl_is_closed(parent) ? opendir(parent) : NULL;
-    if (stream == NULL)
+    if (parent == NULL || stat(parent, &there) < 0 || !is_closed(&there) ||
+        there.st_uid != geteuid() || (getxattr(parent, ATTRIBUTE, NULL, 0) < 0 && errno != ENODATA))
         return NULL;
+    return mem_strdup(parent);
+}
+
+int parent_acl_check_mount(const char *disk, struct error *err)
+{
+    AUTO_FREE char *parent = parent_acl_find_of_mount(disk);
+    DIR *stream = parent != NULL ? opendir(parent) : NULL;
     int count = 0;
-    while (readdir(stream) != NULL)
+    while (stream != NULL && readdir(stream) != NULL)
         count++;
-    closedir(stream);
-    return count == 3 ? mem_strdup(parent) : NULL; // with "." and ".."
+    if (stream != NULL)
+        closedir(stream);
+    if (count == 3) // with "." and ".."
+        return 0;
+    return error_set(err, -EPERM,
+                     "Other users could reach a volume there. Mount the disk alone in a directory "
+                     "of mode 700: see docs/troubleshooting/disks.md");
 }
 
 static bool admits(const struct acl *acl, uid_t uid)

@@ -29,9 +29,11 @@ static inline void parent_acl_add_user(struct buf *users, uid_t uid)
 void parent_acl_add_system_users(struct buf *users);
 
 bool parent_acl_is_closed(const char *parent);
-// Returns the parent of a MOUNT disk, behind any links, if it is closed and holds nothing else.
-// Otherwise it returns NULL. The caller frees it.
+// Returns the parent of a MOUNT disk, behind any links, if it is closed, is the agent's, and can
+// have an ACL. Otherwise it returns NULL. The caller frees it.
 char *parent_acl_find_of_mount(const char *disk);
+// Fails unless the disk has such a parent, which holds nothing else.
+int parent_acl_check_mount(const char *disk, struct error *err);
 // Closes `parent`, and admits `users` beside those that it admits already.
 [[nodiscard]] int parent_acl_admit(const char *parent, const struct buf *users, struct error *err);
 // Removes all but `users` from a closed `parent`, and adds nobody. One that has changed since

@@ -101,9 +101,12 @@ def test_a_mount_disk_needs_a_closed_parent(secure):
     def list_problems():
         return [one["kind"] for one in secure.masters.ask("GET", "/troubles").json()["troubles"] if str(root) in one["text"]]
 
-    assert secure.service.ask("PUT", "/v2/apps/db", {
-        "user": "ann", "cpus": 0.1, "mem": 32, "cmd": f"{OPENS}; {COUNTS}", "container": {"type": "MESOS", "volumes": [
-            {"containerPath": "data", "mode": "RW", "persistent": {"type": "mount", "size": 1}}]}}).status == 201
+    def deploy(user):
+        assert secure.service.ask("PUT", "/v2/apps/" + user, {
+            "user": user, "cpus": 0.1, "mem": 32, "cmd": f"{OPENS}; {COUNTS}", "container": {"type": "MESOS", "volumes": [
+                {"containerPath": "data", "mode": "RW", "persistent": {"type": "mount", "size": 1}}]}}).status == 201
+
+    deploy("ann")
     wait_for(lambda: list_problems() == ["agent_part_broken"], 30, "the refusal")
     assert not (root / "secret").exists()
     parent.chmod(0o700)
@@ -117,8 +120,14 @@ def test_a_mount_disk_needs_a_closed_parent(secure):
     (parent / "other").rmdir()
     wait_for(lambda: not list_problems(), 30, "the warning's end")
 
-    secure.mesos("admin", "app", "delete", "db", "--yes")
-    wait_for(lambda: subprocess.run(["test", "-e", root], user=UIDS["ann"], check=False).returncode == 1, 60, "the end of ann's right")
+    secure.mesos("admin", "app", "delete", "ann", "--yes")
+    wait_for(lambda: not (root / "count").exists(), 60, "the end of the volume")
+    parent.chmod(0o755)
+    deploy("bob")
+    wait_for(lambda: list_problems() == ["agent_part_broken"], 60, "the refusal of a new volume")
+    parent.chmod(0o710)
+    wait_for((root / "count").exists, 60, "bob's app")
+    assert [node.read(UIDS[who], root) for who in ("ann", "bob")] == ["", "SECRET\n"]
 
 
 def test_a_pod_reaches_only_its_own_volumes(secure):
