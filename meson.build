@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 project('meseta', 'c',
-  version: '0.6.0',
+  version: '0.7.0',
   license: 'Apache-2.0',
   meson_version: '>= 1.0',
   default_options: ['warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])

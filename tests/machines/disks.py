@@ -250,9 +250,9 @@ def find_package(folder):
     return path
 
 
-def make_released_package(release):
-    """The package of one of released.RELEASES, for this machine's Debian."""
-    return find_package(released.make_package(release))
+def make_released_package():
+    """The package of the last release, for this machine's Debian."""
+    return find_package(released.make_package(released.LAST))
 
 
 def read_depends(release):

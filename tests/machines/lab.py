@@ -21,7 +21,6 @@ import crashes
 import disks
 import leftovers
 import netns
-import released
 
 PATIENCE = 600
 CGROUPS = "/sys/fs/cgroup"
@@ -211,10 +210,10 @@ class Machine:
         """Installs the package `meseta` of this checkout, and others from the shelf. It starts nothing."""
         return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends /srv/meseta/meseta_*.deb " + " ".join(others))
 
-    def install_released(self, release=released.LAST):
-        """The same for the package of one of released.RELEASES. The machine must have this host's Debian."""
+    def install_released(self):
+        """The same for the package of the last release. The machine must have this host's Debian."""
         with self.lab.outside():
-            self.put(disks.make_released_package(release), "/root/released.deb")
+            self.put(disks.make_released_package(), "/root/released.deb")
         return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends /root/released.deb")
 
     def read_logs(self):

@@ -231,17 +231,3 @@ def test_a_machine_that_never_had_mesos_goes_to_it(lab, apache):
     assert read_boot(m1) == ["disabled", "enabled"]
     check_launches(m1)
     check_health_checks(m1)
-
-
-def test_an_upgrade_from_the_third_release(lab, apache):
-    """That release has replaced Apache's package, and the operator has switched the master off again."""
-    m1 = lab.boot("m1")
-    apache_package.install(m1, apache)
-    m1.check("echo %s >/etc/mesos/zk" % ZK)
-    m1.install_released("3")
-    m1.check("systemctl disable mesos-master")
-    follow(lab, m1, "1. The packages")
-    m1.check(UPGRADE + "; dpkg --purge mesos")
-    assert read_boot(m1) == ["disabled", "enabled"] and m1.check("cat /etc/mesos/zk").strip() == ZK
-    m1.check("ls -L /usr/local/lib/libmesos.so; [ ! -e /etc/mesos-slave/container_limits ]; [ ! -e /usr/lib/meseta/apache-files ]")
-    assert m1.check("dpkg --verify meseta") == ""

@@ -244,12 +244,11 @@ def test_a_power_cut_is_not_the_fault_of_a_job(lab):
 
 def test_an_upgrade_under_a_task(lab):
     m1 = lab.boot("m1")
-    m1.install_released("3")  # Its units and host name differ most from today's.
+    m1.install_released()
     m1.check("apt-get -q install -y --no-install-recommends needrestart; cp /usr/lib/systemd/system/mesos-slave.service /root/own.service")
     m1.check(f"echo '# ours' >>/etc/default/mesos; systemctl start {UNITS}")
     m1.wait("curl -sf localhost:5050/metrics/snapshot | grep -q 'slaves_active\":1'")
     before = [(agent["id"], agent["hostname"]) for agent in list_agents(m1)]
-    assert before[0][1] == "localhost"
     scheduler = subscribe(m1, checkpoint=True, failover_timeout=600)
     pid = start_task(m1, scheduler, "task", "touch /var/tmp/saved; exit")
 

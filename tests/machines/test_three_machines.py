@@ -6,7 +6,6 @@ import re
 
 import lab as labs
 import pages
-import released
 
 APP = {"id": "/web", "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.25, "mem": 64, "instances": 3,
        "constraints": [["hostname", "UNIQUE"]]}
@@ -102,11 +101,10 @@ def live_through_a_year(cluster):
     check_limits(cluster)
 
 
-@released.each_recent
-def test_an_upgrade_from_a_recent_release(lab, release):
+def test_an_upgrade_from_the_last_release(lab):
     cluster = Cluster([lab.boot(name, cgroups=1) for name in ("m1", "m2", "m3")])
     for machine in cluster.machines:
-        machine.install_released(release)
+        machine.install_released()
         set_up(machine)
         machine.check("echo cgroups/cpu,cgroups/mem >/etc/mesos-slave/isolation; touch '/etc/mesos-slave/?cgroups_enable_cfs'")
     for machine in cluster.machines:

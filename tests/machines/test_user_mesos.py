@@ -54,7 +54,8 @@ def test_a_new_installation(lab):
 
 def test_an_upgrade_changes_nothing_until_the_switch(lab):
     m1 = lab.boot("m1")
-    m1.install_released("3")  # It had no user of its own.
+    m1.install_released()
+    m1.check(find_command("go back to root") + "; userdel mesos")  # like an installation from before that user
     m1.check(f"systemctl start {UNITS}")
     m1.wait(APP)
     task = m1.wait("pgrep -xf 'sleep 3600'")

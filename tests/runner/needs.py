@@ -63,8 +63,7 @@ NEEDS = {
     "deb": Need(10),
     "releases": Need(0),
     "package": Need(60, after=("deb", "docs")),
-    **{f"release{number}": Need(cpu, call=f"released.build('{number}')", after=("deb", "releases"))
-       for number, cpu in enumerate([30, 55, 70, 100, 160], 1)},
+    "release6": Need(170, call="released.build()", after=("deb", "releases")),
     "machines": Need(90, call="disks.make_disk_with_libraries(disks.read_own_release())", after=("build", "deb")),
     "other-debian": Need(180, call="[disks.make_disk_with_libraries(release) for release in disks.RELEASES]", after=("machines",)),
     "builder": Need(150, call="disks.make_builder(disks.read_own_release())", after=("machines",)),

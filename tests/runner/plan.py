@@ -22,12 +22,12 @@ SHARD_CPUS = 1.4  # A shard keeps about this many of the two cores busy.
 TABLE_TESTS = ["test_rights.py", "test_ranks_table.py", "test_marathon_table.py", "test_task_reasons.py", "test_codes.py", "test_words.py",
                "test_manual_flags.py", "test_upgrade_names.py"]
 
-RERUNS = {"asan": {"MESETA_BUILD": str(ROOT / "build-asan")}, "release2": {"MESETA_RELEASE": "2"}}
+RERUNS = {"asan": {"MESETA_BUILD": str(ROOT / "build-asan")}}
 ASAN_SLOWDOWN = 2
 
 
 def is_soak(row: Row) -> bool:
-    return "soak" in row.words or row.rerun == "release2"
+    return "soak" in row.words
 
 
 def is_usual(row: Row) -> bool:
@@ -72,8 +72,7 @@ def add_reruns(rows: list[Row]) -> list[Row]:
     def rerun(row: Row, name: str, slowdown: int) -> Row:
         return dataclasses.replace(row, rerun=name, tier="shard", cpu=slowdown * row.cpu, needs=(*row.needs, name))
 
-    return [*rows, *(rerun(row, "asan", ASAN_SLOWDOWN) for row in rows if PARTS["system"](row)),
-            *(rerun(row, "release2", 1) for row in rows if row.name == "system/test_upgrade.py")]
+    return [*rows, *(rerun(row, "asan", ASAN_SLOWDOWN) for row in rows if PARTS["system"](row))]
 
 
 def longest_first(rows: list[Row]) -> list[Row]:

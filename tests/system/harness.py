@@ -679,7 +679,7 @@ class Cluster:
                  "fetcher_cache_dir": self.path(name, "fetch"),
                  "resources": "cpus:2;mem:1024;disk:1024", "launcher": "posix",
                  "isolation": "posix/cpu,posix/mem", "cgroups_root": self.cgroups_root, **flags}
-        if self.programs == BIN:  # the defaults are Docker Hub and the machine's own store; the first release has no images
+        if self.programs == BIN:  # the defaults are Docker Hub and the machine's own store
             flags = {"docker_registry": self.path("no-registry"), "docker_store_dir": self.path(name, "images"), **flags}
         if master is not None or master_flag:
             flags["master"] = master_flag or master.address

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of a release, built from this repository, for the tests of upgrades. MESETA_RELEASE is a number from RELEASES,
-by default 1.
+"""The programs of the last release, built from this repository, for the tests of upgrades.
 
-Each release's package is built once, into the cache, and unpacked in build-released/. Installation is where a cluster's programs are
-installed: the daemons of a test run from there, and upgrade() puts the present ones in the place of the old.
+Its package is built once, into the cache, and unpacked in build-released/. No test builds an earlier release; upgrade/states has
+what those stored.
 """
 
-import functools
 import glob
 import os
 import shutil
@@ -20,17 +18,9 @@ from lib import cache
 
 RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda",
             "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a", "4": "a07df7930bfe26fa195594572c9b4aa4b445d41f",
-            "5": "4a17101d14c825e77740b58ec00a279e67535862"}
+            "5": "4a17101d14c825e77740b58ec00a279e67535862", "6": "23d3f5e911ee06bcb90a8f1274af917ebe64577a"}
 LAST = max(RELEASES, key=int)
-RECENT = [number for number in RELEASES if int(number) >= 4]  # These releases have secure clusters.
-# Runs a test once for each of them. The ids let `-k release5` select the tests that need only that release.
-each_recent = pytest.mark.parametrize("release", RECENT, ids="release{}".format, scope="module")
-RELEASE = os.environ.get("MESETA_RELEASE", "1")
-FOLDER = os.path.join(ROOT, "build-released", RELEASE)
-SOURCE = os.path.join(FOLDER, "source")
-BIN = os.path.join(FOLDER, "bin")
-LIBRARY = os.path.join(FOLDER, "libmesos.so.1.0.0")
-EXAMPLE = os.path.join(FOLDER, "example-framework")
+COMMIT = RELEASES[LAST][:8]
 PROGRAMS = ["mesos-master", "mesos-agent", "mesos-executor", "mesos-default-executor", "mesos-containerizer",
             "mesos-fetcher", "mesos-http-check"]
 
@@ -82,7 +72,7 @@ def make_package(release):
     return cache.keep("release-" + RELEASES[release][:8], MAKE_PACKAGE, make)
 
 
-def build(release=RELEASE):
+def build(release=LAST):
     """Returns a directory with all programs of a release. Beside it are the library, its example, source/ and the unpacked package/.
 
     These are copies in the checkout, because tasks of other users may be unable to reach the cache."""
@@ -103,34 +93,17 @@ def build(release=RELEASE):
     return os.path.join(folder, "bin")
 
 
-@functools.cache
-def find_obstacle():
-    """Why there are no such programs, or None."""
-    try:
-        build()
-    except (AssertionError, OSError, subprocess.CalledProcessError) as error:
-        return str(error)
-    return None
-
-
 @pytest.fixture(scope="session")
 def programs():
-    """For tests that need them: test_upgrade.py has one that fails without, and says why."""
-    if find_obstacle() is not None:
-        pytest.skip("the first release could not be built")
-
-
-@pytest.fixture(scope="module")
-def recent_programs(release):
-    """The programs for a test with `each_recent`. The build downloads files, so it precedes a test's own network namespace."""
-    return build(release)
+    """The build downloads files, so this fixture precedes a test's own network namespace."""
+    return build()
 
 
 class Installation:
     """A folder with the programs of a cluster: links, which upgrade() changes one by one, as a package does."""
 
-    def __init__(self, directory, release=RELEASE):
-        self.directory, self.former = directory, build(release)
+    def __init__(self, directory):
+        self.directory, self.former = directory, build()
         os.mkdir(directory)
         self._install(self.former)
 
@@ -142,6 +115,3 @@ class Installation:
 
     def upgrade(self):
         self._install(harness.BIN)
-
-    def downgrade(self):
-        self._install(self.former)

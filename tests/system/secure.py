@@ -267,15 +267,11 @@ class Secure:
         """Makes the folder of m1, and starts nothing. Without `defaults` or --with-defaults, it stores no settings."""
         machine = Machine(self, "m1", address)
         self.machines.append(machine)
-        if not defaults and "--with-defaults" not in flags and self.has_defaults():
+        if not defaults and "--with-defaults" not in flags:
             flags += ("--no-defaults",)
         self.mesos("admin", "cluster", "init", *machine.flags(), *flags)
         harness.tls_context = self.context("admin")
         return machine
-
-    def has_defaults(self):
-        """Whether `mesos cluster init` of these programs stores default settings. That of release 0.4.0 does not."""
-        return self.programs == BIN or "--no-defaults" in self.mesos("admin", "cluster", "init", "--help")
 
     def token(self, kind, *flags):
         """A new token for a "master" or an "agent"."""

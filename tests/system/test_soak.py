@@ -36,6 +36,7 @@ from test_flood import Flood
 from test_hard_world import FILES, NameServer
 from test_registry_disk import Disk
 
+programs = released.programs
 pytestmark = [pytest.mark.root,
               pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java"),
               pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]
@@ -466,10 +467,6 @@ class World:
 
     def replace(self):
         """All programs by the present ones, as an upgrade is done: one daemon after the other, while tasks run."""
-        if released.RELEASE == "1":  # docs/admin/release-notes.md: its agents cannot use new helpers. They return with the first master
-            for agent in self.agents:
-                self.kill(agent, signal.SIGTERM)
-                agent.process.wait(20 * PATIENCE)
         self.install(harness.BIN)
         for daemon in self.masters + self.agents:
             self.kill(daemon, signal.SIGTERM)
@@ -498,7 +495,7 @@ class World:
             self.watch.stopping = True
             self.watch.join()
         self.close()
-        for agent in self.cluster.agents:  # those of the first release would wait for ZooKeeper
+        for agent in self.cluster.agents:  # while ZooKeeper still runs
             agent.stop(signal.SIGUSR1)
         for part in (self.zk, self.names):
             if part is not None:
@@ -573,6 +570,5 @@ def test_a_storm(network, cluster):
 
 
 @pytest.mark.soak
-def test_storms(network, cluster):
-    programs = released.BIN if released.find_obstacle() is None else harness.BIN
+def test_storms(programs, network, cluster):
     soak(network, cluster, float(os.environ.get("MESETA_SOAK_SECONDS", "3600")), 4, 40, programs)

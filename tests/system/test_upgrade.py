@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the first or a recent release becomes one of the present programs while its tasks run: master first, agents first.
+"""A cluster of the last release becomes one of the present programs while its tasks run: master first, agents first.
 
 Nothing is lost, nothing is started twice, and all that was stored is there and shown as before. Executors and
 supervisors of that release go on, and talk to the new agent. released.py builds the old programs.
@@ -33,7 +33,7 @@ HOUR = {"nanoseconds": int(3600e9)}
 LATER = {"start": {"nanoseconds": int(4e18)}, "duration": HOUR}
 LINUX = {"launcher": "linux", "isolation": "cgroups/cpu,cgroups/mem"}
 
-# What a daemon says of itself, and what a master no longer knows after any failover, nor the first release did.
+# What a daemon says of itself, and what a master no longer knows after any failover.
 OWN = {"id", "pid", "start_time", "elected_time", "leader", "leader_info", "log_dir", "build_date", "build_time", "build_user",
        "git_sha", "git_branch", "git_tag", "flags", "port", "registered_time", "reregistered_time", "reregister_time",
        "completed_tasks", "completed_frameworks", "completed_executors", "offers", "offered_resources", "offered_resources_full",
@@ -75,13 +75,13 @@ def lasting(shown):
 class Story:
     """What runs and is stored on a cluster of a release."""
 
-    def __init__(self, cluster, ensemble, launcher, release):
-        self.cluster, self.ensemble, self.release = cluster, ensemble, release
+    def __init__(self, cluster, ensemble, launcher):
+        self.cluster, self.ensemble = cluster, ensemble
         self.starts = cluster.path("starts")
         os.mkdir(self.starts)
         os.chmod(self.starts, 0o777)
-        self.old_agents = released.Installation(cluster.path("agents-programs"), release)
-        self.old_master = released.Installation(cluster.path("master-programs"), release)
+        self.old_agents = released.Installation(cluster.path("agents-programs"))
+        self.old_master = released.Installation(cluster.path("master-programs"))
         self.flags = {"registry": "replicated_log"}
         if ensemble is not None:
             self.flags.update(zk=ensemble.url(), quorum=1, zk_session_timeout="2secs")
@@ -268,8 +268,6 @@ class Story:
         self.framework.launch(self.offer(), [make_task(self.command("ends", 7), task_id="ends")], 0)
         self.framework.wait_update("ends", "TASK_RUNNING")
         pid = self.pid_of("ends")
-        if self.release == "1":  # As the manual says: this agent cannot use the new helpers, so a health check would fail.
-            self.worker.stop(signal.SIGTERM)
         self.old_agents.upgrade()
         self.worker.stop(signal.SIGTERM)
         self.drained.stop(signal.SIGKILL)
@@ -307,7 +305,7 @@ class Story:
         assert run(self.framework, self.offer(), "true")["state"] == "TASK_FINISHED"
 
     def are_private(self):
-        """What the first release let everybody read, secrets in it."""
+        """These files hold secrets."""
         paths = [os.path.join(self.worker.flags["work_dir"], "meta"), os.path.join(self.worker.flags["runtime_dir"], "containers"),
                  os.path.join(self.worker.flags["work_dir"], "meta", "agent.db")]
         if self.ensemble is None:
@@ -372,14 +370,11 @@ def ensemble(request):
     zk.close()
 
 
-def test_the_first_release_can_be_built():
-    if released.find_obstacle() is not None:
-        pytest.fail(released.find_obstacle(), pytrace=False)
-
-
-def upgrade_cluster(cluster, ensemble, first, release):
+@pytest.mark.root
+@pytest.mark.parametrize("first", ["master", "agents"])
+def test_a_cluster_of_the_last_release_goes_on(cluster, ensemble, first):
     launcher = LINUX if ensemble is None and leftovers.has_cgroups() else {}
-    story = Story(cluster, ensemble, launcher, release)
+    story = Story(cluster, ensemble, launcher)
     before = story.view()
     for upgrade in ((story.upgrade_master, story.upgrade_agents) if first == "master" else
                     (story.upgrade_agents, story.upgrade_master)):
@@ -389,22 +384,8 @@ def upgrade_cluster(cluster, ensemble, first, release):
     story.finish()
 
 
-@pytest.mark.root
-@pytest.mark.parametrize("first", ["master", "agents"])
-def test_a_cluster_of_the_first_release_goes_on(programs, cluster, ensemble, first):
-    upgrade_cluster(cluster, ensemble, first, released.RELEASE)
-
-
-@pytest.mark.root
-@pytest.mark.parametrize("first", ["master", "agents"])
-@released.each_recent
-def test_a_cluster_of_the_last_release_goes_on(cluster, first, release):
-    upgrade_cluster(cluster, None, first, release)
-
-
-@released.each_recent
-def test_volumes_and_tasks_of_the_last_service_go_on(cluster, release):
-    installation = released.Installation(cluster.path("programs"), release)
+def test_volumes_and_tasks_of_the_last_service_go_on(cluster):
+    installation = released.Installation(cluster.path("programs"))
     cluster.programs = installation.directory
     master = cluster.start_master()
     agent = cluster.start_agent(master, resources=RESOURCES)
@@ -412,7 +393,6 @@ def test_volumes_and_tasks_of_the_last_service_go_on(cluster, release):
     service.programs = installation.former
     service.start().change("POST", "/v2/apps", {
         "id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo started >> data/log; exec sleep 1000", "portDefinitions": [],
-        "labels": {"meseta_stamp": "0123456789abcdef:1:0::"},
         "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}, 201)
     number = runs.submit(service, "sleep 1000")
     kept, = service.tasks("db")[0]["localVolumes"]
@@ -446,7 +426,7 @@ def test_a_program_that_was_linked_then(programs, cluster):
     if "asan" in os.path.basename(harness.BUILD):
         pytest.skip("the library wants the sanitizer in the program too")
     cluster.start_agent(cluster.start_master())
-    program = shutil.copy(released.EXAMPLE, cluster.path("framework"))
+    program = shutil.copy(os.path.join(os.path.dirname(programs), "example-framework"), cluster.path("framework"))
     library = os.path.join(harness.BUILD, "src", "tools", "libmesos")
     done = subprocess.run([program, cluster.masters[0].address, "true", "2"], stdin=subprocess.DEVNULL, timeout=60, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8",

@@ -7,8 +7,7 @@ import pathlib
 
 import pytest
 
-import released
-from harness import BIN, make_task, scalar, wait_for
+from harness import make_task, scalar, wait_for
 from lib.files import output
 from marathon_service import Marathon
 from pods import id_of
@@ -113,17 +112,6 @@ def test_an_agent_in_a_container_gives_them_only_when_told(cluster, master, flag
     agent = cluster.start_agent(master, wait=False, prefix=apart, resources="cpus:%d;mem:1024" % os.cpu_count(), **flags)
     wait_for(lambda: "Connecting to the master" in agent.read_log(), what="its start")
     assert ("agents in other containers might choose the same ones" in agent.read_log()) == (not flags)
-
-
-def test_the_helper_of_the_last_release_starts_such_a_job(cluster, master, start_agent):
-    """So it is between a downgrade and the agent's restart."""
-    old = released.build("3")
-    os.mkdir(cluster.path("programs"))
-    for name in os.listdir(BIN):
-        os.symlink(os.path.join(old if name == "mesos-containerizer" else BIN, name), cluster.path("programs", name))
-    scheduler = cluster.scheduler(master)
-    assert run(cluster, start_agent(launcher_dir=cluster.path("programs")), scheduler)[1] == BOTH
-    scheduler.teardown()
 
 
 @pytest.mark.cgroups

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lists what users can name in a set of programs: flags, commands, routes, calls, metrics and library functions.
 
-Each fact is one line that begins with its kind. The same code asks a release's programs and today's programs,
-so today's lines must include all lines of each release.
+Each fact is one line that begins with its kind. The same code asks the last release's programs and today's programs,
+so today's lines must include all lines of that release.
 """
 
 import http.client
@@ -73,17 +73,13 @@ def find_flags(help_text: str) -> Iterator[str]:
 
 
 def list_commands(mesos: str) -> list[str]:
-    try:
-        return [command["name"] for command in json.loads(read_output(mesos, "help", "-o", "json"))]
-    except (subprocess.CalledProcessError, json.JSONDecodeError):  # The first releases have no help in JSON.
-        return re.findall(r"^  ([a-z-]+(?: [a-z-]+)?)  ", read_output(mesos, "--help"), re.M)
+    return [command["name"] for command in json.loads(read_output(mesos, "help", "-o", "json"))]
 
 
 def describe_programs(directory: str) -> Iterator[str]:
     for name in WITH_FLAGS:
-        if os.path.exists(path := os.path.join(directory, name)):
-            names = "\n".join(re.findall(r"^  -.*", read_output(path, "--help"), re.M))
-            yield from (f"flag {name} {flag}" for flag in find_flags(names))
+        names = "\n".join(re.findall(r"^  -.*", read_output(os.path.join(directory, name), "--help"), re.M))
+        yield from (f"flag {name} {flag}" for flag in find_flags(names))
     mesos = os.path.join(directory, "mesos")
     for command in list_commands(mesos):
         yield f"command mesos {command}"
@@ -180,9 +176,8 @@ def describe_service(service: Marathon) -> Iterator[str]:
     program = "mesos-marathon"
     paths = re.findall(r"^/\S*", service.ask("GET", "/help").text, re.M)
     yield from (f"route {program} {path}" for path in paths)
-    if "/v1/openapi.json" in paths:
-        for path, methods in service.get("/v1/openapi.json")["paths"].items():
-            yield from (f"route {program} {method.upper()} {path}" for method in methods if method != "parameters")
+    for path, methods in service.get("/v1/openapi.json")["paths"].items():
+        yield from (f"route {program} {method.upper()} {path}" for method in methods if method != "parameters")
     yield from describe_defaults(program, service.get("/config"))
     for method, path, body in SERVICE_CHANGES + [("GET", path, None) for path in paths + SERVICE_READS]:
         yield from describe_request(program, service.address, method, path, body)
@@ -203,12 +198,11 @@ def describe_cluster(cluster: harness.Cluster, source: str) -> Iterator[str]:
     yield from describe_daemon(agent, {"/api/v1": "agent", "/api/v1/executor": "executor"}, protocol)
     yield from describe_request(master.program, master.address, "PUT", "/weights?by=ansible", [{"role": "a", "weight": 2}])
     scheduler.teardown()
-    if os.path.exists(os.path.join(cluster.programs, "mesos-marathon")):
-        service = Marathon(cluster, master)
-        service.programs = cluster.programs
-        service.start()
-        harness.wait_for(lambda: service.get("/v2/info").get("frameworkId"), 30, "the service to subscribe")
-        yield from describe_service(service)
+    service = Marathon(cluster, master)
+    service.programs = cluster.programs
+    service.start()
+    harness.wait_for(lambda: service.get("/v2/info").get("frameworkId"), 30, "the service to subscribe")
+    yield from describe_service(service)
 
 
 def describe(programs: str, library: str, source: str) -> set[str]:

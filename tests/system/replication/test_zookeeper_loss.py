@@ -116,9 +116,8 @@ def test_another_path_is_another_cluster(cluster, ensemble):
     assert master.state()["slaves"] == [] and "registry_lost" not in list_problems(master)
 
 
-@pytest.mark.parametrize("release", [released.LAST], ids="release{}".format)
-def test_the_data_is_lost_before_the_first_start_after_an_upgrade(cluster, ensemble, release):
-    cluster.programs = released.build(release)
+def test_the_data_is_lost_before_the_first_start_after_an_upgrade(cluster, ensemble):
+    cluster.programs = released.build()
     master = start_master(cluster, ensemble.url())
     own = read_id(master)
     agent = cluster.start_agent(master, master_flag=ensemble.url())

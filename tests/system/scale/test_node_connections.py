@@ -139,7 +139,7 @@ def test_an_unchanged_roster_is_not_sent(secure):
 
 @pytest.mark.parametrize("old", ["master", "door", "agent"])
 def test_one_daemon_is_of_the_former_release(secure, old):
-    programs = {name: released.build("4") if name == old else harness.BIN for name in ("master", "door", "agent")}
+    programs = {name: released.build() if name == old else harness.BIN for name in ("master", "door", "agent")}
     secure.cluster.programs = programs["master"]
     secure.start(agents=0, people=())
     node = Node(secure, programs["door"], programs["agent"])

@@ -85,7 +85,7 @@ def list_agents(ask):
 
 def test_a_cluster_of_the_last_release_keeps_its_tasks(cluster, secure):
     pids = secure.home("ann")
-    cluster.programs = released.build("3")
+    cluster.programs = released.build()
     masters = Masters(cluster, election_timeout=CALM, prefix=secure.prefix)
     first = masters.wait_leader()
     agent = cluster.start_agent(first, master_flag=masters.list, prefix=secure.prefix, **QUICK)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests and commands that a35fbe7d carried out as they were meant keep working."""
+"""Requests and commands that look like mistakes, but that users' scripts rely on."""
 
 import json
 import urllib.parse

@@ -6,7 +6,6 @@ import time
 
 import pytest
 
-import released
 from lib.transcripts import compare, files, outputs
 from lib.transcripts.volatile import Normalizer
 
@@ -53,13 +52,11 @@ def test_placeholders_keep_units_types_and_fixed_values():
     assert normalize([7, "7"], ".executor_pid") == ["#<pid>", "<pid>"]
 
 
-def test_steps_of_a_release():
-    text = "[s]\n# A comment.\nann do a\n    b\n4 ann do c\n5+ ann do d\n"
-    assert [[step.text for step in files.parse_steps(text, one)] for one in ("4", "5", "10")] == [["a b", "c"], ["a b", "d"], ["a b", "d"]]
+def test_steps():
+    assert [step.name for step in files.parse_steps("[s]\n# A comment.\nann do a\n    b\nbob exit c\n")] == ["s: ann do a b", "s: bob exit c"]
 
 
-def test_each_transcript_has_the_present_steps():
-    for release in released.RECENT:
-        text = files.find_transcript(release).read_text(encoding="utf-8")
-        assert list(json.loads(text)) == [step.name for step in files.read_steps("steps.txt", release) if step.kind not in ("do", "until")]
-        assert files.format_transcript(json.loads(text)) == text
+def test_the_transcript_has_the_present_steps():
+    text = files.TRANSCRIPT.read_text(encoding="utf-8")
+    assert list(json.loads(text)) == [step.name for step in files.read_steps("steps.txt") if step.kind not in ("do", "until")]
+    assert files.format_transcript(json.loads(text)) == text

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever users of a release could name still exists: flags, commands, routes, calls, metrics, messages and library functions.
+"""Whatever users of the last release could name still exists: flags, commands, routes, calls, metrics, messages and library functions.
 
-No release is built here. The lists are in releases/, and git has the releases' .proto files and headers.
+No release is built here. The list is in releases/, and git has the release's .proto files and headers.
 """
 
 import glob
@@ -16,33 +16,30 @@ import released
 from harness import ROOT
 from lib import interface
 
-COMMITS = [commit[:8] for commit in released.RELEASES.values()]
-
 
 @pytest.fixture(scope="module")
 def today():
     return interface.describe(harness.BIN, os.path.join(harness.BUILD, "src", "tools", "libmesos", "libmesos.so.1"), ROOT)
 
 
-@pytest.fixture(scope="module", params=COMMITS)
-def source(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
     directory = str(tmp_path_factory.mktemp("source"))
-    archive = released.git("archive", request.param, "proto", "src/*libmesos/mesos/*")
+    archive = released.git("archive", released.COMMIT, "proto", "src/*libmesos/mesos/*")
     assert archive.returncode == 0, "%s Try `git fetch --unshallow`." % archive.stderr.decode()
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
     return directory
 
 
-@pytest.mark.parametrize("commit", COMMITS)
-def test_names(today, commit):
-    promised = interface.read_list(commit)
+def test_names(today):
+    promised = interface.read_list(released.COMMIT)
     assert {"flag", "command", "route"} <= {line.split()[0] for line in promised}
     missing = promised - today - interface.read_list("superseded")
     assert not missing, "\n".join(sorted(missing))
 
 
 def test_no_exception_is_stale(today):
-    assert interface.read_list("superseded") <= set().union(*map(interface.read_list, COMMITS)) - today
+    assert interface.read_list("superseded") <= interface.read_list(released.COMMIT) - today
 
 
 def test_the_former_name_of_an_option_of_sacct():
@@ -63,11 +60,9 @@ def respell(value):
     return {"true": "1", "false": "0"}.get(value, value)
 
 
-@pytest.mark.parametrize("commit", COMMITS)
-def test_values_of_flags(cluster, commit):
+def test_values_of_flags(cluster):
     """Each default of the release is accepted in other units, and means what it meant."""
-    lines = "\n".join(line for earlier in COMMITS[:COMMITS.index(commit) + 1] for line in interface.read_list(earlier)
-                      if " audit=" not in line)  # its default depends on other flags
+    lines = "\n".join(line for line in interface.read_list(released.COMMIT) - interface.read_list("superseded"))
     for program, start in ("mesos-master", cluster.start_master), ("mesos-agent", cluster.start_agent):
         flags = dict(re.findall(r"^default %s (\w+)=(.*)" % program, lines, re.M))
         given = {name: respell(value) for name, value in flags.items()}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A secure cluster of a recent release is upgraded one node at a time, under an app and a batch job. Then it adopts the defaults."""
+"""A secure cluster of the last release is upgraded one node at a time, under an app and a batch job. Then it adopts the defaults."""
 
 import json
 import pathlib
@@ -13,7 +13,7 @@ from lib import new_cluster
 
 pytestmark = [pytest.mark.cgroups, new_cluster.NEEDS_NAMESPACES]
 hub = pytest.fixture(autouse=True)(new_cluster.run_hub)
-recent_programs = released.recent_programs
+programs = released.programs
 
 
 class Site:
@@ -128,9 +128,8 @@ class Site:
         assert all(is_running(int(pid)) for pid in self.pids)
 
 
-@released.each_recent
-def test_a_secure_cluster_is_upgraded_node_by_node(secure, recent_programs):
-    site = Site(secure, recent_programs)
+def test_a_secure_cluster_is_upgraded_node_by_node(secure, programs):
+    site = Site(secure, programs)
     # The agent a1 is newer than all masters, and a2 is older. The leader is the last of the masters.
     leader = secure.leader
     for node in [secure["a1"], *sorted(secure.machines[:3], key=lambda node: node.master is leader), secure["a2"]]:

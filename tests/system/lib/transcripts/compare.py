@@ -13,14 +13,16 @@ def is_object_list(value) -> bool:
 
 def compare_values(old, new, path: str = "") -> list[str]:
     """Returns a line for each difference. Added fields and columns are none, and neither is the order in a list of objects."""
+    before, after = json.dumps(old), json.dumps(new)  # As texts, 1 differs from true and from 1.0.
+    if before == after:
+        return []
     if isinstance(old, dict) and isinstance(new, dict):
         return [line for key, value in old.items()
                 for line in (compare_values(value, new[key], f"{path}.{key}") if key in new else [f"{path}.{key}: removed"])]
     if is_object_list(old) and is_object_list(new):
         return compare_object_lists(old, new, path)
     if re.fullmatch(r"\.table\.\d+\.columns", path):
-        new = [column for column in new if column in old]
-    before, after = json.dumps(old), json.dumps(new)  # As texts, 1 differs from true and from 1.0.
+        after = json.dumps([column for column in new if column in old])
     return [] if before == after else [f"{path}: {before} -> {after}"]
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads and writes the files in upgrade/transcripts: the steps, the transcripts and the known differences."""
+"""Reads and writes the files in upgrade/transcripts: the steps, the transcript and the known differences."""
 
 import dataclasses
 import json
@@ -11,6 +11,7 @@ import released
 from harness import ROOT
 
 DIRECTORY = pathlib.Path(ROOT, "tests", "system", "upgrade", "transcripts")
+TRANSCRIPT = DIRECTORY / (released.COMMIT + ".json")
 WIDTH = 160
 
 
@@ -26,35 +27,27 @@ class Step:
         return f"{self.section}: {self.who} {self.kind} {self.text}"
 
 
-def parse_steps(text: str, release: str) -> list[Step]:
-    """Returns the steps that apply to a release."""
+def parse_steps(text: str) -> list[Step]:
     steps, section = [], ""
     for line in re.sub(r"\n +", " ", text).splitlines():
         if line.startswith("["):
             section = line.strip("[]")
         elif line and not line.startswith("#"):
-            found = re.fullmatch(r"(?:(\d+)(\+?) +)?(\w+) +(\w+) +(.+)", line)
+            found = re.fullmatch(r"(\w+) +(\w+) +(.+)", line)
             assert found, "This line is not a step: " + line
-            first, and_later, *words = found.groups()
-            if first in (None, release) or (and_later and int(release) > int(first)):
-                steps.append(Step(section, *words))
+            steps.append(Step(section, *found.groups()))
     return steps
 
 
-def read_steps(name: str, release: str) -> list[Step]:
-    return parse_steps((DIRECTORY / name).read_text(encoding="utf-8"), release)
+def read_steps(name: str) -> list[Step]:
+    return parse_steps((DIRECTORY / name).read_text(encoding="utf-8"))
 
 
-def read_known_differences(release: str) -> list[dict]:
+def read_known_differences() -> list[dict]:
     entries = tomllib.loads((DIRECTORY / "differences.toml").read_text(encoding="utf-8")).get("difference", [])
     for entry in entries:
-        assert entry["verdict"] in ("open", "corrected", "added") and entry["reason"] and entry["patterns"], entry
-        assert entry["releases"] and set(entry["releases"]) <= set(released.RECENT), entry
-    return [entry for entry in entries if release in entry["releases"]]
-
-
-def find_transcript(release: str) -> pathlib.Path:
-    return DIRECTORY / (released.RELEASES[release][:8] + ".json")
+        assert entry["verdict"] in ("open", "corrected", "added", "changed") and entry["reason"] and entry["patterns"], entry
+    return entries
 
 
 def format_value(value, indent: str) -> str:

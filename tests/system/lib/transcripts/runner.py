@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fills a secure cluster of a release, restarts it with given programs, and runs the steps of a transcript on it."""
+"""Fills a secure cluster of the last release, restarts it with given programs, and runs the steps of a transcript on it."""
 
 import json
 import re
@@ -21,9 +21,9 @@ REPLACE_JOB_PROGRAM = 'mount --bind "$0/mesos-slurm-node" "$1/mesos-slurm-node" 
 class Runner:
     """The node m1 has the master and the service. The agents a1 to a5 have host names that differ from their nodes' names."""
 
-    def __init__(self, secure, release: str):
+    def __init__(self, secure):
         self.secure, self.cluster = secure, secure.cluster
-        self.former = self.cluster.programs = secure.programs = released.build(release)
+        self.former = self.cluster.programs = secure.programs = released.build()
         with open(self.cluster.path("group"), "a", encoding="utf-8") as file:
             file.write("transcript-students:x:41100:eve\n")
         secure.start(agents=0, services=True, master_flags={"hostname": "127.0.0.1", "allocation_interval": "100ms"},
@@ -139,15 +139,15 @@ class Runner:
         return {"exit": done.returncode} | ({} if step.kind == "exit" else {step.kind: outputs.PARSERS[step.kind](done.stdout)})
 
 
-def make_transcript(secure, release: str, programs: str) -> dict:
+def make_transcript(secure, programs: str) -> dict:
     """Returns what `programs` answer on a cluster that the release has filled."""
-    runner, transcript = Runner(secure, release), {}
-    for step in files.read_steps("fill.txt", release):
+    runner, transcript = Runner(secure), {}
+    for step in files.read_steps("fill.txt"):
         runner.prepare(step)
     runner.start_framework()
     runner.restart(programs)
     normalizer = Normalizer(runner.list_volatile_names())
-    for step in files.read_steps("steps.txt", release):
+    for step in files.read_steps("steps.txt"):
         if step.kind in ("do", "until"):
             runner.prepare(step)
         else:

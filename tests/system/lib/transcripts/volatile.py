@@ -34,6 +34,7 @@ BY_PLACE = [(re.compile("(?:%s)$" % place), re.compile(pattern, re.S), placehold
     (r"\.(agent_info\.port|slaves\.port|http_port|ports|range\.begin|range\.end)", r"\d{4,5}", "<port>"),
     (r"\.(meseta_version|buildref)", r"\d+\.\d+\.\d+", "<version>"),
     (r"\.(build_time|authorities\.expires)", r"^\d{10}(\.0)?$", "<time in s>"),
+    (r"\.SLURM_JOB_(START|END)_TIME", r"^\d{10}$", "<time in s>"),
     (r"\.(AGE|SINCE|TIME)", r"^(\d+[hms])+$", "<duration>"),
     (r"job 3 @ .*\.RunTime", r"^\d\d:\d\d:\d\d$", "<duration>"),
     (r"squeue \| sort @ \.lines", r" R \d+:\d\d ", " R <duration> "),
