@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "cli/app/forward_port.h"
+#include "cli/app/log_moment.h"
 #include "container/output_times.h"
 #include "remote/cli_times.h"
 

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests to the master's routes below /meseta, and `mesos whoami`.
+// Requests to the master's routes below /meseta.
 
 #include "remote/cli_access.h"
 
 #include <string.h>
 #include <unistd.h>
 
+#include "auth/roster_address.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cluster/join/cli_in_place.h"
-#include "cli/frame/shared/cli_parts.h"
+#include "membership/membership.h"
+#include "membership/membership_client.h"
 
 static bool is_open_cluster(struct cli *cli)
 {
@@ -69,48 +70,52 @@ const char *cli_access_query(struct cli *cli, const char *target, const char *ke
     return arena_strdup(cli->arena, text.data);
 }
 
-bool cli_access_put_plainly(struct cli *cli, const struct json_tree *list, const char *id_key)
-{
-    if (cli->ids_only)
-        JSON_TREE_FOREACH (list, item)
-            cli_print("%s\n", cli_clean(cli->arena, json_tree_text(item, id_key)));
-    else if (cli->output == CLI_JSON)
-        cli_app_put_json(cli, list);
-    return cli->ids_only || cli->output == CLI_JSON;
-}
-
 const char *cli_access_time(struct cli *cli, const struct json_tree *json, const char *key)
 {
     const char *text = cli_text_time(cli->arena, json_tree_number(json, key));
     return text != NULL ? text : "-";
 }
 
-int cli_access_read_seconds(struct cli *cli, const char *flag, protobuf_c_boolean *ret_is_given,
-                            int64_t *ret_seconds, struct error *err)
+static struct json_tree *new_text(struct arena *arena, const char *text)
 {
-    int64_t ns;
-    if (!cli_has_flag(cli, flag))
-        return 0;
-    int r = cli_read_duration(flag, cli_flag_value(cli, flag), &ns, err);
-    if (r < 0)
-        return r;
-    *ret_is_given = true;
-    *ret_seconds = ns / NS_PER_S;
-    return 0;
+    return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
 }
 
-int cli_whoami(struct cli *cli, struct error *err)
+const struct json_tree *cli_machines_of_roster(struct arena *arena)
 {
-    struct json_tree *who;
-    int r = cli_access_ask(cli, "GET", "/meseta/whoami", NULL, &who, err);
-    if (r != 0)
-        return r;
-    if (cli->output == CLI_JSON) {
-        cli_app_put_json(cli, who);
-        return 0;
+    struct json_tree *all = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    AUTO_FREE char *folder = membership_is_used() ? membership_find(environ) : NULL;
+    struct roster *roster = NULL;
+    if (folder == NULL || membership_read_roster(folder, &roster, NULL) < 0 || roster == NULL)
+        return all;
+    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
+        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
+        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+        struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+        json_tree_add(hosts, new_text(arena, roster_master_host(master).text));
+        for (size_t k = 0; k < master->n_hosts; k++)
+            json_tree_add(hosts, new_text(arena, master->hosts[k]));
+        json_tree_set(one, "name", new_text(arena, master->name));
+        json_tree_set(one, "hosts", hosts);
+        json_tree_add(all, one);
     }
-    cli_field(cli, "Principal", json_tree_text(who, "principal"));
-    cli_field(cli, "Role", json_tree_text(who, "role"));
-    cli_field(cli, "Unix user", json_tree_text(who, "user"));
-    return 0;
+    roster_free(roster);
+    return all;
+}
+
+const char *cli_machine_host(struct cli *cli, const char *name)
+{
+    struct json_tree *json;
+    struct error ignored;
+    if (!membership_is_used())
+        return NULL;
+    bool is_admin = cli_access_ask(cli, "GET", "/meseta/machines", NULL, &json, &ignored) == 0;
+    const struct json_tree *machines =
+        is_admin ? json_tree_get(json, "machines") : cli_machines_of_roster(cli->arena);
+    JSON_TREE_FOREACH (machines, machine) {
+        const struct json_tree *host = json_tree_get(machine, "hosts")->first;
+        if (host != NULL && text_is_equal_nocase(json_tree_text(machine, "name"), name))
+            return host->text;
+    }
+    return NULL;
 }

@@ -12,9 +12,9 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli.h"
 #include "model/node_name.h"
 #include "remote/cli_access.h"
+#include "remote/remote.h"
 #include "wire/json_tree.h"
 
 // Better matches rank higher. The steps are 2, so that callers can add 1 for a live object.
@@ -76,7 +76,7 @@ static bool changes_something(const struct cli *cli)
         "task kill",        "agent drain",        "agent gone",  "agent deactivate",
         "agent reactivate", "framework teardown", "image prune", "maintenance "};
     for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
-        if (text_starts_with(cli->command->name, starts[i]))
+        if (text_starts_with(cli->name, starts[i]))
             return true;
     return false;
 }
@@ -209,7 +209,7 @@ static struct node_search search_absent(struct cli *cli, agent_message **awaited
 
 static const char *advise_on_awaited(const struct cli *cli, bool needs_id)
 {
-    if (text_starts_with(cli->command->name, "maintenance "))
+    if (text_starts_with(cli->name, "maintenance "))
         return "Give its machine as HOSTNAME/IP";
     return needs_id ? "If you mean it, give its id"
                     : "Frameworks do not replace its tasks before the master's "
@@ -221,7 +221,7 @@ static const char *advise_on_awaited(const struct cli *cli, bool needs_id)
 static int explain_absence(struct cli *cli, const struct node_search *absent, struct error *err)
 {
     struct error several;
-    bool needs_id = changes_something(cli) && text_starts_with(cli->command->name, "agent ");
+    bool needs_id = changes_something(cli) && text_starts_with(cli->name, "agent ");
     if (absent->count == 0)
         return error_tag(err, CODE_NO_SUCH_AGENT,
                          error_set(err, CLI_ERROR_NOT_FOUND,
@@ -378,16 +378,6 @@ int cli_find_framework(struct cli *cli, const char *wanted,
     return r;
 }
 
-int cli_find_framework_id(struct cli *cli, const char **ret_id, struct error *err)
-{
-    const char *wanted = cli_flag_value(cli, "framework");
-    Mesos__V1__Master__Response__GetFrameworks__Framework *found = NULL;
-    bool is_completed;
-    int r = wanted != NULL ? cli_find_framework(cli, wanted, &found, &is_completed, err) : 0;
-    *ret_id = found != NULL ? found->framework_info->id->value : NULL;
-    return r;
-}
-
 // ---- tasks ----
 
 struct task_search {
@@ -451,12 +441,12 @@ static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
                     is_first ? WIRE_COPY(arena, Mesos__V1__Task, task) : NULL);
 }
 
-int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err)
+int cli_find_task_in(struct cli *cli, const char *wanted, const char *framework_id,
+                     Mesos__V1__Task **ret_task, struct error *err)
 {
-    struct task_search search = {.cli = cli, .match = {.wanted = cli->words[0], .what = "task"}};
-    int r = cli_find_framework_id(cli, &search.framework_id, err);
-    if (r == 0)
-        r = cli_master_walk_tasks(cli, consider, &search, err);
+    struct task_search search = {
+        .cli = cli, .framework_id = framework_id, .match = {.wanted = wanted, .what = "task"}};
+    int r = cli_master_walk_tasks(cli, consider, &search, err);
     if (r == 0 && search.match.count > 1 && is_rerun(&search.match)) {
         const Mesos__V1__Task *task = search.match.value;
         fprintf(stderr, "mesos: '%s' is the latest of %zu ended tasks, of framework %s\n",
@@ -475,4 +465,20 @@ int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err
     if (r == 0)
         *ret_task = search.match.value;
     return r;
+}
+
+const Mesos__V1__ContainerStatus *cli_task_container_status(const Mesos__V1__Task *task)
+{
+    for (size_t i = task->n_statuses; i > 0; i--) {
+        const Mesos__V1__ContainerStatus *status = task->statuses[i - 1]->container_status;
+        if (status != NULL && status->container_id != NULL)
+            return status;
+    }
+    return NULL;
+}
+
+const Mesos__V1__ContainerID *cli_task_container(const Mesos__V1__Task *task)
+{
+    const Mesos__V1__ContainerStatus *status = cli_task_container_status(task);
+    return status != NULL ? status->container_id : NULL;
 }

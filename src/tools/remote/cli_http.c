@@ -13,8 +13,6 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli.h"
-#include "cli/frame/cli_progress.h"
 #include "membership/membership_client.h"
 #include "model/job_access.h"
 #include "model/sentences.h"
@@ -24,7 +22,9 @@
 #include "net/tls_trust.h"
 #include "remote/cli_curl.h"
 #include "remote/cli_membership.h"
+#include "remote/cli_progress.h"
 #include "remote/cli_warning_codes.h"
+#include "remote/remote.h"
 
 // Larger responses are refused. The tasks of a very big cluster take a tenth of this.
 #define ANSWER_SIZE_MAX (4ull * 1024 * 1024 * 1024)

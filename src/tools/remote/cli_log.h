@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 
 struct cli_log {
     struct cli_sandbox *sandbox;

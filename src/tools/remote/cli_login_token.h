@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 #include "wire/json_tree.h"
 
 #define CLI_TOKEN_VARIABLE "MESOS_TOKEN"

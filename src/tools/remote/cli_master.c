@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,13 +15,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/frame/cli.h"
 #include "net/tls.h"
+#include "remote/cli_installed.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_master.h"
 #include "remote/cli_membership.h"
 #include "remote/cli_race.h"
 #include "remote/cli_walk.h"
+#include "remote/remote.h"
 #include "replica/zookeeper/election.h"
 #include "replica/zookeeper/zk.h"
 #include "wire/content.h"
@@ -44,9 +46,38 @@ const char *cli_master_shown(struct cli *cli)
     return shown;
 }
 
+static void choose_master(struct cli *cli)
+{
+    const char *environment = getenv("MESOS_MASTER");
+    if (cli->master != NULL) {
+        cli->master_source = "--master";
+    } else if (environment != NULL && environment[0] != '\0') {
+        cli->master = environment;
+        cli->master_source = "$MESOS_MASTER";
+    } else if (cli->config.master != NULL) {
+        cli->master = cli->config.master;
+        if (cli->master_source == NULL) // else a token has named the masters
+            cli->master_source = cli->config.path;
+    } else if (cli_membership_choose_master(cli)) {
+        return;
+    } else if (!cli_installed_master(cli->arena, "/etc", &cli->master, &cli->master_source) ||
+               cli_default_port_is_open()) {
+        // A master that runs here, such as that of mesos-local, wins over the package's settings.
+        cli->master = "localhost:5050";
+        cli->master_source = CLI_FROM_DEFAULT;
+    }
+}
+
+void cli_apply_config(struct cli *cli)
+{
+    choose_master(cli);
+    cli_membership_note_login(cli);
+    cli_config_apply_tls(&cli->config);
+}
+
 bool cli_knows_master(const struct cli *cli)
 {
-    return !cli_has_flag(cli, "service") || !text_is_equal(cli->master_source, CLI_FROM_DEFAULT);
+    return cli->service == NULL || !text_is_equal(cli->master_source, CLI_FROM_DEFAULT);
 }
 
 // ---- the election ----
@@ -372,4 +403,27 @@ int cli_master_frameworks(struct cli *cli, Mesos__V1__Master__Response__GetFrame
     if (r == 0)
         *ret = response->get_frameworks;
     return r;
+}
+
+int cli_find_cluster_id(struct cli *cli, const char **ret_id, struct error *err)
+{
+    struct cli_answer answer;
+    struct leader_view view = {0};
+    // A standby redirects this call, so the next request goes to the leader.
+    int r = cli_master_call(cli, MASTER_CALL(GET_HEALTH), NULL, err);
+    if (r != 0)
+        return r;
+    r = cli_master_get(cli, LEADER_PATH, &answer, err);
+    if (r != 0 && answer.status != 404)
+        return r;
+    if (r == 0 && leader_view_parse(answer.body, answer.size, &view, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "The master");
+    if (r == 0 && !leader_view_leads(&view))
+        return error_set(err, CLI_ERROR_UNREACHABLE, "No master serves as the leader: try again");
+    if (view.cluster.id[0] == '\0')
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The leading master names no id: it is of Apache Mesos, or of an earlier "
+                         "release. Upgrade it");
+    *ret_id = arena_strdup(cli->arena, view.cluster.id);
+    return 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// For a command that can do without the master. cli.h has the requests.
+// For a command that can do without the master. remote.h has the requests.
 
 #pragma once
 

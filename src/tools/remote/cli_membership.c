@@ -96,10 +96,10 @@ const char *cli_membership_task(void)
 
 const char *cli_membership_user(struct cli *cli)
 {
-    const char *service = cli_flag_value(cli, "service");
+    const char *given = cli->service != NULL ? cli->service : cli->master;
     struct master_list list;
     AUTO_FREE char *name = NULL;
-    if (!has_login && master_list_parse(service != NULL ? service : cli->master, &list, NULL) == 0)
+    if (!has_login && master_list_parse(given, &list, NULL) == 0)
         name = membership_find_laptops_user(environ, list.items, list.count);
     if (name == NULL)
         name = machine_user_name();

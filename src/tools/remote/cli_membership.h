@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 
 // Values of cli.master_source.
 #define CLI_FROM_ROSTER "the cluster's roster"

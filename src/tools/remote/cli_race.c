@@ -12,11 +12,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "cli/frame/cli.h"
-#include "cli/frame/cli_progress.h"
 #include "net/libcurl.h"
 #include "net/tls.h"
 #include "remote/cli_curl.h"
+#include "remote/cli_progress.h"
+#include "remote/remote.h"
 #include "wire/json_tree.h"
 
 #define AGAIN_NS (100 * NS_PER_MS) // between two requests to one master

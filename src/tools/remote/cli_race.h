@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 #include "replica/follow/master_list.h"
 
 // Parses cli->master, which is no zk:// URL, and sets TLS up for it (cli_master.c).

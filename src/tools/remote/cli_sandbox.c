@@ -11,10 +11,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "membership/membership_client.h"
 #include "model/results.h"
+#include "remote/cli_service.h"
+#include "remote/remote.h"
 #include "wire/json.h"
 
 enum { PIECE_SIZE = 64 * 1024, CHARACTER_MAX = 4 };
@@ -288,4 +288,18 @@ int cli_sandbox_read(struct cli_sandbox *sandbox, const char *file, uint64_t off
     if (r < 0)
         sandbox->is_by_master = !sandbox->has_address; // the agent may be back next time
     return r;
+}
+
+Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
+                                   const char *agent)
+{
+    struct arena *arena = cli->arena;
+    Mesos__V1__Task *task = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
+    task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
+    task->task_id->value = arena_strdup(arena, id);
+    task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
+    task->agent_id->value = arena_strdup(arena, agent);
+    task->framework_id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
+    task->framework_id->value = arena_strdup(arena, framework);
+    return task;
 }

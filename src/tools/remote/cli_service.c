@@ -3,6 +3,8 @@
 // Finds mesos-marathon (or Marathon), logs in there, and sends it requests, also across a change of
 // its leader.
 
+#include "remote/cli_service.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,12 +13,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "membership/membership_client.h"
 #include "model/sentences.h"
 #include "net/tls.h"
-#include "remote/cli_features.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
 #include "remote/cli_warning_codes.h"
@@ -59,9 +58,8 @@ int cli_app_parse_service(const char *text, struct address *ret_service, struct 
 // "marathon".
 static int find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
-    const char *given = cli_flag_value(cli, "service");
-    if (given != NULL)
-        return cli_app_parse_service(given, ret_service, err) < 0
+    if (cli->service != NULL)
+        return cli_app_parse_service(cli->service, ret_service, err) < 0
                    ? cli_wrap(err, CLI_ERROR_USAGE, "--service")
                    : 0;
     Mesos__V1__Master__Response__GetFrameworks *frameworks;
@@ -101,18 +99,17 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, bool h
     }
     if (answer->status == 409 && json_tree_get(json, "deployments")->count > 0) {
         buf_puts(out, "another change is under way; `mesos app list` shows where");
-        for (size_t i = 0; cli_flag_at(cli->command, i) != NULL; i++)
-            if (strcmp(cli_flag_at(cli->command, i)->name, "force") == 0)
-                buf_puts(out, ", and --force makes this one anyway");
+        if (cli->takes_force)
+            buf_puts(out, ", and --force makes this one anyway");
         return;
     }
     const struct json_tree *details = json_tree_get(json, "details");
-    bool is_of_file = has_body && cli_app_has_file() && details->count > 0;
+    bool is_of_file = has_body && cli->file != NULL && details->count > 0;
     // "Invalid JSON" stands for a wrong type, also in a YAML file.
     buf_puts(out, is_of_file ? "the definition is not valid" : json_tree_text(json, "message"));
     if (details->type == JSON_TREE_TEXT)
         buf_printf(out, ": %s", details->text);
-    cli_app_put_details(details, is_of_file, out);
+    cli_app_put_details(cli, details, is_of_file, out);
 }
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err)
@@ -225,7 +222,7 @@ static bool find_successor(struct cli *cli)
 static int ask_leader(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                       struct error *err)
 {
-    if (cli_has_flag(cli, "service") || address_is_socket(&service))
+    if (cli->service != NULL || address_is_socket(&service))
         return cli_http_ask(cli, request, ret_answer, err);
     bool is_question = text_is_equal(request->method, "GET");
     request->silence_s = is_question ? FIRST_SILENCE_S : 0;

@@ -11,9 +11,9 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli.h"
 #include "model/resources.h"
 #include "model/task_state.h"
+#include "remote/remote.h"
 
 #undef cli_wrap
 int cli_wrap(struct error *err, int code, const char *format, ...)
@@ -101,6 +101,20 @@ const char *cli_text_age(struct arena *arena, double seconds)
     if (s < 86400)
         return arena_printf(arena, "%lldh%02lldm", s / 3600, s / 60 % 60);
     return arena_printf(arena, "%lldd%02lldh", s / 86400, s / 3600 % 24);
+}
+
+double cli_agent_total(const Mesos__V1__Master__Response__GetAgents__Agent *agent, const char *name)
+{
+    return cli_scalar(agent->total_resources, agent->n_total_resources, name);
+}
+
+const char *cli_json_text(struct cli *cli, const struct json_tree *json)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_tree_put(&w, json);
+    return arena_strdup(cli->arena, text.data);
 }
 
 double cli_now(void)

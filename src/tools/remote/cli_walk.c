@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdint.h>
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
 

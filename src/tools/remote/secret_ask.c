@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/secret/cli_secret.h"
 #include "remote/cli_access.h"
+#include "remote/secret_ask.h"
 
 static const char *make_target(struct cli *cli, const char *owner, const char *name)
 {

@@ -19,11 +19,12 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "env/own_address.h"
 #include "membership/membership_client.h"
 #include "model/sentences.h"
 #include "net/launch_ports.h"
+#include "remote/cli_definition.h"
+#include "remote/cli_service.h"
 #include "replica/follow/master_list.h"
 #include "slurm/submit.h"
 

@@ -11,7 +11,6 @@
 
 #include "base/map.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "model/attributes.h"
 #include "remote/cli_membership.h"
 #include "slurm/views.h"
@@ -220,7 +219,7 @@ static int ask_master_instead(struct slurm *s, int code, struct slurm_node **ret
 {
     struct error ignored;
     // A master that the user has not named may be of another cluster.
-    if (s->cli.flags[0] != NULL && strcmp(s->cli.master_source, CLI_FROM_DEFAULT) == 0)
+    if (s->cli.service != NULL && strcmp(s->cli.master_source, CLI_FROM_DEFAULT) == 0)
         return code;
     if (ask_master(s, ret_nodes, ret_count, &ignored) != 0)
         return code;

@@ -11,7 +11,7 @@
 #include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
+#include "remote/cli_definition.h"
 #include "slurm/slurm.h"
 
 // Slurm's priority is the order of starts, so it follows from the place in the queue.

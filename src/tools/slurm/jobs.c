@@ -12,8 +12,9 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "net/tls.h"
+#include "remote/cli_definition.h"
+#include "remote/cli_service.h"
 #include "slurm/slurm.h"
 
 enum { PATIENCE_S = 9, PAUSE_US = 500000, IDS_MAX = 200 };
@@ -35,7 +36,7 @@ static int ask_once(struct slurm *s, const char *method, const char *target, con
 {
     const struct address *service;
     int r = cli_app_service(&s->cli, &service, err);
-    if (r == 0 && s->cli.flags[0] != NULL && tls_start_client(environ, false, err) < 0)
+    if (r == 0 && s->cli.service != NULL && tls_start_client(environ, false, err) < 0)
         return CLI_ERROR_USAGE;
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, CLI_ERROR_UNREACHABLE,

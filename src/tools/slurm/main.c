@@ -90,9 +90,7 @@ const char *slurm_uid_of(struct arena *arena, const char *user)
 
 static int open_cli(struct slurm *s, struct error *err)
 {
-    static const struct cli_command command = {.name = "slurm", .flags = {{.name = "service"}}};
-    s->cli.command = &command;
-    s->cli.flags[0] = getenv("MESOS_SLURM_SERVICE");
+    s->cli.service = getenv("MESOS_SLURM_SERVICE");
     int r = cli_config_read(s->arena, &s->cli.config, err);
     cli_apply_config(&s->cli);
     if (getenv(SLURM_MASTER) != NULL && strcmp(s->cli.master_source, CLI_FROM_DEFAULT) == 0) {

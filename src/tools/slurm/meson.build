@@ -13,7 +13,7 @@ slurm_container_lib = static_library('meseta-slurm-container',
   include_directories: inc, dependencies: slurm_container_deps)
 slurm_container_dep = declare_dependency(link_with: slurm_container_lib, include_directories: inc, dependencies: slurm_container_deps)
 
-slurm_deps = [slurm_container_dep, command_dep, mpirun_dep]
+slurm_deps = [slurm_container_dep, remote_dep, mpirun_dep]
 slurm_lib = static_library('meseta-slurm',
   files('filters.c', 'job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
     'srun.c', 'srun_tasks.c', 'submit.c'),

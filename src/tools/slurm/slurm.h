@@ -5,8 +5,8 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
 #include "model/node_name.h"
+#include "remote/remote.h"
 #include "slurm/options.h"
 #include "slurm/step.h"
 #include "wire/json_tree.h"

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/frame/shared/cli_parts.h"
+#include "remote/cli_definition.h"
 #include "slurm/views.h"
 
 #define FORMAT                                                                                     \

@@ -20,13 +20,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/frame/shared/cli_parts.h"
-#include "cli/job/cli_runs.h"
 #include "model/gpu_variables.h"
 #include "model/preemption.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
+#include "remote/cli_definition.h"
 #include "remote/cli_membership.h"
+#include "remote/cli_service.h"
 #include "slurm/container.h"
 #include "slurm/pmi.h"
 #include "slurm/submit.h"
@@ -459,7 +459,7 @@ static int put_master(struct job *job, struct error *err)
 {
     struct cli *cli = &job->s->cli;
     Mesos__V1__Master__Response *answer;
-    if (cli->flags[0] != NULL)
+    if (cli->service != NULL)
         return 0;
     bool is_local =
         text_starts_with(cli->master, "localhost") || text_starts_with(cli->master, "127.");

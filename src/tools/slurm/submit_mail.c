@@ -4,7 +4,7 @@
 // their address.
 
 #include "model/job_mail.h"
-#include "remote/cli_features.h"
+#include "remote/cli_service.h"
 #include "slurm/submit.h"
 
 void slurm_check_mail(struct slurm *s)

@@ -12,8 +12,8 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "model/gpu_share.h"
+#include "remote/cli_definition.h"
 #include "slurm/submit.h"
 
 #define NEVER INT64_MAX

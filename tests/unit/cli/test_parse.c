@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_groups.h"
 #include "cli/frame/cli.h"
 
 enum { WORDS_MAX = 16 };
@@ -264,6 +265,7 @@ static void completion_names_all(void **state)
 
 int main(void)
 {
+    cli_groups = cli_all_groups;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lines_are_read),
         cmocka_unit_test(what_follows_a_task_is_the_commands),

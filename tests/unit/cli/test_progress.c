@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 static void assert_plain(struct cli_meter *meter, const char *text, double seconds,
                          const char *wanted)

@@ -13,6 +13,7 @@
 
 #include "base/text.h"
 #include "cli/app/cli_app.h"
+#include "cli/cli_groups.h"
 #include "cli/frame/cli_lines.h"
 #include "cli/job/cli_runs.h"
 
@@ -206,6 +207,7 @@ static void the_setting_reaches_no_further_command(void **state)
 
 int main(void)
 {
+    cli_groups = cli_all_groups;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failed_has_one_meaning),
         cmocka_unit_test(a_wait_is_told_in_words),

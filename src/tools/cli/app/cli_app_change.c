@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sends a change of apps, pods or groups, waits for it, and reports it.
+// Sends a change of apps, pods or groups, waits for it, and reports it. `mesos app continue`
+// resumes a paused one.
 
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
-#include "cli/ingress/cli_ingress.h"
+#include "cli/frame/shared/stack_find.h"
+#include "remote/cli_progress.h"
 
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
                         const struct json_tree *answer)
@@ -115,4 +117,37 @@ int cli_app_change(struct cli *cli, const struct cli_change *change, struct erro
     else
         cli_say(cli, "%s (deployment %s)", change->done, json_tree_text(answer, "deploymentId"));
     return 0;
+}
+
+// ---- mesos app continue ----
+
+int cli_app_continue(struct cli *cli, struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_stack_resolve(cli, NULL, err);
+    if (r != 0)
+        return r;
+    const char *id = cli->words[0];
+    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
+    if (r != 0)
+        return cli_app_suggest(cli, r, err);
+    const struct json_tree *first = json_tree_get(json_tree_get(json, "app"), "deployments")->first;
+    if (first == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "%s does not wait: nothing changes it", id);
+    const char *deployment = json_tree_text(first, "id");
+    AUTO_BUF struct buf target = BUF_INIT; // other apps of the deployment stay paused
+    buf_printf(&target, "/v2/deployments/%s/continue?app=", deployment);
+    text_percent_encode(&target, id);
+    r = cli_app_ask(cli, "POST", target.data, NULL, NULL, err);
+    if (r == 0 && cli->output != CLI_JSON)
+        cli_say(cli, "The change goes on (deployment %s)", deployment);
+    if (r == 0 && cli_has_flag(cli, "wait"))
+        r = cli_app_wait(cli, deployment, err);
+    if (r == 0 && cli->output == CLI_JSON) {
+        struct json_tree *result = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+        json_tree_set(result, "deploymentId",
+                      json_tree_new(cli->arena, JSON_TREE_TEXT, deployment));
+        cli_app_put_result(cli, id, "continue", result);
+    }
+    return r;
 }

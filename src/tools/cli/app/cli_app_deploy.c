@@ -18,18 +18,6 @@ enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024 };
 
 // ---- what a group's file deletes ----
 
-bool cli_app_has_volumes(const struct json_tree *definition)
-{
-    const struct json_tree *container = json_tree_get(definition, "container");
-    const struct json_tree *lists[] = {json_tree_get(container, "volumes"),
-                                       json_tree_get(definition, "volumes")};
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
-        JSON_TREE_FOREACH (lists[i], volume)
-            if (json_tree_get(volume, "persistent")->type == JSON_TREE_OBJECT)
-                return true;
-    return false;
-}
-
 struct losses {
     struct buf all, with_volumes; // ids between commas
 };
@@ -97,9 +85,9 @@ static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct 
 {
     struct losses losses = {.all = BUF_INIT, .with_volumes = BUF_INIT};
     int r = find_losses(cli, plan, &losses, err);
-    bool is_compose = !cli_app_has_file();
+    bool is_compose = cli->file == NULL;
     // Most YAML files stay valid when they are cut short or misindented.
-    bool is_doubtful = losses.all.size > 0 && (cli_app_has_yaml() || is_compose);
+    bool is_doubtful = losses.all.size > 0 && (is_compose || cli->file->is_yaml);
     // The service refuses to delete a member's app, but force may be meant for a deployment.
     is_doubtful |= losses.all.size > 0 && takes_from_members(plan);
     if (r == 0 && is_doubtful && !cli_has_flag(cli, "yes"))
@@ -255,7 +243,7 @@ static int explain_refusal(struct cli *cli, const struct json_tree *file, int co
         (err->cause == CODE_INVALID_ID || err->cause == CODE_NO_SUCH_PATH)) {
         const char *rule = strstr(text, "': ");
         return error_set(err, CLI_ERROR_FAILED, "%s, line %u: the id is not valid%s", cli->words[0],
-                         cli_app_line_of_id(), rule != NULL ? rule + 1 : "");
+                         cli->file->find_line("/id"), rule != NULL ? rule + 1 : "");
     }
     const char *advice = err->cause == CODE_NEEDS_RESTART ? strrchr(text, ':') : NULL;
     if (advice != NULL)

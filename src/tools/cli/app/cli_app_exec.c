@@ -10,7 +10,6 @@
 #include "cli/app/cli_app.h"
 #include "cli/app/stack/cli_stack.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/job/cli_runs.h"
 
 enum { RANK_BEST = 3 };
 

@@ -10,7 +10,7 @@
 #include "base/codes.h"
 #include "base/text.h"
 #include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 enum { PATIENCE_S = 30, SHORT_DIGEST_SIZE = sizeof("sha256:") - 1 + 12 };
 

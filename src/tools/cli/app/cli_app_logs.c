@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/app/cli_app.h"
+#include "cli/app/log_moment.h"
 #include "cli/app/stack/cli_stack.h"
 #include "container/output_times.h"
 #include "model/task_wishes.h"

@@ -18,10 +18,10 @@
 #include "cli/app/cli_app.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/cli_lines.h"
-#include "cli/frame/cli_progress.h"
-#include "cli/job/cli_runs.h"
+#include "cli/frame/shared/cli_run_words.h"
 #include "model/app_command.h"
 #include "remote/cli_log.h"
+#include "remote/cli_progress.h"
 
 // It exits once it is alone in the container, so a client that was killed leaves no job behind.
 #define IDLE_SCRIPT "sleep 60; while kill -0 -1; do sleep 5; done"

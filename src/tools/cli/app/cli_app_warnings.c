@@ -13,13 +13,6 @@
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
 
-void cli_app_warn(struct cli *cli, const struct json_tree *answer)
-{
-    JSON_TREE_FOREACH (json_tree_get(answer, "warnings"), one)
-        if (one->text != NULL)
-            cli_app_print_warning(cli, one->text);
-}
-
 // ---- sizes ----
 
 static const struct kind {
@@ -31,17 +24,6 @@ static const struct kind {
     {"disk", "MB of disk", 0, 10},
     {"gpus", "GPUs", 0, 0},
 };
-
-double cli_agent_total(const agent_message *agent, const char *name)
-{
-    double sum = 0;
-    for (size_t i = 0; i < agent->n_total_resources; i++) {
-        const Mesos__V1__Resource *one = agent->total_resources[i];
-        if (one->scalar != NULL && strcmp(one->name, name) == 0)
-            sum += one->scalar->value;
-    }
-    return sum;
-}
 
 static double number_or(const struct json_tree *json, const char *name, double fallback)
 {

@@ -18,7 +18,7 @@
 #include "base/words.h"
 #include "cli/app/cli_app.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 #include "remote/cli_warning_codes.h"
 
 #define READY_S 3.0 // the service's default of minReadySeconds
@@ -323,9 +323,10 @@ void cli_app_watch_end(struct app_watch *watch)
     map_free(&watch->by_path);
 }
 
-int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct app_view *view,
-                        struct error *err)
+// Fails if the app is watched and keeps failing, or is a stack's service that finds no node.
+static int judge_start(struct cli *cli, void *ctx, const struct app_view *view, struct error *err)
 {
+    struct app_watch *watch = ctx;
     bool is_of_stack = cli_stack_has_app(view->shown);
     if (is_of_stack && watch->count == 0 && view->instances > 0 &&
         text_is_equal(watch->id, view->id))
@@ -357,6 +358,13 @@ int cli_app_watch_start(struct cli *cli, struct app_watch *watch, const struct a
                      "corrected file or scale it to 0, each with --force. For the cause: "
                      "mesos app info %s",
                      view->id, view->id);
+}
+
+int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *pod,
+                          struct app_watch *watch, struct error *err)
+{
+    const struct app_watcher watcher = {judge_start, watch};
+    return cli_app_wait_with(cli, deployment, pod, watch != NULL ? &watcher : NULL, err);
 }
 
 // Sets `ret_is_over` if the error is final.

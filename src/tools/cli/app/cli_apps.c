@@ -16,7 +16,6 @@
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/ingress/cli_ingress.h"
 
 enum { LIST_QUESTIONS_MAX = 20 }; // for single apps, in one `app list`
 
@@ -26,26 +25,6 @@ static const char *path_of(struct cli *cli, const char *id, const char *rest)
 }
 
 // ---- looking ----
-
-const char *cli_app_once_state(const struct json_tree *app)
-{
-    return json_tree_text(json_tree_get(app, "runOnceState"), "state");
-}
-
-const char *cli_app_state(const struct json_tree *app)
-{
-    double instances = json_tree_number(app, "instances");
-    if (json_tree_has(app, "runOnceState"))
-        return json_tree_number(app, "tasksRunning") > 0 ? "running" : cli_app_once_state(app);
-    const struct json_tree *exits = json_tree_get(app, "exitState");
-    if (instances == 0 && exits->count > 0)
-        return json_tree_integer(exits, "failed") > 0 ? "failed" : "exited";
-    return json_tree_get(app, "deployments")->count > 0        ? "changing"
-           : json_tree_number(app, "tasksUnhealthy") > 0       ? "unhealthy"
-           : instances == 0                                    ? "stopped"
-           : json_tree_number(app, "tasksRunning") < instances ? "starting"
-                                                               : "running";
-}
 
 // Whether the app lacks an instance that is not being started.
 static bool lacks_instance(const struct json_tree *app)
@@ -102,20 +81,6 @@ void cli_app_put_state(struct cli *cli, const char *id, const char *state)
     struct map delayed = read_delayed(cli);
     cli_field(cli, "State", cli_app_failing_or(&delayed, id, state));
     map_free(&delayed);
-}
-
-const char *cli_json_text(struct cli *cli, const struct json_tree *json)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &text);
-    json_tree_put(&w, json);
-    return arena_strdup(cli->arena, text.data);
-}
-
-void cli_app_put_json(struct cli *cli, const struct json_tree *json)
-{
-    cli_print("%s\n", cli_json_text(cli, json));
 }
 
 struct cli_table *cli_app_task_table(struct cli *cli, const struct json_tree *tasks,
@@ -609,6 +574,7 @@ const struct cli_command cli_app_commands[] = {
                   {"app exec --instance=3f2a91c0 shop/web env", "one command, in one instance"}},
      .passes_rest = true,
      .has_output = true,
+     .runs_program = true,
      .run = cli_app_exec},
     {.name = "app run",
      .summary = "Run a one-off command in a new container of an app.",
@@ -630,6 +596,7 @@ const struct cli_command cli_app_commands[] = {
                   {"app run -it shop/web sh", "a shell, also while the app keeps crashing"}},
      .passes_rest = true,
      .has_output = true,
+     .runs_program = true,
      .run = cli_app_run},
     {.name = "app versions",
      .summary = "List an app's definitions, and what each one changed.",

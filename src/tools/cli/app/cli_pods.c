@@ -9,58 +9,6 @@
 #include "base/text.h"
 #include "cli/app/cli_app.h"
 
-// ---- looking ----
-
-// A GET that returns NULL for 404: the pod doesn't exist, or the service has no pods at all.
-static int look(struct cli *cli, const char *target, struct json_tree **ret_json, struct error *err)
-{
-    int r = cli_app_ask(cli, "GET", target, NULL, ret_json, err);
-    if (r != CLI_ERROR_NOT_FOUND)
-        return r;
-    *ret_json = NULL;
-    return 0;
-}
-
-int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err)
-{
-    int r = look(cli, "/v2/pods::status", ret_pods, err);
-    if (r == 0 && *ret_pods == NULL)
-        *ret_pods = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    return r;
-}
-
-int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod, struct error *err)
-{
-    return look(cli, cli_app_path(cli, "/v2/pods", id, ""), ret_pod, err);
-}
-
-static size_t count_instances(const struct json_tree *status, const char *state)
-{
-    size_t count = 0;
-    JSON_TREE_FOREACH (json_tree_get(status, "instances"), one)
-        count += strcmp(json_tree_text(one, "status"), state) == 0;
-    return count;
-}
-
-static double wanted(const struct json_tree *status)
-{
-    const struct json_tree *spec = json_tree_get(status, "spec");
-    return json_tree_number(json_tree_get(spec, "scaling"), "instances");
-}
-
-const char *cli_pod_state(const struct json_tree *status)
-{
-    // An update that is stuck has all its old instances, and a new one beside them.
-    double count = (double)json_tree_get(status, "instances")->count;
-    if (count > wanted(status) && count_instances(status, "DEGRADED") == 0)
-        return "changing";
-    return count_instances(status, "TERMINAL") > 0                      ? "changing"
-           : count_instances(status, "DEGRADED") > 0                    ? "unhealthy"
-           : wanted(status) == 0                                        ? "stopped"
-           : (double)count_instances(status, "STABLE") < wanted(status) ? "starting"
-                                                                        : "running";
-}
-
 // Sums a resource over the pod's containers. The executor's share is not included.
 static double sum_of(const struct json_tree *status, const char *name)
 {
@@ -76,8 +24,8 @@ void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json
     cli_table_add(table, cli_clean(cli->arena, json_tree_text(status, "id")));
     cli_table_add(table,
                   cli_app_failing_or(delayed, json_tree_text(status, "id"), cli_pod_state(status)));
-    cli_table_addf(table, "%zu", count_instances(status, "STABLE"));
-    cli_table_addf(table, "%.0f", wanted(status));
+    cli_table_addf(table, "%zu", cli_pod_count_instances(status, "STABLE"));
+    cli_table_addf(table, "%.0f", cli_pod_wanted(status));
     cli_table_add(table, cli_text_amount(cli->arena, sum_of(status, "cpus")));
     cli_table_add(table, cli_text_megabytes(cli->arena, sum_of(status, "mem")));
 }
@@ -118,7 +66,8 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     const struct json_tree *last = json_tree_get(status, "terminationHistory")->first;
     cli_field(cli, "Pod", json_tree_text(status, "id"));
     cli_app_put_state(cli, json_tree_text(status, "id"), cli_pod_state(status));
-    cli_fieldf(cli, "Instances", "%zu of %.0f", count_instances(status, "STABLE"), wanted(status));
+    cli_fieldf(cli, "Instances", "%zu of %.0f", cli_pod_count_instances(status, "STABLE"),
+               cli_pod_wanted(status));
     cli_field(cli, "Version", json_tree_text(json_tree_get(status, "spec"), "version"));
     if (last != NULL)
         cli_fieldf(cli, "Last end", "%s: %s", json_tree_text(last, "terminatedAt"),
@@ -143,12 +92,3 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
 }
 
 // ---- changing ----
-
-void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances)
-{
-    struct json_tree *scaling = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(scaling, "kind", json_tree_new(cli->arena, JSON_TREE_TEXT, "fixed"));
-    json_tree_set(scaling, "instances",
-                  json_tree_new_integer(cli->arena, (int64_t)(instances & INT64_MAX)));
-    json_tree_set(pod, "scaling", scaling);
-}

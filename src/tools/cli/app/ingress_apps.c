@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/frame/cli_progress.h"
-#include "cli/ingress/cli_ingress.h"
+#include "cli/app/cli_app.h"
+#include "remote/cli_progress.h"
 
 static bool is_in_state(const struct json_tree *route, const char *state)
 {

@@ -16,8 +16,8 @@
 #include "base/timer.h"
 #include "base/utf8.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/node/cli_node.h"
 #include "remote/cli_access.h"
+#include "remote/node_survey.h"
 #include "wire/json_repeats.h"
 
 #define TARGET "/meseta/settings"

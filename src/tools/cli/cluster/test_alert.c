@@ -2,8 +2,7 @@
 //
 // `mesos cluster test-alert`: has the leading master send a test message, and waits for the result.
 
-#include "cli/frame/shared/cli_parts.h"
-#include "cli/status/cli_status.h"
+#include "cli/cluster/cli_cluster.h"
 
 int cli_cluster_test_alert(struct cli *cli, struct error *err)
 {

@@ -10,6 +10,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/config/cli_config_command.h"
 #include "cli/frame/cli_commands.h"
 #include "remote/cli_config.h"
 

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/shared/cli_parts.h"
 
 // The values to offer: the choices themselves, or a kind like "=agent" that the shell asks for.
 // "=file" stands for the names of local files.

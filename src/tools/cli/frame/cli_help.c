@@ -98,7 +98,7 @@ void cli_put_help(const struct cli_command *command, unsigned width, struct buf 
     const struct cli_flag *flag;
     for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++)
         put_flag(flag, columns, out);
-    for (size_t i = 0; command->run == cli_config_run && i < cli_config_key_count; i++) {
+    for (size_t i = 0; command->edits_config && i < cli_config_key_count; i++) {
         buf_printf(out, "%s  %-28s", i == 0 ? "\nKeys:\n" : "", cli_config_keys[i].name);
         put_wrapped(cli_config_keys[i].help, 30, columns, out);
     }
@@ -236,7 +236,7 @@ static void put_json_command(const struct cli_command *command, struct json_writ
     }
     json_array_close(w);
     put_json_examples(command, w);
-    if (command->run == cli_config_run)
+    if (command->edits_config)
         put_json_config_keys(w);
     json_object_close(w);
 }

@@ -25,10 +25,10 @@
 #include "base/timer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/cli_lines.h"
-#include "cli/frame/cli_progress.h"
 #include "remote/cli_curl.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
+#include "remote/cli_progress.h"
 #include "wire/content.h"
 #include "wire/recordio.h"
 

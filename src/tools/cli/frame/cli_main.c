@@ -19,15 +19,11 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/cli_spelling.h"
 #include "cli/frame/cli_story.h"
-#include "cli/job/ssh/cli_ssh.h"
-#include "cli/package/package.h"
-#include "remote/cli_installed.h"
 #include "remote/cli_login_token.h"
-#include "remote/cli_membership.h"
+#include "remote/cli_progress.h"
 
-#define MASTER_DEFAULT "localhost:5050"
 enum { WIDTH_MIN = 20 };
 
 enum cli_exit cli_exit_status(int code)
@@ -50,19 +46,26 @@ enum cli_exit cli_exit_status(int code)
 
 // ---- flags ----
 
+// Returns CLI_FLAGS_MAX if the command has no such flag.
 static size_t flag_index(const struct cli_command *command, const char *name)
 {
     for (size_t i = 0; i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++)
         if (strcmp(command->flags[i].name, name) == 0)
             return i;
-    CHECK(strcmp(name, "yes") == 0); // cli_confirm may ask for a flag that the command lacks
     return CLI_FLAGS_MAX;
+}
+
+const char *cli_flag_if_taken(const struct cli *cli, const char *name)
+{
+    size_t i = flag_index(cli->command, name);
+    return i < CLI_FLAGS_MAX ? cli->flags[i] : NULL;
 }
 
 const char *cli_flag_value(const struct cli *cli, const char *name)
 {
-    size_t i = flag_index(cli->command, name);
-    return i < CLI_FLAGS_MAX ? cli->flags[i] : NULL;
+    // cli_confirm may ask for a flag that the command lacks.
+    CHECK(flag_index(cli->command, name) < CLI_FLAGS_MAX || strcmp(name, "yes") == 0);
+    return cli_flag_if_taken(cli, name);
 }
 
 bool cli_has_flag(const struct cli *cli, const char *name)
@@ -146,7 +149,7 @@ static const char *command_name(const struct parse *p)
 // Returns a hint like "; is 'list' meant?" with the most similar name, or "".
 static const char *guess(const struct parse *p, const struct json_tree *names, const char *word)
 {
-    const char *like = package_find_like(names, word);
+    const char *like = cli_spelling_find_like(names, word);
     return like != NULL ? arena_printf(p->cli->arena, "; is '%s' meant?", like) : "";
 }
 
@@ -426,6 +429,7 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
     struct parse p = {.cli = cli, .at = argv + 1, .group = cli_group_find(NULL), .err = err};
     int r = 0;
     cli->words = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->words[0]));
+    cli->flags = arena_calloc(cli->arena, CLI_FLAGS_MAX, sizeof(cli->flags[0]));
     cli->many = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->many[0]));
     cli->many_flags = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->many_flags[0]));
     while (r == 0 && *p.at != NULL && !p.wants_help) {
@@ -442,6 +446,9 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
         cli->words[0] = (char *)(uintptr_t)p.group->name;
     if (r != 0 || *ret_help)
         return r;
+    cli->name = cli->command->name;
+    cli->service = cli_flag_if_taken(cli, "service");
+    cli->takes_force = flag_index(cli->command, "force") < CLI_FLAGS_MAX;
     if (p.output != NULL)
         cli->output = strcmp(p.output, "json") == 0 ? CLI_JSON : CLI_TABLE;
     else if (cli->config.is_json && cli_command_follows_setting(cli->command))
@@ -464,42 +471,11 @@ static void look_at_terminal(struct cli *cli)
         cli->width = size.ws_col > WIDTH_MIN ? size.ws_col : WIDTH_MIN;
 }
 
-static void choose_master(struct cli *cli)
-{
-    const char *environment = getenv("MESOS_MASTER");
-    if (cli->master != NULL) {
-        cli->master_source = "--master";
-    } else if (environment != NULL && environment[0] != '\0') {
-        cli->master = environment;
-        cli->master_source = "$MESOS_MASTER";
-    } else if (cli->config.master != NULL) {
-        cli->master = cli->config.master;
-        if (cli->master_source == NULL) // else a token has named the masters
-            cli->master_source = cli->config.path;
-    } else if (cli_membership_choose_master(cli)) {
-        return;
-    } else if (!cli_installed_master(cli->arena, "/etc", &cli->master, &cli->master_source) ||
-               cli_default_port_is_open()) {
-        // A master that runs here, such as that of mesos-local, wins over the package's settings.
-        cli->master = MASTER_DEFAULT;
-        cli->master_source = CLI_FROM_DEFAULT;
-    }
-}
-
-void cli_apply_config(struct cli *cli)
-{
-    choose_master(cli);
-    cli_membership_note_login(cli);
-    cli_config_apply_tls(&cli->config);
-}
-
 static int complain(struct cli *cli, int code, const struct error *err)
 {
     fflush(stdout);
     fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, err->text));
-    if (cli->command != NULL &&
-        (cli->command->run == cli_task_exec || cli->command->run == cli_app_exec ||
-         cli->command->run == cli_app_run || cli->command->run == cli_job_ssh))
+    if (cli->command != NULL && cli->command->runs_program)
         return CLI_NOT_RUN;
     return (int)cli_exit_status(code);
 }
@@ -529,7 +505,7 @@ static int run(struct cli *cli, int argc, char **argv)
     }
     if (config_code < 0 && !cli->command->needs_no_master)
         return complain(cli, config_code, &config_err);
-    if (config_code < 0 && cli->command->run == cli_config_run)
+    if (config_code < 0 && cli->command->edits_config)
         fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, config_err.text));
     if (!cli->command->needs_no_master && (r = cli_login_token_apply(cli, &err)) < 0)
         return complain(cli, r, &err);
@@ -541,8 +517,9 @@ static int run(struct cli *cli, int argc, char **argv)
     return r < 0 ? complain(cli, r, &err) : r;
 }
 
-int cli_main(int argc, char **argv)
+int cli_main(const struct cli_group *groups, int argc, char **argv)
 {
+    cli_groups = groups;
     fd_fill_standard(O_RDONLY);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
         fputs(VERSION_LINE, stdout);

@@ -15,52 +15,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 #define GAP "  "
-enum { CUT_MIN = 6, FIELD_WIDTH = 14, PIPE_CLOSED = 141 /* as a shell shows SIGPIPE */ };
-
-// ---- bytes ----
-
-static void no_reader(void)
-{
-    if (errno != EPIPE) {
-        fprintf(stderr, "mesos: cannot write: %s\n", strerror(errno));
-        _exit(CLI_FAILED);
-    }
-    _exit(PIPE_CLOSED);
-}
-
-void cli_write(const void *data, size_t size)
-{
-    if (size > 0)
-        cli_progress_hide();
-    if (size > 0 && fwrite(data, 1, size, stdout) != size)
-        no_reader();
-}
-
-void cli_print(const char *format, ...)
-{
-    va_list args;
-    cli_progress_hide();
-    va_start(args, format);
-    if (vprintf(format, args) < 0)
-        no_reader();
-    va_end(args);
-}
-
-int cli_write_body(void *ctx, const void *data, size_t size)
-{
-    (void)ctx;
-    cli_write(data, size);
-    return 0;
-}
-
-void cli_flush(void)
-{
-    if (fflush(stdout) != 0)
-        no_reader();
-}
+enum { CUT_MIN = 6, FIELD_WIDTH = 14 };
 
 static void put(const char *text)
 {
@@ -321,6 +279,11 @@ void cli_done(const struct cli *cli, const char *key, const char *id, const char
     json_key_string(&w, "done", verb);
     json_object_close(&w);
     cli_print("%s\n", text.data);
+}
+
+void cli_app_put_json(struct cli *cli, const struct json_tree *json)
+{
+    cli_print("%s\n", cli_json_text(cli, json));
 }
 
 void cli_json_put(const ProtobufCMessage *message)

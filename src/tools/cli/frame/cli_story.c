@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "cli/frame/cli_progress.h"
-#include "cli/frame/shared/cli_parts.h"
+#include "remote/cli_progress.h"
 
 // Both are NULL unless such a command runs with -o json.
 static struct arena *arena;

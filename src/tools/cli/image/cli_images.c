@@ -13,9 +13,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
 #include "container/image_use.h"
 #include "env/machine.h"
+#include "remote/cli_progress.h"
 #include "wire/json_tree.h"
 
 #define PRUNED "Removed the images that no container has"

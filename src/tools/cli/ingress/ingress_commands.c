@@ -9,50 +9,14 @@
 #include "base/codes.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_owner.h"
-#include "cli/ingress/cli_ingress.h"
+#include "cli/frame/shared/cli_parts.h"
 #include "remote/cli_access.h"
-
-#define PATH "/v2/ingress"
-#define DASHBOARD_OWNER "(dashboard)"
-
-static int read_hosts(struct cli *cli, const struct json_tree **ret_hosts, struct error *err)
-{
-    struct json_tree *json;
-    int r = cli_app_ask(cli, "GET", PATH, NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND && err->cause != CODE_NO_SUCH_FRAMEWORK)
-        return error_set(err, CLI_ERROR_FAILED, "This mesos-marathon has no ingress: upgrade it");
-    if (r == 0)
-        *ret_hosts = json_tree_get(json, "hosts");
-    return r;
-}
+#include "remote/cli_progress.h"
 
 static const char *text_of(struct cli *cli, const struct json_tree *host, const char *key)
 {
     return cli_clean(cli->arena, json_tree_text(host, key));
-}
-
-// Finds a host name in use whose member `key` has that value. `*ret_host` is NULL if none has.
-static int find_host(struct cli *cli, const char *key, const char *value,
-                     const struct json_tree **ret_host, struct error *err)
-{
-    const struct json_tree *hosts = NULL;
-    int r = read_hosts(cli, &hosts, err);
-    if (r != 0)
-        return r;
-    *ret_host = NULL;
-    JSON_TREE_FOREACH (hosts, host)
-        if (text_is_equal_nocase(json_tree_text(host, key), value) &&
-            strcmp(json_tree_text(host, "state"), "unused") != 0)
-            *ret_host = host;
-    return 0;
-}
-
-int cli_ingress_find_dashboard(struct cli *cli, const struct json_tree **ret_host,
-                               struct error *err)
-{
-    return find_host(cli, "owner", DASHBOARD_OWNER, ret_host, err);
 }
 
 static int list_hosts(struct cli *cli, struct error *err)
@@ -62,7 +26,7 @@ static int list_hosts(struct cli *cli, struct error *err)
                                                 {"STATE", CLI_COLUMN_STATE},
                                                 {"EXPIRES", CLI_COLUMN_TEXT}};
     const struct json_tree *hosts = NULL;
-    int r = read_hosts(cli, &hosts, err);
+    int r = cli_ingress_read_hosts(cli, &hosts, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
@@ -96,13 +60,14 @@ static int renew(struct cli *cli, struct error *err)
     const struct json_tree *host = NULL;
     double deadline = cli_now() + CLI_INGRESS_PATIENCE_S;
     const char *verb = cli_has_flag(cli, "force") ? "/renew?force=true" : "/renew";
-    int r = cli_app_ask(cli, "POST", cli_app_path(cli, PATH, name, verb), "{}", NULL, err);
+    int r =
+        cli_app_ask(cli, "POST", cli_app_path(cli, CLI_INGRESS_PATH, name, verb), "{}", NULL, err);
     if (r != 0)
         return r;
     do {
         cli_progress(cli, "Waiting for the certificate");
         usleep(CLI_INGRESS_PAUSE_US);
-        r = find_host(cli, "host", name, &host, err);
+        r = cli_ingress_find_host(cli, "host", name, &host, err);
     } while (r == 0 && host != NULL && is_waiting(host) && cli_now() < deadline);
     cli_progress_end();
     if (r != 0)
@@ -122,7 +87,7 @@ static const char *find_owner(struct cli *cli, const char *name, const char *sta
 {
     const struct json_tree *hosts = NULL;
     struct error ignored;
-    if (read_hosts(cli, &hosts, &ignored) != 0)
+    if (cli_ingress_read_hosts(cli, &hosts, &ignored) != 0)
         return NULL;
     JSON_TREE_FOREACH (hosts, host)
         if (text_is_equal_nocase(json_tree_text(host, "host"), name) &&
@@ -139,16 +104,17 @@ static int free_dashboard_name(struct cli *cli, const char *name, struct error *
     int r = cli_access_ask(cli, "DELETE", sessions, NULL, &ended, err);
     if (r != 0)
         return r;
-    return cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, "?force=true"), NULL, NULL,
-                       err);
+    return cli_app_ask(cli, "DELETE", cli_app_path(cli, CLI_INGRESS_PATH, name, "?force=true"),
+                       NULL, NULL, err);
 }
 
 static int free_name(struct cli *cli, struct error *err)
 {
     const char *name = cli->words[0];
-    int r = cli_app_ask(cli, "DELETE", cli_app_path(cli, PATH, name, ""), NULL, NULL, err);
+    int r =
+        cli_app_ask(cli, "DELETE", cli_app_path(cli, CLI_INGRESS_PATH, name, ""), NULL, NULL, err);
     if (r != 0 && cli->status == 409 &&
-        text_is_equal(find_owner(cli, name, "unused"), DASHBOARD_OWNER))
+        text_is_equal(find_owner(cli, name, "unused"), CLI_DASHBOARD_OWNER))
         r = free_dashboard_name(cli, name, err);
     if (r == 0)
         cli_done(cli, "host", name, "free", "The host name %s is free", name);
@@ -183,7 +149,7 @@ static int give_name(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_USAGE, "Name the new owner with --project or --user");
     const char *below = cli_app_path(cli, "/owner", owner, "");
     const char *former = find_owner(cli, name, NULL);
-    r = cli_app_ask(cli, "PUT", cli_app_path(cli, PATH, name, below), "{}", NULL, err);
+    r = cli_app_ask(cli, "PUT", cli_app_path(cli, CLI_INGRESS_PATH, name, below), "{}", NULL, err);
     if (r != 0)
         return r;
     if (former != NULL && strcmp(former, owner) != 0)

@@ -10,13 +10,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 #include "model/compatibility.h"
-#include "remote/cli_features.h"
 #include "remote/cli_log.h"
+#include "remote/cli_progress.h"
+#include "remote/cli_service.h"
 #include "wire/json_tree.h"
 
 enum { DEFINITION_SIZE_MAX = 1024 * 1024, LINES_SHOWN = 8, ANSWER_MS = 3000 };

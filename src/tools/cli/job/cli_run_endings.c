@@ -11,12 +11,12 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 #include "remote/cli_log.h"
 #include "remote/cli_notes.h"
+#include "remote/cli_progress.h"
 
 enum {
     READS_MAX = 128, // for all causes together

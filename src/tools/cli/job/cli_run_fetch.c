@@ -16,10 +16,10 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_run_files.h"
 #include "cli/job/cli_runs.h"
+#include "remote/cli_progress.h"
 
 enum { SILENCE_S = 600, BUSY_PAUSE_US = 300000, BUSY_S = 600 };
 

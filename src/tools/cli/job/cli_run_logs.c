@@ -14,14 +14,14 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
 #include "cli/frame/cli_lines.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 #include "membership/membership_client.h"
 #include "model/trouble.h"
 #include "remote/cli_membership.h"
+#include "remote/cli_progress.h"
 
 enum {
     TROUBLES_SHOWN = 10,
@@ -286,20 +286,6 @@ static int print_files(struct cli *cli, const struct json_tree *run,
 const char *cli_run_framework(const struct json_tree *json, const char *present)
 {
     return json_tree_has(json, "frameworkId") ? json_tree_text(json, "frameworkId") : present;
-}
-
-Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
-                                   const char *agent)
-{
-    struct arena *arena = cli->arena;
-    Mesos__V1__Task *task = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
-    task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
-    task->task_id->value = arena_strdup(arena, id);
-    task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
-    task->agent_id->value = arena_strdup(arena, agent);
-    task->framework_id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
-    task->framework_id->value = arena_strdup(arena, framework);
-    return task;
 }
 
 static Mesos__V1__Task *make_task(struct cli *cli, const char *framework,

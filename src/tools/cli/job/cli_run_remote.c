@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/words.h"
-#include "cli/app/cli_app.h"
 #include "cli/frame/cli_lines.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 

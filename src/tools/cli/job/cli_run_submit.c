@@ -222,19 +222,6 @@ static int add_conditions(const struct order *o, const char *list, struct error 
     return r;
 }
 
-// "NAME=VALUE", or "NAME" for the value that it has here.
-int cli_run_add_variable(struct arena *arena, struct json_tree *env, const char *text,
-                         struct error *err)
-{
-    char *name = arena_strndup(arena, text, strcspn(text, "="));
-    const char *value = strchr(text, '=') != NULL ? strchr(text, '=') + 1 : getenv(name);
-    if (name[0] == '\0' || value == NULL)
-        return error_set(err, CLI_ERROR_USAGE, "--env: '%s' is no NAME=VALUE, and no variable",
-                         text);
-    json_tree_set(env, name, json_tree_new(arena, JSON_TREE_TEXT, value));
-    return 0;
-}
-
 static int add_file(struct order *o, const char *path, struct error *err)
 {
     AUTO_FREE char *data = NULL;
@@ -269,32 +256,6 @@ static int add_copy(struct order *o, const char *path, struct error *err)
                          "--copy takes only one directory, in which the job starts. Name a "
                          "directory that holds both");
     o->directory = path;
-    return 0;
-}
-
-int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text, bool has_image,
-                       struct error *err)
-{
-    char *mode = arena_strdup(arena, text);
-    const char *name = strsep(&mode, ":"), *path = strsep(&mode, ":");
-    bool is_directory = has_image && name != NULL && name[0] == '/';
-    if (name == NULL || name[0] == '\0' || (strchr(name, '/') != NULL && !is_directory) ||
-        path == NULL || path[0] == '\0' ||
-        (mode != NULL && strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0))
-        return error_set(err, CLI_ERROR_USAGE,
-                         "--volume: '%s' is nothing like results:data or results:/data:ro. The "
-                         "first part is a volume's name, and no directory. Only --image can mount "
-                         "a directory, by its absolute path",
-                         text);
-    if (!json_tree_has(run, "volumes"))
-        json_tree_set(run, "volumes", json_tree_new(arena, JSON_TREE_ARRAY, NULL));
-    struct json_tree *entry = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(entry, is_directory ? "hostPath" : "volume",
-                  json_tree_new(arena, JSON_TREE_TEXT, name));
-    json_tree_set(entry, "containerPath", json_tree_new(arena, JSON_TREE_TEXT, path));
-    json_tree_set(entry, "mode",
-                  json_tree_new(arena, JSON_TREE_TEXT, text_is_equal(mode, "ro") ? "RO" : "RW"));
-    json_tree_add(json_tree_find(run, "volumes"), entry);
     return 0;
 }
 

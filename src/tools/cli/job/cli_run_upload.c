@@ -12,7 +12,6 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_run_files.h"
 #include "env/machine.h"
@@ -20,6 +19,7 @@
 #include "model/project.h"
 #include "model/upload.h"
 #include "remote/cli_access.h"
+#include "remote/cli_progress.h"
 
 enum { NODES_TRIED_MAX = 5, SILENCE_S = 600, BUSY_PAUSE_US = 300000, BUSY_S = 600 };
 

@@ -11,10 +11,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
+#include "remote/cli_progress.h"
 
 enum { ESTIMATE_FROM_ENDS = 10, ESTIMATE_FROM_S = 5 };
 

@@ -14,7 +14,7 @@
 #include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "model/project.h"
 
@@ -43,13 +43,6 @@ int cli_run_check_ids(struct cli *cli, size_t first, struct error *err)
     for (size_t i = first; r == 0 && i < cli->word_count; i++)
         r = cli_run_take_id(cli, i, err);
     return r;
-}
-
-int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_tree **ret_run,
-                struct error *err)
-{
-    return cli_app_ask(cli, "GET", arena_printf(cli->arena, "/v1/runs/%s?%s", id, query), NULL,
-                       ret_run, err);
 }
 
 // Gets all pages of an answer. Its `list` then has the items of all.

@@ -4,15 +4,11 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
-#include "wire/json_tree.h"
+#include "cli/frame/shared/cli_run_words.h"
 
-struct app_places; // cli_app.h
+struct app_places; // cli_app_view.h
 
 enum { CLI_CLOCKS_APART_S = 300 }; // those of a file system and the service
-
-// What "failed" stands for, in each list, filter and action.
-#define CLI_FAILED_STATES "FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL"
 
 // ---- cli_jobs.c: the commands for defined jobs, of which some also take a run ----
 int cli_job_list(struct cli *cli, struct error *err);
@@ -27,13 +23,6 @@ int cli_job_remove(struct cli *cli, struct error *err);
 // ---- cli_run_submit.c ----
 int cli_run_submit(struct cli *cli, struct error *err);
 int cli_run_update(struct cli *cli, struct error *err);
-// Adds "NAME=VALUE" to the object `env`. "NAME" alone takes this process' value.
-int cli_run_add_variable(struct arena *arena, struct json_tree *env, const char *text,
-                         struct error *err);
-// Adds "NAME:PATH", perhaps followed by ":ro" or ":rw", to `run`. The service checks the name.
-// With an image, NAME may be an absolute path of the node.
-int cli_run_add_volume(struct arena *arena, struct json_tree *run, const char *text, bool has_image,
-                       struct error *err);
 
 // ---- cli_runs.c ----
 // A job may have a number as its id. These tell the two apart, as in "run:17".
@@ -43,8 +32,6 @@ bool cli_is_run_id(const char *word); // "17" or "17_3"
 // These check words that are ids, and take the prefix off them.
 int cli_run_take_id(struct cli *cli, size_t at, struct error *err);
 int cli_run_check_ids(struct cli *cli, size_t first, struct error *err); // from that word on
-int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_tree **ret_run,
-                struct error *err);
 // Gets the run that `id` names, with all its elements that --state selects.
 int cli_run_get_elements(struct cli *cli, const char *id, struct json_tree **ret_run,
                          struct error *err);
@@ -66,26 +53,6 @@ void cli_run_add_active(struct cli *cli, struct json_tree *jobs);
 // These take the run that the first word names.
 int cli_run_info(struct cli *cli, struct error *err);
 int cli_run_elements(struct cli *cli, struct error *err);
-
-// ---- cli_run_words.c: the results are clean, and "" if there is nothing to say ----
-const char *cli_run_text(struct cli *cli, const struct json_tree *json, const char *key);
-const char *cli_run_id(struct cli *cli, const struct json_tree *run,
-                       const struct json_tree *element);
-const char *cli_run_state(struct cli *cli, const struct json_tree *json); // of a run or an element
-int64_t cli_run_count_failed(const struct json_tree *run);
-int64_t cli_run_count_active(const struct json_tree *run);
-const char *cli_run_counts(struct cli *cli,
-                           const struct json_tree *run); // "990 completed, 10 failed"
-const char *cli_run_duration(struct cli *cli, const struct json_tree *json); // so far, if it runs
-// Why it waits, in words.
-const char *cli_run_reason(struct cli *cli, const struct json_tree *element);
-bool cli_run_is_doubted(const struct json_tree *element); // it may have run after a restored backup
-// Why the element waits, or has not completed.
-const char *cli_run_why(struct cli *cli, const struct json_tree *run,
-                        const struct json_tree *element);
-const char *cli_run_join(struct cli *cli, const struct json_tree *list, bool are_words);
-// Whether `id` names one element of this array.
-bool cli_run_is_part(const struct json_tree *run, const char *id);
 
 // ---- cli_run_wait.c ----
 // Waits for these runs, and tells how each has ended. Each is added to the list `ends` then. Fails
@@ -132,12 +99,8 @@ int cli_run_print_by_job(struct cli *cli, const struct json_tree *run,
 
 // ---- cli_run_logs.c ----
 int cli_run_logs(struct cli *cli, struct error *err); // of the run that the first word names
-// Returns enough of a task to open its sandbox. The master keeps only the newest ended tasks, and a
-// new master keeps none.
 // Of an element or a job's run: the former id that it names, or else `present`.
 const char *cli_run_framework(const struct json_tree *json, const char *present);
-Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
-                                   const char *agent);
 // Returns the path of the file that gets the element's stream, or NULL if it is the sandbox's
 // usual one. A relative path lies in the sandbox.
 const char *cli_run_output_path(struct cli *cli, const struct json_tree *run,

@@ -15,8 +15,8 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_parts.h"
+#include "remote/cli_progress.h"
 
 #define RECORD_SIZE_MAX ((size_t)1 << 30)
 #define TIMEOUT_DEFAULT "10mins"

@@ -146,3 +146,5 @@ void move_check_guards(struct move *m);
 // ---- cli_move_plan.c ----
 void move_plan(struct move *m);
 size_t move_count_masters(const struct move *m, enum move_kind kind); // that stand
+
+int cli_move(struct cli *cli, struct error *err);

@@ -13,6 +13,7 @@
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_drain.h"
+#include "cli/node/cli_node.h"
 #include "model/attributes.h"
 #include "model/node_name.h"
 #include "model/sentences.h"

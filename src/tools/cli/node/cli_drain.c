@@ -13,9 +13,9 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "base/words.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "model/task_state.h"
+#include "remote/cli_progress.h"
 
 #define WAY_OUT "--now ends all tasks at once"
 #define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long

@@ -6,65 +6,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "auth/roster_address.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "membership/membership.h"
-#include "membership/membership_client.h"
 #include "model/node_name.h"
 #include "proto/access.pb-c.h"
-#include "remote/cli_access.h"
-
-enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
 
 static const char path[] = "/meseta/machines";
-
-static struct json_tree *new_text(struct arena *arena, const char *text)
-{
-    return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
-}
-
-const struct json_tree *cli_machines_of_roster(struct arena *arena)
-{
-    struct json_tree *all = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-    AUTO_FREE char *folder = membership_is_used() ? membership_find(environ) : NULL;
-    struct roster *roster = NULL;
-    if (folder == NULL || membership_read_roster(folder, &roster, NULL) < 0 || roster == NULL)
-        return all;
-    for (size_t i = 0; i < roster_message(roster)->n_masters; i++) {
-        const Meseta__Roster__Roster__Master *master = roster_message(roster)->masters[i];
-        struct json_tree *one = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-        struct json_tree *hosts = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
-        json_tree_add(hosts, new_text(arena, roster_master_host(master).text));
-        for (size_t k = 0; k < master->n_hosts; k++)
-            json_tree_add(hosts, new_text(arena, master->hosts[k]));
-        json_tree_set(one, "name", new_text(arena, master->name));
-        json_tree_set(one, "hosts", hosts);
-        json_tree_add(all, one);
-    }
-    roster_free(roster);
-    return all;
-}
-
-const char *cli_machine_host(struct cli *cli, const char *name)
-{
-    struct json_tree *json;
-    struct error ignored;
-    if (!membership_is_used())
-        return NULL;
-    bool is_admin = cli_access_ask(cli, "GET", path, NULL, &json, &ignored) == 0;
-    const struct json_tree *machines =
-        is_admin ? json_tree_get(json, "machines") : cli_machines_of_roster(cli->arena);
-    JSON_TREE_FOREACH (machines, machine) {
-        const struct json_tree *host = json_tree_get(machine, "hosts")->first;
-        if (host != NULL && text_is_equal_nocase(json_tree_text(machine, "name"), name))
-            return host->text;
-    }
-    return NULL;
-}
 
 static void add_row(struct cli *cli, struct cli_table *table, const struct json_tree *machine)
 {
@@ -118,68 +68,6 @@ static int find_machine(struct cli *cli, const struct json_tree **ret_machine, s
                          "There is no machine '%s': see `mesos machine list`", search.word);
     if ((r = node_search_end(&search, err)) == 0)
         *ret_machine = search.found;
-    return r;
-}
-
-// Asks for the removal, with retries: a leader first hands over, and its successor removes it.
-static int ask_removal(struct cli *cli, const char *target, struct json_tree **ret_json,
-                       struct error *err)
-{
-    for (int tries = 1;; tries++) {
-        int r = cli_access_ask(cli, "DELETE", target, NULL, ret_json, err);
-        if (r != CLI_ERROR_UNREACHABLE || tries == TRIES_MAX)
-            return r;
-        if (tries > 2 && cli->status != 503)
-            return r; // the search for a leader has waited already
-        cli->has_leader = false;
-        cli_progress(cli, "Waiting for another master to lead");
-        usleep(PAUSE_US);
-    }
-}
-
-static void tell_removal(struct cli *cli, const char *name, const struct json_tree *json)
-{
-    const char *authority = json_tree_text(json, "authority");
-    const char *more = "";
-    if (strcmp(authority, "kept") == 0)
-        cli_access_await_roster(cli);
-    if (strcmp(authority, "replaced") == 0)
-        more = arena_printf(cli->arena,
-                            " The CA is new, and the masters refuse earlier tokens. Delete those "
-                            "from your scripts, since %s could still answer them.",
-                            name);
-    cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name, more);
-    JSON_TREE_FOREACH (json_tree_get(json, "agents"), id)
-        if (id->text != NULL)
-            cli_say(cli,
-                    "Its agent is unreachable. Once its tasks have ended, run: mesos agent gone %s",
-                    cli_clean(cli->arena, id->text));
-    cli_flush();
-    if (strcmp(authority, "exposed") == 0)
-        fprintf(
-            stderr,
-            "mesos: %s knows the key of your CA, and can still pose as any person or agent. Nobody "
-            "can join until you make a CA with a new key, and run: mesos cluster authority replace "
-            "--certificate=FILE --key=FILE\n"
-            "mesos: Delete earlier tokens from your scripts, since %s could still answer them\n",
-            name, name);
-}
-
-int cli_machine_remove(struct cli *cli, const char *name, struct error *err)
-{
-    struct json_tree *json;
-    int r = ask_removal(cli, cli_access_query(cli, path, "name", name), &json, err);
-    if (r == 0)
-        tell_removal(cli, name, json);
-    return r;
-}
-
-int cli_machine_remove_by_key(struct cli *cli, const char *name, const char *key, struct error *err)
-{
-    struct json_tree *json;
-    int r = ask_removal(cli, cli_access_query(cli, path, "key", key), &json, err);
-    if (r == 0 && strcmp(json_tree_text(json, "authority"), "kept") != 0)
-        tell_removal(cli, name, json);
     return r;
 }
 

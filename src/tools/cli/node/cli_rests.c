@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
+#include "cli/node/cli_node.h"
 #include "model/node_name.h"
 
 static int read_rests(struct cli *cli, const struct json_tree **ret_rests, struct error *err)

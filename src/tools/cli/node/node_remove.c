@@ -8,12 +8,11 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_drain.h"
 #include "cli/node/cli_node.h"
-#include "cli/volume/cli_volume.h"
 #include "model/task_state.h"
-#include "remote/cli_access.h"
 
 struct cost {
     const struct cli_node *node;

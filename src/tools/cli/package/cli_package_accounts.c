@@ -9,11 +9,11 @@
 #include "base/mem.h"
 #include "base/shell_word.h"
 #include "base/text.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "proto/access.pb-c.h"
-#include "remote/cli_access.h"
-#include "remote/cli_features.h"
+#include "remote/cli_service.h"
 
 static const char accounts_path[] = "/meseta/accounts";
 

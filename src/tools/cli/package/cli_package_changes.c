@@ -9,11 +9,11 @@
 #include "base/mem.h"
 #include "base/shell_word.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
-#include "remote/cli_features.h"
+#include "remote/cli_service.h"
 #include "replica/follow/master_list.h"
 
 // ---- changing ----

@@ -8,13 +8,13 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "model/node_name.h"
 #include "model/task_state.h"
 #include "remote/cli_log.h"
 #include "remote/cli_master.h"
+#include "remote/cli_progress.h"
 
 #define LOOK_EVERY_S 1.0
 #define REST_PER_BUSY_S 10.0 // a large or slow cluster is asked less often

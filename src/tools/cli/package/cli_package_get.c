@@ -7,8 +7,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/package/cli_packages.h"
 
 enum { TIMEOUT_MS = 10 * 1000 }; // for an agent to show that it has the file

@@ -16,10 +16,10 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/package/cli_packages.h"
 #include "model/node_name.h"
+#include "remote/cli_progress.h"
 
 #define PROBE_LABEL "MESOS_PACKAGE_PROBE"
 #define PATIENCE_S 15.0 // for all answers

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/cli_spelling.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "env/machine.h"
@@ -54,7 +55,7 @@ int cli_package_read(struct cli *cli, const char *name, struct package *ret_pack
     struct error error;
     if (package_list(cli->arena, catalogue, &names, &error) < 0)
         return cli_wrap(err, CLI_ERROR_NOT_FOUND, "%s", error.text);
-    const char *like = package_find_like(names, name);
+    const char *like = cli_spelling_find_like(names, name);
     return like == NULL
                ? CLI_ERROR_NOT_FOUND
                : error_set(err, CLI_ERROR_NOT_FOUND,
@@ -162,7 +163,7 @@ int cli_package_find_installed(struct cli *cli, const char *name, const struct j
         found = one;
     }
     *ret_one = found;
-    const char *like = found == NULL ? package_find_like(names, name) : NULL;
+    const char *like = found == NULL ? cli_spelling_find_like(names, name) : NULL;
     if (like != NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s is not installed; is '%s' meant?", name,
                          like);

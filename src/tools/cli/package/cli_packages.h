@@ -121,3 +121,11 @@ void cli_package_warn_of_agents(struct cli *cli, const struct json_tree *group);
 void cli_package_warn_of_number(struct cli *cli, const char *id, const struct json_tree *app,
                                 uint64_t number);
 void cli_package_warn_of_downloads(struct cli *cli, const struct json_tree *group);
+
+// ---- commands ----
+
+int cli_package_install(struct cli *cli, struct error *err);
+int cli_package_update(struct cli *cli, struct error *err);
+int cli_package_get(struct cli *cli, struct error *err);
+int cli_package_scale(struct cli *cli, struct error *err);
+int cli_package_uninstall(struct cli *cli, struct error *err);

@@ -85,6 +85,3 @@ bool package_supports(const struct json_tree *check, const char *version);
 // Returns an option's value: the given one, or else its default.
 const struct json_tree *package_value(const struct json_tree *given,
                                       const struct json_tree *option);
-
-// Returns the key of `names` that is most similar to `word`, or NULL if none is close.
-const char *package_find_like(const struct json_tree *names, const char *word);

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/text.h"
+#include "cli/frame/cli_spelling.h"
 #include "cli/package/package_parts.h"
 
 // ---- setting ----
@@ -43,7 +44,7 @@ static int read_value(struct arena *arena, const struct json_tree *option, const
 
 static int no_option(const struct package *package, const char *name, struct error *err)
 {
-    const char *like = package_find_like(json_tree_get(package->json, "options"), name);
+    const char *like = cli_spelling_find_like(json_tree_get(package->json, "options"), name);
     return error_set(err, -EINVAL, "Package %s has no option '%s'%s%s%s", package->name, name,
                      like != NULL ? "; is '" : "", like != NULL ? like : "",
                      like != NULL ? "' meant?" : "");

@@ -11,7 +11,7 @@
 #include "base/timer.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/job/cli_runs.h"
+#include "cli/frame/shared/cli_run_words.h"
 #include "remote/cli_clock_span.h"
 
 static const struct setting {

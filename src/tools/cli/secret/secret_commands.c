@@ -10,11 +10,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/secret/cli_secret.h"
 #include "model/stored_secret.h"
-#include "remote/cli_access.h"
 
 // Finds the owner, and whether it has the command's secret. A caller without rights fails here,
 // before she types a value.

@@ -196,29 +196,6 @@ int cli_flags(struct cli *cli, struct error *err)
 
 // ---- the cluster's id ----
 
-int cli_find_cluster_id(struct cli *cli, const char **ret_id, struct error *err)
-{
-    struct cli_answer answer;
-    struct leader_view view = {0};
-    // A standby redirects this call, so the next request goes to the leader.
-    int r = cli_master_call(cli, MASTER_CALL(GET_HEALTH), NULL, err);
-    if (r != 0)
-        return r;
-    r = cli_master_get(cli, LEADER_PATH, &answer, err);
-    if (r != 0 && answer.status != 404)
-        return r;
-    if (r == 0 && leader_view_parse(answer.body, answer.size, &view, err) < 0)
-        return cli_wrap(err, CLI_ERROR_FAILED, "The master");
-    if (r == 0 && !leader_view_leads(&view))
-        return error_set(err, CLI_ERROR_UNREACHABLE, "No master serves as the leader: try again");
-    if (view.cluster.id[0] == '\0')
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The leading master names no id: it is of Apache Mesos, or of an earlier "
-                         "release. Upgrade it");
-    *ret_id = arena_strdup(cli->arena, view.cluster.id);
-    return 0;
-}
-
 int cli_cluster_id(struct cli *cli, struct error *err)
 {
     const char *id = "";

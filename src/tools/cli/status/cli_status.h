@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos status`: its row in the table of commands, and its part of `mesos state`.
+// `mesos status` with its row, and the other commands of one word that show the whole cluster.
 
 #pragma once
 
 #include "cli/frame/cli_commands.h"
 
 int cli_status(struct cli *cli, struct error *err);
+int cli_state(struct cli *cli, struct error *err);
+int cli_cluster_id(struct cli *cli, struct error *err);
+int cli_usage(struct cli *cli, struct error *err);
+int cli_events(struct cli *cli, struct error *err);
+int cli_flags(struct cli *cli, struct error *err);
+int cli_log_level(struct cli *cli, struct error *err);
 void cli_status_put_brief(struct cli *cli); // the leading master's troubles, one line each
-int cli_cluster_test_alert(struct cli *cli, struct error *err);
 
 #define CLI_STATUS                                                                                 \
     {.name = "status",                                                                             \
@@ -32,12 +37,3 @@ int cli_cluster_test_alert(struct cli *cli, struct error *err);
                   {"status -o json", "for a script"}},                                             \
      .has_output = true,                                                                           \
      .run = cli_status}
-
-#define CLI_CLUSTER_TEST_ALERT                                                                     \
-    {.name = "cluster test-alert",                                                                 \
-     .summary = "Send a test message to the cluster's alert program or webhook.",                  \
-     .help = "The leading master sends it as it sends an alert. The command fails unless the "     \
-             "message is delivered.",                                                              \
-     .examples = {{"cluster test-alert", "after `mesos cluster set alert=URL`"}},                  \
-     .has_output = true,                                                                           \
-     .run = cli_cluster_test_alert}

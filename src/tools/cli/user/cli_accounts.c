@@ -14,14 +14,14 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/user/cli_invite.h"
+#include "cli/user/cli_user.h"
 #include "env/users.h"
 #include "membership/membership.h"
 #include "model/project.h"
 #include "proto/access.pb-c.h"
-#include "remote/cli_access.h"
 #include "remote/cli_login_token.h"
 
 static const char path[] = "/meseta/accounts";
@@ -370,6 +370,30 @@ static int run_logins_remove(struct cli *cli, struct error *err)
      "Default: the present role, or member.",                                                      \
      "admin member viewer",                                                                        \
      CLI_CHOICE}
+
+int cli_user_token(struct cli *cli, struct error *err)
+{
+    Meseta__Access__NewToken wish = MESETA__ACCESS__NEW_TOKEN__INIT;
+    wish.kind = (char *)"person";
+    wish.user = cli->words[0];
+    return cli_make_token(cli, &wish, "mesos login", err);
+}
+
+int cli_whoami(struct cli *cli, struct error *err)
+{
+    struct json_tree *who;
+    int r = cli_access_ask(cli, "GET", "/meseta/whoami", NULL, &who, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, who);
+        return 0;
+    }
+    cli_field(cli, "Principal", json_tree_text(who, "principal"));
+    cli_field(cli, "Role", json_tree_text(who, "role"));
+    cli_field(cli, "Unix user", json_tree_text(who, "user"));
+    return 0;
+}
 
 const struct cli_command cli_user_commands[] = {
     {.name = "user add",

@@ -2,7 +2,7 @@
 //
 // Asks the master's route /meseta/sessions. Only the link goes to standard output.
 
-#include "cli/user/cli_invite.h"
+#include "cli/user/cli_user.h"
 
 #include <pwd.h>
 #include <stdio.h>
@@ -11,10 +11,9 @@
 #include "base/mem.h"
 #include "base/shell_word.h"
 #include "base/text.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/ingress/cli_ingress.h"
 #include "proto/access.pb-c.h"
-#include "remote/cli_access.h"
 
 static const char path[] = "/meseta/sessions";
 
@@ -41,7 +40,7 @@ static int check_name(struct cli *cli, const char *name, struct error *err)
 static int find_url(struct cli *cli, char **ret_url, struct error *err)
 {
     const struct json_tree *host;
-    int r = cli_ingress_find_dashboard(cli, &host, err);
+    int r = cli_ingress_find_host(cli, "owner", CLI_DASHBOARD_OWNER, &host, err);
     if (r != 0)
         return r;
     if (host == NULL)

@@ -7,12 +7,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
-#include "cli/secret/cli_secret.h"
+#include "cli/user/cli_user.h"
 #include "model/project.h"
 #include "proto/access.pb-c.h"
-#include "remote/cli_access.h"
+#include "remote/secret_ask.h"
 
 static const char path[] = "/meseta/projects";
 

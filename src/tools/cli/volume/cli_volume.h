@@ -9,7 +9,6 @@
 
 // ---- asking the service and the agents (volume_ask.c) ----
 
-int cli_volume_read_rows(struct cli *cli, const struct json_tree **ret_rows, struct error *err);
 // Returns the row whose `key` has that value, or NULL.
 const struct json_tree *cli_volume_row_with(const struct json_tree *rows, const char *key,
                                             const char *value);

@@ -11,10 +11,10 @@
 #include <zlib.h>
 
 #include "base/mem.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 #include "cli/volume/volume_transfer.h"
 #include "marathon/definition/volume.h"
+#include "remote/cli_progress.h"
 
 enum { BUFFER_SIZE = 128 * 1024, TAR_NAME_SIZE = 100 };
 

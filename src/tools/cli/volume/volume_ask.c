@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
 #include "marathon/definition/volume.h"
+#include "remote/cli_progress.h"
 
 enum {
     ELECTION_WAIT_S = 30,
@@ -18,22 +18,6 @@ enum {
 };
 
 // ---- rows ----
-
-int cli_volume_read_rows(struct cli *cli, const struct json_tree **ret_rows, struct error *err)
-{
-    const struct address *service;
-    struct json_tree *json;
-    int r = cli_app_service(cli, &service, err);
-    if (r != 0)
-        return r;
-    r = cli_app_ask(cli, "GET", "/v2/volumes", NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "This service has no `mesos volume` yet: upgrade mesos-marathon");
-    if (r == 0)
-        *ret_rows = json_tree_get(json, "volumes");
-    return r;
-}
 
 const struct json_tree *cli_volume_row_with(const struct json_tree *rows, const char *key,
                                             const char *value)

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/volume/cli_volume.h"
+#include "remote/cli_progress.h"
 
 // ---- requests ----
 

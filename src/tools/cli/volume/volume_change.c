@@ -11,10 +11,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/volume/cli_volume.h"
 #include "marathon/definition/volume.h"
+#include "remote/cli_progress.h"
 
 #define MEGABYTES_MAX 1e9
 

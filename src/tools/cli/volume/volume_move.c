@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/volume/cli_volume.h"
+#include "remote/cli_progress.h"
 
 struct move {
     const char *name, *from;

@@ -16,7 +16,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 // After an import's last byte, the agent syncs the new content and deletes the old.
 #define SILENCE_S 3600

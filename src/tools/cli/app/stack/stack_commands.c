@@ -9,8 +9,7 @@
 #include "base/text.h"
 #include "cli/app/cli_ports.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/frame/cli_progress.h"
-#include "cli/ingress/cli_ingress.h"
+#include "remote/cli_progress.h"
 
 void cli_stack_warn(struct cli *cli, const struct app_view *service)
 {

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 // An earlier service would ignore the parameters, and so forget the numbers or change the images.
 static int check_release(const struct json_tree *app, struct error *err)

@@ -10,8 +10,8 @@
 
 #include "base/text.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/secret/cli_secret.h"
 #include "model/stack_label.h"
+#include "remote/secret_ask.h"
 
 enum { SPARE_COUNT_MAX = 10 };
 

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "cli/cluster/backup/cli_cluster_backup.h"
 #include "cli/cluster/group/cli_backup.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 // A member that has just started, or has just lost its quorum, first looks for the others.
 enum { PATIENCE_S = 45, PAUSE_US = 500 * 1000 };

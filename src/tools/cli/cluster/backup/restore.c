@@ -24,11 +24,11 @@
 #include "cli/cluster/backup/cli_cluster_backup.h"
 #include "cli/cluster/group/cli_backup.h"
 #include "cli/cluster/join/own_host.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/cli_story.h"
 #include "env/env.h"
 #include "membership/restored.h"
 #include "remote/cli_access.h"
+#include "remote/cli_progress.h"
 #include "settings/folder.h"
 #include "store/ended.h"
 

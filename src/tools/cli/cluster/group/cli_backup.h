@@ -56,3 +56,4 @@ int cli_backup_report(struct cli *cli, const struct cli_backup_report *report);
 int cli_group_backup(struct cli *cli, struct error *err);
 int cli_group_restore(struct cli *cli, struct error *err);
 int cli_group_reset(struct cli *cli, struct error *err);
+int cli_group_accept_loss(struct cli *cli, struct error *err);

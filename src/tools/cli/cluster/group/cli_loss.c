@@ -3,6 +3,7 @@
 // `mesos group accept-loss`: ends the troubles of a lost state of mesos-marathon, or of the
 // masters.
 
+#include "cli/cluster/group/cli_backup.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 

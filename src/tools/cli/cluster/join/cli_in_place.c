@@ -15,27 +15,18 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/cli_story.h"
 #include "net/tls_context.h"
 #include "proto/access.pb-c.h"
 #include "remote/cli_access.h"
+#include "remote/cli_progress.h"
 #include "replica/follow/master_list.h"
 
-enum { LOCKSMITH_PORT = 5052, ANSWER_MS = 10000, START_S = 20, PAUSE_US = 200 * 1000 };
-
-// Returns a flag's value, or NULL if this command has no such flag.
-static const char *find_flag(const struct cli *cli, const char *name)
-{
-    for (size_t i = 0; i < CLI_FLAGS_MAX && cli->command->flags[i].name != NULL; i++)
-        if (strcmp(cli->command->flags[i].name, name) == 0)
-            return cli->flags[i];
-    return NULL;
-}
+enum { LOCKSMITH_PORT = 5052, ANSWER_MS = 10000 };
 
 bool in_place_is_wanted(const struct cli *cli)
 {
-    return find_flag(cli, "in-place") != NULL;
+    return cli_flag_if_taken(cli, "in-place") != NULL;
 }
 
 // ---- asking ----
@@ -61,56 +52,6 @@ int in_place_ask_open(struct cli *cli, const struct address *address, const char
                          "settings (docs/admin/security.md)",
                          at.host, at.port);
     return r;
-}
-
-static int find_locksmith(const char *folder, struct address *ret_address, struct error *err)
-{
-    struct roster *roster;
-    if (!membership_has_key(folder, TLS_KIND_MASTER))
-        return error_set(err, CLI_ERROR_DENIED,
-                         "Until the cluster is locked, only root on a master can do this");
-    int r = locking_read_locksmith(folder, ret_address, err);
-    if (r == 0)
-        r = membership_read_roster(folder, &roster, err);
-    if (r != 0)
-        return err->code = CLI_ERROR_FAILED;
-    r = membership_read_trust(folder, roster, TLS_KIND_MASTER, &ret_address->trust, err);
-    roster_free(roster);
-    return r < 0 ? err->code = CLI_ERROR_FAILED : 0;
-}
-
-const char *in_place_find_waiting(const struct cli *cli)
-{
-    const char *folder = getenv(MEMBERSHIP_VARIABLE);
-    folder = folder != NULL ? folder : MEMBERSHIP_OF_PACKAGE;
-    return locking_is_waiting(folder) && !text_is_equal(cli->master_source, "--master") ? folder
-                                                                                        : NULL;
-}
-
-// Retries for a while, since the door may just be starting the locksmith.
-int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_request *request,
-                           struct cli_answer *ret_answer, struct error *err)
-{
-    struct address locksmith;
-    *ret_answer = (struct cli_answer){0};
-    int r = find_locksmith(folder, &locksmith, err);
-    if (r < 0)
-        return r;
-    request->address = &locksmith;
-    request->timeout_ms = ANSWER_MS;
-    for (double began = cli_now();; usleep(PAUSE_US)) {
-        r = cli_http_ask(cli, request, ret_answer, err);
-        if ((r == 0 && ret_answer->status != 503) || cli_now() - began > START_S)
-            break;
-        cli_progress(cli, "Waiting for the locksmith to start");
-    }
-    request->address = NULL;
-    tls_trust_release(locksmith.trust);
-    if (r < 0)
-        return cli_wrap(err, r,
-                        "Cannot reach the locksmith. See whether mesos-door runs on the first "
-                        "machine, and whether its port is open");
-    return cli_http_check(ret_answer, "The locksmith", CLI_MASTER_LOGIN, err);
 }
 
 // ---- the plan ----
@@ -211,7 +152,7 @@ static int find_service(struct cli *cli, struct member_machine *m, const char *c
 
 static int read_lock_port(const struct cli *cli, uint16_t *ret_port, struct error *err)
 {
-    const char *text = find_flag(cli, "locksmith-port");
+    const char *text = cli_flag_if_taken(cli, "locksmith-port");
     uint64_t value = LOCKSMITH_PORT;
     if (text != NULL && !in_place_is_wanted(cli))
         return error_set(err, CLI_ERROR_USAGE, "--locksmith-port is only for --in-place");
@@ -290,7 +231,7 @@ int in_place_note(struct cli *cli, const struct join_folder *folder,
 int in_place_start(struct cli *cli, const char *folder, const struct member_machine *m,
                    struct error *err)
 {
-    bool is_by_hand = find_flag(cli, "no-start") != NULL;
+    bool is_by_hand = cli_flag_if_taken(cli, "no-start") != NULL;
     int r = is_by_hand ? 0 : join_services_run(cli, "in-place", m, err);
     if (r < 0)
         return r;

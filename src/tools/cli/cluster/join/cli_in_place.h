@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "cli/cluster/join/cli_join.h"
 #include "membership/locking.h"
+#include "remote/cli_access.h"
 
 // ---- a machine joins (cli_in_place.c) ----
 
@@ -31,11 +32,6 @@ int in_place_tell_next_steps(struct cli *cli, struct error *err);
 // A GET to a daemon that may still be open, with the TLS that it had before.
 int in_place_ask_open(struct cli *cli, const struct address *address, const char *target,
                       struct cli_answer *ret_answer, struct error *err);
-// The member's folder, if the admin's commands must go to its locksmith. Else NULL.
-const char *in_place_find_waiting(const struct cli *cli);
-// Like cli_master_ask, but with the master's key of the folder.
-int in_place_ask_locksmith(struct cli *cli, const char *folder, struct cli_request *request,
-                           struct cli_answer *ret_answer, struct error *err);
 
 // ---- the way back (cli_lock_undo.c) ----
 

@@ -15,8 +15,8 @@
 #include "base/fd.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_join.h"
-#include "cli/frame/cli_progress.h"
-#include "remote/cli_access.h"
+#include "cli/frame/shared/cli_admin.h"
+#include "remote/cli_progress.h"
 #include "replica/backup.h"
 
 enum { ANSWER_S = 5, ROSTER_S = 60, PAUSE_US = 200 * 1000 };

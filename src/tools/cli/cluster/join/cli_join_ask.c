@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_in_place.h"
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 #include "replica/follow/master_list.h"
 
 enum {

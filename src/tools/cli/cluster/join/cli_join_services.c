@@ -17,11 +17,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_join.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/cli_story.h"
 #include "env/machine.h"
 #include "model/sentences.h"
 #include "remote/cli_membership.h"
+#include "remote/cli_progress.h"
 #include "remote/cli_race.h"
 
 #define SCRIPT "cluster-services"

@@ -16,7 +16,7 @@
 #include "cli/cluster/join/cli_in_place.h"
 #include "cli/cluster/join/cli_join_rows.h"
 #include "cli/frame/cli_story.h"
-#include "remote/cli_access.h"
+#include "cli/frame/shared/cli_admin.h"
 
 // What the cluster needs, so that it forgets this machine.
 enum duty {

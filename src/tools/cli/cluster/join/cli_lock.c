@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "cli/cluster/join/cli_in_place.h"
 #include "cli/cluster/join/cli_join_rows.h"
-#include "cli/frame/cli_progress.h"
 #include "cli/frame/cli_story.h"
+#include "remote/cli_progress.h"
 
 enum { WAIT_S = 90, ANSWER_MS = 10000, PAUSE_US = 300 * 1000 };
 enum { CHECK_MAX_S = LOCKING_PAUSE_S - 30 }; // the lock must reach the masters within their pause

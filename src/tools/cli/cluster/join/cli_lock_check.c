@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_in_place.h"
-#include "cli/frame/cli_progress.h"
 #include "model/framework.h"
+#include "remote/cli_progress.h"
 
 enum { DOORS_S = 10, PAUSE_US = 300 * 1000 };
 

@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "cli/app/cli_app.h"
-#include "cli/app/stack/cli_stack.h"
+#include "cli/frame/shared/cli_app_view.h"
+#include "cli/frame/shared/stack_find.h"
 #include "remote/cli_log.h"
 
 enum { TIMEOUT_MS = 3000 };                 // of a request

@@ -6,8 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/job/cli_runs.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "remote/cli_master.h"
 
 #define AGENTS_FRESH_S 2.0 // the master is not asked for its agents more often

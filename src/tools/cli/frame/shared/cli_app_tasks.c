@@ -7,8 +7,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/app/stack/cli_stack.h"
+#include "cli/frame/shared/cli_app_view.h"
+#include "cli/frame/shared/stack_find.h"
 #include "model/node_name.h"
 
 #define INSTANCE_MARK ".instance-"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Follows running deployments. `--wait` reports what a deployment waits for, and then checks that
-// it was not undone. `mesos app continue` resumes a paused one.
+// it was not undone.
 
 #include <errno.h>
 #include <math.h>
@@ -11,10 +11,9 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/app/stack/cli_stack.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
+#include "remote/cli_progress.h"
 #include "remote/cli_warning_codes.h"
 
 enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
@@ -117,9 +116,9 @@ struct why {
     double ready, instances; // of all its apps
     bool is_held;            // by a pause, a lack of room or a failure; then a bar would mislead
     bool tells_failures, tells_unhealthy;
-    struct buf *first_failure; // see check_start; may be NULL
-    struct app_watch *watch;   // may be NULL
-    bool is_given_up;          // by the watch
+    struct buf *first_failure;         // see check_start; may be NULL
+    const struct app_watcher *watcher; // may be NULL
+    bool is_given_up;                  // by the watcher
 };
 
 static struct buf *next_part(struct why *why)
@@ -289,7 +288,7 @@ static int add_action(struct cli *cli, const struct json_tree *action,
         cli_app_tell_failure(cli, &view, &view.failures[0]);
     if (why->tells_unhealthy)
         cli_app_tell_unhealthy(cli, &view);
-    r = why->watch != NULL ? cli_app_watch_start(cli, why->watch, &view, err) : 0;
+    r = why->watcher != NULL ? why->watcher->judge(cli, why->watcher->ctx, &view, err) : 0;
     if (r == 0 && why->first_failure != NULL)
         r = check_start(&view, why->first_failure, err);
     why->is_given_up = r != 0;
@@ -310,7 +309,7 @@ static int find_why(struct cli *cli, const struct json_tree *deployment, struct 
 struct waiting {
     const char *deployment; // NULL: any that affects `pod`
     const char *pod;
-    struct app_watch *watch; // may be NULL
+    const struct app_watcher *watcher; // may be NULL
     unsigned round, next_look;
     struct why why; // as last found
     struct buf first_failure;
@@ -357,7 +356,7 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
     *ret_is_over = r == 0 && one == NULL;
     if (r == CLI_ERROR_UNREACHABLE)
         cli_progress(cli, "Waiting for mesos-marathon, which does not answer");
-    if (r != 0 || one == NULL || (cli->ids_only && w->watch == NULL))
+    if (r != 0 || one == NULL || (cli->ids_only && w->watcher == NULL))
         return r;
     if (++w->round >= w->next_look) {
         double began = cli_now();
@@ -365,7 +364,7 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
         w->why = (struct why){.tells_failures = true,
                               .tells_unhealthy = w->round >= UNHEALTHY_AFTER,
                               .first_failure = &w->first_failure,
-                              .watch = w->watch};
+                              .watcher = w->watcher};
         r = find_why(cli, one, &w->why, err);
         *ret_is_over = w->why.is_given_up;
         double busy = fmin(fmax(cli_now() - began, 0), 10);
@@ -390,15 +389,10 @@ int cli_app_wait(struct cli *cli, const char *deployment, struct error *err)
     return wait_for(cli, &(struct waiting){.deployment = deployment}, err);
 }
 
-int cli_pod_wait(struct cli *cli, const char *id, struct error *err)
+int cli_app_wait_with(struct cli *cli, const char *deployment, const char *pod,
+                      const struct app_watcher *watcher, struct error *err)
 {
-    return wait_for(cli, &(struct waiting){.pod = id}, err);
-}
-
-int cli_app_wait_watching(struct cli *cli, const char *deployment, const char *pod,
-                          struct app_watch *watch, struct error *err)
-{
-    struct waiting waiting = {.deployment = deployment, .pod = pod, .watch = watch};
+    struct waiting waiting = {.deployment = deployment, .pod = pod, .watcher = watcher};
     return wait_for(cli, &waiting, err);
 }
 
@@ -482,37 +476,4 @@ int cli_app_check(struct cli *cli, const char *target, const char *body, const c
             return r;
     }
     return 0;
-}
-
-// ---- mesos app continue ----
-
-int cli_app_continue(struct cli *cli, struct error *err)
-{
-    struct json_tree *json;
-    int r = cli_stack_resolve(cli, NULL, err);
-    if (r != 0)
-        return r;
-    const char *id = cli->words[0];
-    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", id, ""), NULL, &json, err);
-    if (r != 0)
-        return cli_app_suggest(cli, r, err);
-    const struct json_tree *first = json_tree_get(json_tree_get(json, "app"), "deployments")->first;
-    if (first == NULL)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "%s does not wait: nothing changes it", id);
-    const char *deployment = json_tree_text(first, "id");
-    AUTO_BUF struct buf target = BUF_INIT; // other apps of the deployment stay paused
-    buf_printf(&target, "/v2/deployments/%s/continue?app=", deployment);
-    text_percent_encode(&target, id);
-    r = cli_app_ask(cli, "POST", target.data, NULL, NULL, err);
-    if (r == 0 && cli->output != CLI_JSON)
-        cli_say(cli, "The change goes on (deployment %s)", deployment);
-    if (r == 0 && cli_has_flag(cli, "wait"))
-        r = cli_app_wait(cli, deployment, err);
-    if (r == 0 && cli->output == CLI_JSON) {
-        struct json_tree *result = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(result, "deploymentId",
-                      json_tree_new(cli->arena, JSON_TREE_TEXT, deployment));
-        cli_app_put_result(cli, id, "continue", result);
-    }
-    return r;
 }

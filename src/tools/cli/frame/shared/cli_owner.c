@@ -9,18 +9,9 @@
 #include "model/project.h"
 #include "remote/cli_access.h"
 
-// Returns NULL also for a command without that flag.
-static const char *find_flag(const struct cli *cli)
-{
-    for (size_t i = 0; cli_flag_at(cli->command, i) != NULL; i++)
-        if (strcmp(cli_flag_at(cli->command, i)->name, "project") == 0)
-            return cli_flag_value(cli, "project");
-    return NULL;
-}
-
 int cli_project_owner(struct cli *cli, const char **ret_owner, struct error *err)
 {
-    const char *name = find_flag(cli);
+    const char *name = cli_flag_if_taken(cli, "project");
     if (name == NULL)
         name = getenv("MESOS_PROJECT");
     bool is_named = name != NULL && name[0] != '\0';
@@ -99,7 +90,7 @@ int cli_project_assign(struct cli *cli, struct json_tree *definition, const char
     const char *named = json_tree_text(definition, key);
     if (named[0] == '\0')
         json_tree_set(definition, key, json_tree_new(cli->arena, JSON_TREE_TEXT, owner));
-    else if (find_flag(cli) != NULL && strcmp(named, owner) != 0)
+    else if (cli_flag_if_taken(cli, "project") != NULL && strcmp(named, owner) != 0)
         return error_set(err, CLI_ERROR_USAGE,
                          "The user '%.80s' contradicts --project. Leave one of them out. The user "
                          "inside an image is `container.user`",

@@ -23,8 +23,6 @@ int cli_named_owner(struct cli *cli, const char **ret_owner, struct error *err);
 // As cli_project_owner, but without a project it asks the master for the caller's own `user`. That
 // is NULL in an open cluster, for root on a master, and for a login of a file.
 int cli_owner(struct cli *cli, const char **ret_owner, struct error *err);
-// For an account that has just left the project. Names the work that goes on (cli_projects.c).
-void cli_project_warn_of_removal(struct cli *cli, const char *project, const char *account);
 // Makes the project, if there is one, the value of `key` in a definition. An owner that the
 // definition names wins over $MESOS_PROJECT, and must agree with --project.
 int cli_project_assign(struct cli *cli, struct json_tree *definition, const char *key,

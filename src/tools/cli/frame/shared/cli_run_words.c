@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words for runs and their elements. web/assets/services/run_words.js has the same.
+// web/assets/services/run_words.js has the same words.
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "cli/job/cli_runs.h"
+#include "cli/frame/shared/cli_run_words.h"
 #include "model/sentences.h"
 
 static const char *const reasons[][2] = {

@@ -7,10 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/cluster/join/cli_in_place.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_admin.h"
 #include "model/sentences.h"
-#include "remote/cli_access.h"
+#include "remote/cli_progress.h"
 
 enum { PATIENCE_S = 5, CONNECT_MS = 1000, ANSWER_MS = 3000, PAUSE_US = 100 * 1000 };
 

@@ -9,8 +9,8 @@
 
 #include "auth/guest.h"
 #include "base/text.h"
-#include "cli/app/stack/cli_stack.h"
 #include "cli/frame/shared/cli_owner.h"
+#include "cli/frame/shared/stack_find.h"
 #include "model/project.h"
 #include "model/stack_label.h"
 

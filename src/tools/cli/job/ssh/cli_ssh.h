@@ -57,6 +57,7 @@ void notebook_relay_start(int fd, const char *socket_path);
                   {"job ssh 17_3 -- nvidia-smi", "one command in an array task"},                  \
                   {"job ssh --config 17", "for editors and rsync"}},                               \
      .has_output = true,                                                                           \
+     .runs_program = true,                                                                         \
      .run = cli_job_ssh}
 
 #define CLI_JOB_NOTEBOOK                                                                           \

@@ -10,13 +10,13 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/cli_progress.h"
+#include "cli/frame/shared/cli_app_view.h"
 #include "cli/job/cli_runs.h"
 #include "cli/job/ssh/cli_ssh.h"
 #include "membership/membership_client.h"
 #include "model/upload.h"
 #include "remote/cli_access.h"
+#include "remote/cli_progress.h"
 
 #define START_PATIENCE_S 30.0 // for the container of a job that counts as running
 

@@ -9,7 +9,7 @@
 
 #pragma once
 
-#include "cli/frame/cli.h"
+#include "remote/remote.h"
 
 // The text is cleaned. If it is wider than the terminal, it is also printed whole.
 void cli_progress(const struct cli *cli, const char *format, ...)
@@ -22,9 +22,9 @@ void cli_progress_bar(const struct cli *cli, uint64_t done, uint64_t total, cons
 // Erases the line. The next wait counts its time anew.
 void cli_progress_end(void);
 
-// For cli_output.c: erases the line until the next call of cli_progress.
+// For cli_stdout.c: erases the line until the next call of cli_progress.
 void cli_progress_hide(void);
-// For cli_main.c, before the command runs.
+// Call it before a command that may have -q runs.
 void cli_progress_begin(const struct cli *cli);
 // For requests that have been under way for `seconds`. A slow one shows the text, unless the
 // command has said what it waits for.

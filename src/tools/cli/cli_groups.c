@@ -1,35 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The groups of commands, the commands of one word, and the flags that all commands share.
+// The groups of commands, and the commands of one word.
 
-#include "cli/frame/cli_commands.h"
+#include "cli/cli_groups.h"
 
-#include <string.h>
-
-#include "base/mem.h"
-#include "base/text.h"
 #include "cli/cluster/join/cli_login.h"
+#include "cli/config/cli_config_command.h"
 #include "cli/dashboard/cli_dashboard.h"
-#include "cli/ingress/cli_ingress.h"
-#include "cli/node/cli_node.h"
+#include "cli/frame/cli_commands.h"
+#include "cli/move/cli_move.h"
 #include "cli/status/cli_status.h"
-#include "remote/cli_access.h"
+#include "cli/user/cli_user.h"
 
-const struct cli_flag cli_global_flags[] = {
-    {'m', "master", "MASTER",
-     "The master's address: HOST[:PORT], a comma-separated list of these, or "
-     "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then the "
-     "masters of a secure cluster that this machine or login belongs to, then "
-     "localhost:5050 if a master listens there, then the daemons' files such as "
-     "/etc/mesos/masters.",
-     NULL, CLI_TEXT},
-    {'o', "output", "FORMAT", "The output format: table, or json for scripts.", "table json",
-     CLI_CHOICE},
-    {'q', "quiet", NULL,
-     "Print only ids, one per line. Commands that change something print nothing.", NULL, 0},
-    {'h', "help", NULL, "Explain the command, with examples.", NULL, 0},
-    {0, NULL, NULL, NULL, NULL, 0},
-};
+extern const struct cli_command cli_agent_commands[], cli_framework_commands[], cli_task_commands[],
+    cli_app_commands[], cli_job_commands[], cli_package_commands[], cli_role_commands[],
+    cli_quota_commands[], cli_weight_commands[], cli_maintenance_commands[], cli_offer_commands[],
+    cli_auth_commands[], cli_image_commands[], cli_group_commands[], cli_cluster_commands[],
+    cli_machine_commands[], cli_user_commands[], cli_logins_commands[], cli_project_commands[],
+    cli_queue_commands[], cli_secret_commands[], cli_volume_commands[], cli_node_commands[],
+    cli_ingress_commands[];
 
 #define AT_AGENT {'a', "agent", "AGENT", "Ask this agent instead of the master.", NULL, CLI_AGENT}
 
@@ -165,6 +154,7 @@ static const struct cli_command single_commands[] = {
                   {"config --unset master.address", "remove the setting"}},
      .has_output = true,
      .needs_no_master = true,
+     .edits_config = true,
      .run = cli_config_run},
     {.name = "completion",
      .summary = "Print a completion script for a shell.",
@@ -194,7 +184,7 @@ static const struct cli_command single_commands[] = {
     {0},
 };
 
-const struct cli_group cli_groups[] = {
+const struct cli_group cli_all_groups[] = {
     {"node", cli_node_commands, "List, label, drain and remove the cluster's nodes."},
     {"agent", cli_agent_commands, "Inspect, drain and remove the cluster's agents."},
     {"framework", cli_framework_commands,
@@ -230,127 +220,3 @@ const struct cli_group cli_groups[] = {
     {"image", cli_image_commands, "Manage container images on an agent or in a local store."},
     {NULL, single_commands, "Commands for the whole cluster, the daemons and this program:"},
 };
-
-const struct cli_group *cli_group_find(const char *name)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(cli_groups); i++)
-        if (text_is_equal(cli_groups[i].name, name))
-            return &cli_groups[i];
-    return NULL;
-}
-
-const struct cli_command *cli_command_at(size_t index)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(cli_groups); i++)
-        for (const struct cli_command *one = cli_groups[i].commands; one->name != NULL; one++)
-            if (index-- == 0)
-                return one;
-    return NULL;
-}
-
-const char *cli_command_word(const struct cli_command *command)
-{
-    const char *space = strchr(command->name, ' ');
-    return space != NULL ? space + 1 : command->name;
-}
-
-static const struct cli_command *find_by_word(const struct cli_group *group, const char *word)
-{
-    for (const struct cli_command *one = group->commands; one->name != NULL; one++)
-        if (strcmp(cli_command_word(one), word) == 0)
-            return one;
-    return NULL;
-}
-
-// Also takes the words that Docker has for a command.
-const struct cli_command *cli_command_find(const struct cli_group *group, const char *word)
-{
-    static const char *const aliases[][2] = {
-        {"ls", "list"}, {"ps", "list"}, {"rm", "remove"}, {"rm", "delete"}, {"inspect", "info"}};
-    const struct cli_command *found = find_by_word(group, word);
-    for (size_t i = 0; found == NULL && i < ARRAY_COUNT(aliases); i++)
-        if (strcmp(word, aliases[i][0]) == 0)
-            found = find_by_word(group, aliases[i][1]);
-    return found;
-}
-
-// Scripts read the plain output of the other commands, also where the configuration asks for JSON.
-// So this list never grows.
-bool cli_command_follows_setting(const struct cli_command *command)
-{
-    static const char *const names[] = {"agent deactivate",
-                                        "agent drain",
-                                        "agent gone",
-                                        "agent info",
-                                        "agent list",
-                                        "agent reactivate",
-                                        "app info",
-                                        "app list",
-                                        "auth can-i",
-                                        "config",
-                                        "events",
-                                        "flags",
-                                        "framework info",
-                                        "framework list",
-                                        "framework teardown",
-                                        "framework why",
-                                        "group add",
-                                        "group backup",
-                                        "group recover",
-                                        "group remove",
-                                        "group replace",
-                                        "group status",
-                                        "image list",
-                                        "job info",
-                                        "job list",
-                                        "job runs",
-                                        "log-level",
-                                        "maintenance schedule",
-                                        "maintenance start",
-                                        "maintenance status",
-                                        "maintenance stop",
-                                        "move",
-                                        "offer list",
-                                        "package describe",
-                                        "package install",
-                                        "package list",
-                                        "package update",
-                                        "quota list",
-                                        "quota remove",
-                                        "quota set",
-                                        "role list",
-                                        "state",
-                                        "task files",
-                                        "task info",
-                                        "task kill",
-                                        "task list",
-                                        "usage",
-                                        "weight list",
-                                        "weight set"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(names[i], command->name) == 0)
-            return true;
-    return false;
-}
-
-static bool takes_global(const struct cli_command *command, const struct cli_flag *flag)
-{
-    if (strcmp(flag->name, "output") == 0)
-        return command->has_output;
-    if (strcmp(flag->name, "quiet") == 0)
-        return command->has_ids;
-    if (strcmp(flag->name, "master") == 0)
-        return !command->needs_no_master || command->run == cli_config_run;
-    return true;
-}
-
-const struct cli_flag *cli_flag_at(const struct cli_command *command, size_t index)
-{
-    for (size_t i = 0; command != NULL && i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++)
-        if (index-- == 0)
-            return &command->flags[i];
-    for (const struct cli_flag *flag = cli_global_flags; flag->name != NULL; flag++)
-        if ((command == NULL || takes_global(command, flag)) && index-- == 0)
-            return flag;
-    return NULL;
-}

@@ -8,10 +8,10 @@
 
 #include "base/map.h"
 #include "base/text.h"
-#include "cli/node/cli_node.h"
 #include "model/sentences.h"
 #include "model/trouble_machine.h"
 #include "remote/cli_access.h"
+#include "remote/node_survey.h"
 
 struct survey {
     struct cli *cli;

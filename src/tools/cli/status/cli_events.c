@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/status/cli_status.h"
 #include "model/node_name.h"
 #include "remote/cli_walk.h"
 #include "wire/content.h"

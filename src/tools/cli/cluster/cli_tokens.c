@@ -1,46 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos cluster token` and `mesos user token`. Standard output gets only the token.
+// `mesos cluster token`. Standard output gets only the token.
 
 #include <stdio.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
+#include "cli/cluster/cli_cluster.h"
 #include "proto/access.pb-c.h"
 #include "remote/cli_access.h"
 
 static const char path[] = "/meseta/tokens";
-
-// `use` is the command that takes the token.
-static int make_token(struct cli *cli, Meseta__Access__NewToken *wish, const char *use,
-                      struct error *err)
-{
-    struct json_tree *made;
-    int r = cli_access_read_seconds(cli, "ttl", &wish->has_ttl_seconds, &wish->ttl_seconds, err);
-    if (r == 0)
-        r = cli_access_ask(cli, "POST", path, &wish->base, &made, err);
-    if (r != 0)
-        return r;
-    if (cli->output == CLI_JSON) {
-        cli_app_put_json(cli, made);
-        return 0;
-    }
-    cli_print("%s\n", cli_clean(cli->arena, json_tree_text(made, "token")));
-    cli_flush();
-    if (!cli->ids_only)
-        fprintf(stderr, "Keep it secret. Until %s, paste it at the prompt of `%s`.\n",
-                cli_access_time(cli, made, "expires"), use);
-    return 0;
-}
-
-int cli_user_token(struct cli *cli, struct error *err)
-{
-    Meseta__Access__NewToken wish = MESETA__ACCESS__NEW_TOKEN__INIT;
-    wish.kind = (char *)"person";
-    wish.user = cli->words[0];
-    return make_token(cli, &wish, "mesos login", err);
-}
 
 static int make_machine_token(struct cli *cli, struct error *err)
 {
@@ -55,7 +25,7 @@ static int make_machine_token(struct cli *cli, struct error *err)
     wish.has_may_vouch = wish.may_vouch = cli_has_flag(cli, "vouch");
     const char *use =
         arena_printf(cli->arena, "sudo %s cluster join", cli_access_name_program(cli));
-    return make_token(cli, &wish, use, err);
+    return cli_make_token(cli, &wish, use, err);
 }
 
 static void add_row(struct cli *cli, struct cli_table *table, const struct json_tree *token)

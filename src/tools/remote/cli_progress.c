@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/frame/cli_progress.h"
+#include "remote/cli_progress.h"
 
 #include <math.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos task exec, attach.
+// Runs a program in a task's container.
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,22 +11,17 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "env/env.h"
 
-enum { SIGNAL_BASE = 128 };
-
-static Mesos__V1__ContainerID *make_inner(struct arena *arena, const char *value,
-                                          const Mesos__V1__ContainerID *parent)
+Mesos__V1__ContainerID *cli_inner_container(struct arena *arena, const char *value,
+                                            const Mesos__V1__ContainerID *parent)
 {
     Mesos__V1__ContainerID *id = WIRE_NEW(arena, Mesos__V1__ContainerID, mesos__v1__container_id);
     id->value = arena_strdup(arena, value);
     id->parent = (Mesos__V1__ContainerID *)(uintptr_t)parent;
     return id;
 }
-
-// ---- exec ----
 
 static Mesos__V1__ContainerInfo *make_container(struct arena *arena, const struct cli_exec *exec)
 {
@@ -84,7 +79,7 @@ static int collect(struct cli *cli, const struct address *agent, Mesos__V1__Cont
                          end != NULL && end->message != NULL ? end->message : "no reason is known");
     }
     int status = end->exit_status;
-    *ret_status = WIFSIGNALED(status) ? SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
+    *ret_status = WIFSIGNALED(status) ? CLI_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
     return 0;
 }
 
@@ -96,7 +91,7 @@ int cli_task_exec_in(struct cli *cli, const struct address *agent,
     char name[UUID_TEXT_SIZE];
     env_random(uuid.bytes, sizeof(uuid.bytes));
     uuid_text(&uuid, name);
-    Mesos__V1__ContainerID *id = make_inner(cli->arena, name, parent);
+    Mesos__V1__ContainerID *id = cli_inner_container(cli->arena, name, parent);
     Mesos__V1__Agent__Call__LaunchNestedContainerSession body =
         MESOS__V1__AGENT__CALL__LAUNCH_NESTED_CONTAINER_SESSION__INIT;
     body.container_id = id;
@@ -135,53 +130,6 @@ int cli_task_exec_in(struct cli *cli, const struct address *agent,
         cli_agent_call(cli, agent, AGENT_CALL(REMOVE_CONTAINER, .remove_container = &remove), NULL,
                        NULL);
     if (!has_ended)
-        return r < 0 ? r : SIGNAL_BASE + signal;
+        return r < 0 ? r : CLI_SIGNAL_BASE + signal;
     return waited < 0 ? waited : status;
-}
-
-int cli_task_exec(struct cli *cli, struct error *err)
-{
-    struct address agent;
-    const Mesos__V1__ContainerID *parent;
-    const struct cli_exec exec = {
-        .words = cli->words + 1,
-        .is_interactive = cli_has_flag(cli, "interactive"),
-        .is_terminal = cli_has_flag(cli, "tty"),
-    };
-    int r = cli_find_container(cli, NULL, &parent, &agent, err);
-    return r != 0 ? r : cli_task_exec_in(cli, &agent, parent, &exec, err);
-}
-
-// ---- attach ----
-
-int cli_task_attach(struct cli *cli, struct error *err)
-{
-    struct address agent;
-    const Mesos__V1__ContainerID *container;
-    const char *inner = cli_flag_value(cli, "container");
-    int r = cli_find_container(cli, NULL, &container, &agent, err);
-    if (r != 0)
-        return r;
-    if (inner != NULL)
-        container = make_inner(cli->arena, inner, container);
-    Mesos__V1__Agent__Call__AttachContainerOutput body =
-        MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_OUTPUT__INIT;
-    body.container_id = (Mesos__V1__ContainerID *)(uintptr_t)container;
-    bool takes_input = !cli_has_flag(cli, "no-stdin");
-    struct cli_io_options options = {
-        .agent = &agent,
-        .call = AGENT_CALL(ATTACH_CONTAINER_OUTPUT, .attach_container_output = &body),
-        .container_id = container,
-        .takes_input = takes_input,
-        .is_terminal = takes_input && isatty(STDIN_FILENO),
-        .may_detach = true,
-    };
-    enum cli_io_end end;
-    int signal = 0;
-    r = cli_io_run(cli, &options, &end, &signal, err);
-    if (r != 0)
-        return r;
-    if (end == CLI_IO_DETACHED)
-        fprintf(stderr, "mesos: detached; the task goes on\n");
-    return end == CLI_IO_SIGNALLED ? SIGNAL_BASE + signal : 0;
 }

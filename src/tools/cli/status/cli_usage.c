@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
+#include "cli/status/cli_status.h"
 #include "model/figures.h"
 
 enum { KEY_COUNT_MAX = 3 };
