@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks that look at code instead of running it.  checks.py [--results FILE] [CHECK ...]
 
-Each check is one test: it prints what it found and is good when it found nothing. `purity`, `rooms` and `clients` read build/,
-and `tidy` reads the commands in build-asan/: tests/run builds both first.
+Each check is one test: it prints what it found and is good when it found nothing. `purity`, `rooms`, `floors` and `clients` read
+build/, and `tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
 import concurrent.futures
@@ -27,17 +27,19 @@ import sentences  # noqa: E402
 import tidy  # noqa: E402
 from runner import audit, changes  # noqa: E402
 
-# A directory may include only directories that stand before it here, and itself.
+# A directory may include only directories that stand before it here, and itself. The directories of a `*` may not include each other.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/rollout", "core/access", "core/allocator", "core/master",
          "core/agent", "core/marathon", "core/group",
          "io/env", "io/net", "io/membership", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/settings", "daemons/api", "daemons/account",
          "daemons/agentd", "daemons/masterd", "daemons/door", "daemons/dashboard", "tools/client", "daemons/marathond",
-         "tools/executor", "tools/remote", "tools/document", "tools/compose", "tools/cli",
-         "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
+         "tools/executor", "tools/remote", "tools/execute", "tools/mpirun", "tools/slurm", "tools/document", "tools/compose",
+         "tools/cli/frame", "tools/cli/frame/shared", "tools/cli/*", "tools/cli", "tools/libmesos", "programs"]
 # By the name that includes have for it.
-RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
-RANKS["cli"] = RANKS["compose"] = RANKS["remote"]  # tools/remote still includes the floors above it
+TOPS = {os.path.basename(room): room for room in ORDER if room.count("/") < 2}
+# These read files, and send no request.
+READERS = ("tools/document", "tools/compose")
+LOOSE_FILES_MAX = 3  # C files and headers at the top of tools/cli
 
 # Longer than the habit allows, each for its reason.
 LINES_MAX = 900
@@ -66,29 +68,65 @@ def run(command, environment=None):
     return None if result.returncode == 0 else result.stdout
 
 
-def check_arrows():
-    """Folders include only folders above them."""
+def find_folder(path):
+    """The place in ORDER of a file of src/, and its folder. Both are None if it has no place."""
+    matches = [(rank, match.group(1)) for rank, room in enumerate(ORDER) if (match := re.match("src/(%s)/" % room.replace("*", "[^/]+"), path))]
+    return max(matches, key=lambda match: len(match[1]), default=(None, None))  # of equal ones the first, so not the `*`
+
+
+def may_use(path, other):
+    """Whether a file of src/ may include or call another."""
+    (rank, folder), (other_rank, other_folder) = find_folder(path), find_folder(other)
+    return folder == other_folder or (other_rank < rank and not (folder in READERS and other_folder == "tools/remote"))
+
+
+def judge_includes(path, text):
+    folder = find_folder(path)[1]
+    if folder is None:
+        return ["%s: its folder has no place in the order" % path]
     found = []
-    for path in find_sources(("src",)):
-        folder = next((room for room in ORDER if path.startswith("src/%s/" % room)), None)
-        if folder is None:
-            found.append("%s: its folder has no place in the order" % path)
+    for number, line in enumerate(text.splitlines(), 1):
+        match = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
+        if not match or match.group(1).endswith(".pb-c.h"):
             continue
-        for number, line in enumerate(read(path).splitlines(), 1):
-            match = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
-            if not match:
-                continue
-            target = match.group(1)
-            if target.endswith(".pb-c.h"):
-                continue
-            top = target.split("/")[0]
-            if target.startswith("."):
-                found.append("%s:%d: relative include of %s" % (path, number, target))
-            elif "/" in target and top not in RANKS:
-                found.append("%s:%d: include of %s, which is in no folder of the order" % (path, number, target))
-            elif "/" in target and RANKS[top] > ORDER.index(folder):
-                found.append("%s:%d: %s may not include %s" % (path, number, folder, target))
+        target = match.group(1)
+        top, _, rest = target.partition("/")
+        if target.startswith("."):
+            found.append("%s:%d: relative include of %s" % (path, number, target))
+        elif not rest or top == "proto":
+            continue
+        elif top not in TOPS:
+            found.append("%s:%d: include of %s, which is in no folder of the order" % (path, number, target))
+        elif not may_use(path, "src/%s/%s" % (TOPS[top], rest)):
+            found.append("%s:%d: %s may not include %s" % (path, number, folder, target))
     return found
+
+
+def check_arrows():
+    """Folders include only folders above them, and the command line has few loose files."""
+    paths = list(find_sources(("src",)))
+    found = [line for path in paths for line in judge_includes(path, read(path))]
+    loose = [path for path in paths if os.path.dirname(path) == "src/tools/cli"]
+    return found + ["%s belongs into a directory of src/tools/cli" % path for path in loose if len(loose) > LOOSE_FILES_MAX]
+
+
+def check_arrows_see():
+    """The check of includes passes those that go down the command line's floors, and finds all others."""
+    sound = [("cli", "cli/app"), ("cli/app", "cli/app/stack"), ("cli/app/stack", "cli/app"), ("cli/job", "cli/frame/shared"),
+             ("cli/frame/shared", "cli/frame"), ("cli/frame", "compose"), ("compose", "document"), ("slurm", "remote")]
+    wrong = [("cli/app", "cli"), ("cli/app", "cli/job"), ("cli/job", "cli/app/stack"), ("cli/frame/shared", "cli/app"),
+             ("cli/frame", "cli/frame/shared"), ("compose", "cli/frame"), ("compose", "remote"), ("remote", "document"),
+             ("remote", "cli/frame"), ("slurm", "cli/frame"), ("slurm", "compose")]
+    return ["an include of %s in %s is misjudged" % (other, own) for own, other in sound + wrong
+            if bool(judge_includes("src/tools/%s/a.c" % own, '#include "%s/b.h"' % other)) != ((own, other) in wrong)]
+
+
+def check_floors():
+    """The calls of the command line follow ORDER too, so a declaration in the wrong header hides nothing."""
+    paths = list(find_sources(["src/tools/" + name for name in ("remote", "slurm", "document", "compose", "cli")], (".c",)))
+    calls = rooms.read_calls(ROOT, os.path.join(ROOT, "build"), paths)
+    return ["%s may not use %s of %s" % (path, symbol, home)
+            for path, used in calls.items() for symbol, home in used.items() if not may_use(path, home)]
 
 
 def check_gate():
@@ -125,8 +163,8 @@ def check_clients():
     """A program speaks HTTP through our own client or through libcurl, not both."""
     # Its health checks reach users' servers, which need libcurl's tolerance (src/daemons/marathond/asker.h).
     excused = {"mesos-marathon"}
-    # Commands use libcurl, for proxies. `mesos dashboard` is a server, and relays streams on its loop. Slurm's commands link all commands.
-    excused |= {"mesos", "mesos-slurm"}
+    # Commands use libcurl, for proxies. `mesos dashboard` is a server, and relays streams on its loop.
+    excused |= {"mesos"}
     paths = [path for path in glob.glob(os.path.join(ROOT, "build", "bin", "mesos*")) if os.path.isfile(path)]
     defined, imported = purity.list_symbols(paths, "--defined-only"), purity.list_symbols(paths, "-u")
     both = {os.path.basename(path) for path in paths
@@ -168,7 +206,7 @@ def check_heads():
             found.append("%s: no SPDX line at its head" % path)
         if len(lines) > LINES_MAX and path not in LONG_FILES:
             found.append("%s: %d lines" % (path, len(lines)))
-    for folder in ORDER:
+    for folder in sorted({find_folder(path)[1] for path in find_sources(("src",))} - {None}):
         if not os.path.exists(os.path.join(ROOT, "src", folder, "README.md")):
             found.append("src/%s has no README.md" % folder)
     return found
@@ -238,6 +276,8 @@ def check_version():
 
 CHECKS = {
     "arrows": check_arrows,
+    "arrows-see": check_arrows_see,
+    "floors": check_floors,
     "gate": check_gate,
     "purity-sees": check_purity_sees,
     "purity": check_purity,

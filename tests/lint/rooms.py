@@ -98,13 +98,13 @@ def find_wrong_includes(root):
     return found
 
 
-def read_calls(root, build):
-    """For each file of the core: each symbol that it takes from another file, and that file."""
+def read_calls(root, build, paths):
+    """For each of these files below `root`: each symbol that it takes from another file, and that file."""
     compiled = dict(purity.list_objects(build))
-    objects = {path: compiled.get(os.path.realpath(os.path.join(root, CORE, path))) for path in list_core(root, "*.c")}
+    objects = {path: compiled.get(os.path.realpath(os.path.join(root, path))) for path in paths}
     missing = [path for path, made in objects.items() if made is None or not os.path.exists(made)]
     if missing or not objects:
-        raise FileNotFoundError("%s has no object of %s" % (build, ", ".join(missing) or CORE))
+        raise FileNotFoundError("%s has no object of %s" % (build, ", ".join(missing) or root))
     defined = purity.list_symbols(list(objects.values()), "--defined-only", "--extern-only")
     imported = purity.list_symbols(list(objects.values()), "-u")
     homes = {symbol: path for path, made in objects.items() for symbol in defined[made]}
@@ -142,7 +142,7 @@ def describe_cycles(cycles):
 def find_faults(root, build, report=print):
     if unlisted := find_unlisted(root):
         return unlisted
-    calls = read_calls(root, build)
+    calls = read_calls(os.path.join(root, CORE), build, list_core(root, "*.c"))
     cycles = find_cycles(calls)
     report(describe_cycles(cycles))
     return find_wrong_includes(root) + find_wrong_calls(calls) + [
