@@ -14,7 +14,6 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/text.h"
 
 enum { CHUNK_DEFAULT = 4096, CHUNK_MAX = 65536 };
 
@@ -131,7 +130,7 @@ char *arena_printf(struct arena *arena, const char *format, ...)
     int size;
 
     va_start(args, format);
-    size = text_print(small, sizeof(small), format, args);
+    size = vsnprintf(small, sizeof(small), format, args);
     va_end(args);
     CHECK(size >= 0);
     text = arena_alloc_aligned(arena, (size_t)size + 1, 1);

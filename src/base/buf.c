@@ -92,7 +92,7 @@ void buf_vprintf(struct buf *buf, const char *format, va_list args)
     int size;
 
     va_copy(again, args);
-    size = text_print(small, sizeof(small), format, args);
+    size = vsnprintf(small, sizeof(small), format, args);
     CHECK(size >= 0);
     if ((size_t)size < sizeof(small)) {
         buf_append(buf, small, (size_t)size);

@@ -2,6 +2,8 @@
 //
 // Values that know their file and line, and the findings about them.
 
+#include <stdio.h>
+
 #include "compose/reader.h"
 
 enum { FINDINGS_MAX = 1000, FINDING_SIZE_MAX = 1000 };
@@ -115,7 +117,7 @@ void compose_report(struct compose *c, enum compose_level level, const struct js
     char text[FINDING_SIZE_MAX];
     va_list args;
     va_start(args, format);
-    text_print(text, sizeof(text), format, args);
+    vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     const struct document_node *node = document_node_of(at);
     const char *near = compose_path_within(node->file, c->input->directory);
