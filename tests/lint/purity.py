@@ -2,7 +2,7 @@
 """Cores make no system call, read no clock, draw no random number from outside.
 
 The objects of src/core, and of the parts of base and wire below them, may import only one another's
-symbols, protobuf-c's, PCRE2's, libraft's, the generated messages', and the functions of libc, libm and zlib named here, all of which
+symbols, protobuf-c's, PCRE2's, libraft's, the generated messages', and the functions of libc, libm, zlib and OpenSSL named here, all of which
 depend on their arguments alone. `nm` tells.
 """
 
@@ -35,7 +35,7 @@ __isoc23_strtol __isoc23_strtoll __isoc23_strtoul __isoc23_strtoull
 __errno_location __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc
 floor ceil trunc round lround llround rint lrint llrint fmod pow exp log log2 log10 sqrt fmin fmax ldexp frexp
 inet_ntop inet_pton gmtime_r timegm
-compress2 compressBound uncompress
+compress2 compressBound uncompress SHA1
 __popcountdi2 __popcountsi2 __stack_chk_fail __tls_get_addr _GLOBAL_OFFSET_TABLE_
 """.split())
 

@@ -256,5 +256,6 @@ marathon_sources = files(
 # Compiled in, so that all masters and the static programs have the list.
 public_suffixes = custom_target('public-suffixes', input: ['ingress/embed_suffixes.py', '/usr/share/publicsuffix/public_suffix_list.dat'],
   output: 'public_suffixes.h', command: [python, '@INPUT@', '@OUTPUT@'])
-marathon_lib = static_library('meseta-marathon', marathon_sources, public_suffixes, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
-marathon_dep = declare_dependency(link_with: marathon_lib, sources: marathon_api_headers, include_directories: inc, dependencies: [allocator_dep, auth_dep, model_dep])
+marathon_deps = [allocator_dep, auth_dep, model_dep, dependency('libcrypto')]
+marathon_lib = static_library('meseta-marathon', marathon_sources, public_suffixes, marathon_shapes[0], marathon_api_sources, include_directories: inc, dependencies: marathon_deps)
+marathon_dep = declare_dependency(link_with: marathon_lib, sources: marathon_api_headers, include_directories: inc, dependencies: marathon_deps)
