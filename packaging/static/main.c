@@ -34,6 +34,7 @@ static const struct program {
 // NOLINTBEGIN(bugprone-reserved-identifier)
 const char *__wrap_X509_get_default_cert_file(void);
 iconv_t __wrap_iconv_open(const char *to, const char *from);
+iconv_t __real_iconv_open(const char *to, const char *from);
 const char *__wrap_nl_langinfo(nl_item item);
 const char *__real_nl_langinfo(nl_item item);
 int __wrap_archive_read_support_format_xar(void *reader);
@@ -45,11 +46,14 @@ const char *__wrap_X509_get_default_cert_file(void)
     return file != NULL ? file : "/etc/ssl/certs/ca-certificates.crt";
 }
 
-// libarchive converts between UTF-8 and UTF-16 by itself.
+// base/text_file.c gets UCS-2, which is built in: UTF-16 without the characters above U+FFFF.
+// libarchive spells UTF-16 with a dash, and converts it by itself.
 iconv_t __wrap_iconv_open(const char *to, const char *from)
 {
-    (void)to;
-    (void)from;
+    if (strcmp(from, "UTF16LE") == 0)
+        return __real_iconv_open(to, "UCS-2LE");
+    if (strcmp(from, "UTF16BE") == 0)
+        return __real_iconv_open(to, "UCS-2BE");
     errno = EINVAL;
     return (iconv_t)-1;
 }

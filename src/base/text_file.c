@@ -3,61 +3,27 @@
 #include "base/text_file.h"
 
 #include <errno.h>
-#include <stdbool.h>
+#include <iconv.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
-enum encoding { UTF_8, UTF_16_LITTLE, UTF_16_BIG };
-
-// Goes by the byte order mark. Without one, a zero byte in the first character means UTF-16.
-static enum encoding find_encoding(const unsigned char *data, size_t size, size_t *ret_mark_size)
+// Converts UTF-16 to UTF-8, including its byte order mark. After a failure the result ends there
+// with a NUL, so that find_wrong_line() names the line.
+static char *convert(const char *encoding, char *data, size_t *size)
 {
-    *ret_mark_size = 0;
-    if (size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0) {
-        *ret_mark_size = 3;
-        return UTF_8;
+    size_t left = *size, room = 2 * left;
+    char *text = mem_zalloc(room + 1), *end = text;
+    iconv_t converter = iconv_open("UTF-8", encoding);
+    if (converter != (iconv_t)-1) {
+        (void)iconv(converter, &data, &left, &end, &room);
+        iconv_close(converter);
     }
-    if (size < 2 || size % 2 != 0)
-        return UTF_8;
-    if (memcmp(data, "\xff\xfe", 2) == 0 || memcmp(data, "\xfe\xff", 2) == 0) {
-        *ret_mark_size = 2;
-        return data[0] == 0xff ? UTF_16_LITTLE : UTF_16_BIG;
-    }
-    return data[0] != 0 && data[1] == 0   ? UTF_16_LITTLE
-           : data[0] == 0 && data[1] != 0 ? UTF_16_BIG
-                                          : UTF_8;
-}
-
-static void put_utf8(struct buf *out, uint32_t code)
-{
-    char bytes[UTF8_SIZE_MAX];
-    buf_append(out, bytes, utf8_put(bytes, code));
-}
-
-// A lone surrogate is passed through. The result is then invalid UTF-8, and is refused later.
-static void decode_utf16(const unsigned char *data, size_t size, bool is_big, struct buf *out)
-{
-    uint32_t high = 0;
-    for (size_t i = 0; i + 1 < size; i += 2) {
-        uint32_t unit = (uint32_t)data[i + !is_big] << 8 | data[i + is_big];
-        if (high != 0 && unit >= 0xdc00 && unit < 0xe000) {
-            put_utf8(out, 0x10000 + ((high - 0xd800) << 10 | (unit - 0xdc00)));
-            high = 0;
-            continue;
-        }
-        if (high != 0)
-            put_utf8(out, high);
-        high = unit >= 0xd800 && unit < 0xdc00 ? unit : 0;
-        if (high == 0)
-            put_utf8(out, unit);
-    }
-    if (high != 0)
-        put_utf8(out, high);
+    *size = (size_t)(end - text) + (left > 0);
+    return text;
 }
 
 // The number of the first line that has a NUL or invalid UTF-8, or 0.
@@ -92,28 +58,23 @@ static void drop_returns(char *text)
 int text_file_read_whole(const char *path, size_t limit, char **ret_text, struct error *err)
 {
     AUTO_FREE char *data = NULL;
-    size_t size, mark_size;
+    size_t size;
     int r = file_read(path, limit, &data, &size, err);
     if (r < 0)
         return r;
-    AUTO_BUF struct buf decoded = BUF_INIT;
-    enum encoding encoding = find_encoding((unsigned char *)data, size, &mark_size);
-    char *text = data + mark_size;
-    size -= mark_size;
-    if (encoding != UTF_8) {
-        decode_utf16((unsigned char *)text, size, encoding == UTF_16_BIG, &decoded);
-        text = decoded.data != NULL ? decoded.data : data;
-        size = decoded.size;
-    }
+    // The static build knows these two spellings (packaging/static/main.c).
+    const char *encoding = text_starts_with(data, "\xff\xfe")   ? "UTF16LE"
+                           : text_starts_with(data, "\xfe\xff") ? "UTF16BE"
+                                                                : NULL;
+    AUTO_FREE char *text = encoding != NULL ? convert(encoding, data, &size) : TAKE_PTR(data);
     size_t line = find_wrong_line(text, size);
     if (line > 0) {
         return error_set(err, -EILSEQ,
                          "Line %zu of '%s' is not text in UTF-8. Save the file in that encoding",
                          line, path);
     }
-    text[size] = '\0';
     drop_returns(text);
-    *ret_text = mem_strdup(text);
+    *ret_text = mem_strdup(text + (text_starts_with(text, "\ufeff") ? 3 : 0));
     return 0;
 }
 

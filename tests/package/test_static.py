@@ -131,6 +131,16 @@ def test_downloads_with_fedoras_certificates_and_no_locale(system, dist, tmp_pat
 
 
 @on("busybox")
+def test_files_in_utf16_need_no_module(system, dist):
+    unpack(system, dist)
+    for encoding in ("utf-16-le", "utf-16-be"):
+        with open(system.path("/flag.txt"), "w", encoding=encoding) as file:
+            file.write("\ufeffgröße\r\n")
+        status, output = system.run("meseta/bin/mesos-master --port=file:///flag.txt")
+        assert status != 0 and "'größe'" in output, output
+
+
+@on("busybox")
 def test_a_machine_without_a_shell(system, dist):
     unpack(system, dist)
     system.start_local("meseta/bin/mesos-local")

@@ -275,7 +275,6 @@ static void text_files(void **state)
              "a\0\r\0\n\0\xe9\0 \0b\0"),
         SAME("\xfe\xff"
              "\0a\0\n\0\xe9\0 \0b"),
-        SAME("a\0\n\0\xe9\0 \0b\0"),
     };
     char path[] = "/tmp/meseta-unit-XXXXXX";
     AUTO_CLOSE int fd = mkstemp(path);
@@ -303,8 +302,15 @@ static void text_files(void **state)
     assert_non_null(strstr(err.text, "Line 3 of"));
     WRITE(path, "a b\0c");
     assert_int_equal(text_file_read(path, 100, &text, &err), -EILSEQ);
-    WRITE(path, "\xff\xfe\x3d\xd8"); // half of a pair
+    WRITE(path, "a\0b\0"); // UTF-16 without its byte order mark
     assert_int_equal(text_file_read(path, 100, &text, &err), -EILSEQ);
+    assert_non_null(strstr(err.text, "is not text in UTF-8. Save the file in that encoding"));
+    WRITE(path, "\xff\xfe\n\0x"); // half of a character
+    assert_int_equal(text_file_read(path, 100, &text, &err), -EILSEQ);
+    assert_non_null(strstr(err.text, "Line 2 of"));
+    WRITE(path, "\xff\xfe\n\0\x3d\xd8x\0\n\0"); // half of a pair
+    assert_int_equal(text_file_read(path, 100, &text, &err), -EILSEQ);
+    assert_non_null(strstr(err.text, "Line 2 of"));
     assert_int_equal(text_file_read(path, 3, &text, &err), -EFBIG);
     assert_int_equal(remove(path), 0);
 }
