@@ -284,33 +284,6 @@ char *text_write_u64(char *at, uint64_t value)
     return at + sizeof(digits) - left;
 }
 
-// A faster write_fraction() for 20 to 23 fraction bits, as in current Unix timestamps. Six digits
-// suffice if they are within half of 2^-bits of the value; at most one such number exists.
-// Otherwise the nearest seven digits always suffice.
-static char *write_short_fraction(char *at, uint64_t rest, unsigned bits, bool is_even)
-{
-    enum { SIX = 1000000, SEVEN = 10 * SIX };
-    const uint64_t half = UINT64_C(1) << (bits - 1);
-    uint64_t scaled = rest * SIX, digits = (scaled + half) >> bits, count = 6;
-    uint64_t nearest = digits << bits;
-    uint64_t apart = 2 * (nearest > scaled ? nearest - scaled : scaled - nearest);
-
-    if (apart > SIX || (apart == SIX && !is_even)) {
-        scaled = rest * SEVEN;
-        digits = scaled >> bits;
-        count = 7;
-        uint64_t behind = scaled & (2 * half - 1);
-        digits += behind > half || (behind == half && (digits & 1) == 1);
-    }
-    while (digits % 10 == 0) {
-        digits /= 10;
-        count--;
-    }
-    for (uint64_t i = count; i-- > 0; digits /= 10)
-        at[i] = (char)('0' + digits % 10);
-    return at + count;
-}
-
 // Writes the fewest decimals that distinguish `rest` * 2^-bits from its neighbours, which are
 // 2^-bits away (the free-format method of Steele and White).
 static char *write_fraction(char *at, uint64_t rest, unsigned bits, bool is_even)
@@ -339,10 +312,10 @@ static char *write_fraction(char *at, uint64_t rest, unsigned bits, bool is_even
 }
 
 // Fast path for numbers from 1 to 2^52 with a fraction, usually timestamps. The fraction is a
-// multiple of 2^-bits, so 64-bit integer arithmetic gives its digits exactly.
+// multiple of 2^-bits, so 64-bit integer arithmetic gives its digits exactly. With printf for
+// these, /state takes five times the instructions.
 static bool put_fraction(struct buf *out, double value)
 {
-    enum { SHORT_BITS_MIN = 20, SHORT_BITS_MAX = 23 };
     uint64_t word, rest;
     unsigned bits;
     char text[48], *at;
@@ -357,9 +330,7 @@ static bool put_fraction(struct buf *out, double value)
         return false;
     at = text_write_u64(text, word >> bits);
     *at++ = '.';
-    at = bits >= SHORT_BITS_MIN && bits <= SHORT_BITS_MAX
-             ? write_short_fraction(at, rest, bits, word % 2 == 0)
-             : write_fraction(at, rest, bits, word % 2 == 0);
+    at = write_fraction(at, rest, bits, word % 2 == 0);
     buf_append(out, text, (size_t)(at - text));
     return true;
 }
