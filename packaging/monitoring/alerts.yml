@@ -44,15 +44,6 @@ groups:
           summary: 'Cluster {{ $labels.cluster }} may have problems that nobody sees: {{ $labels.kind }}.'
           description: '`mesos status` says what is not known, and what helps.'
 
-      - alert: MesetaLeaderTooOld
-        expr: last_over_time(mesos_master_elected[2m]) == 1 unless on (job, instance) last_over_time(mesos_troubles[2m])
-        for: 15m
-        labels:
-          severity: warning
-        annotations:
-          summary: 'The leading master {{ $labels.instance }} of cluster {{ $labels.cluster }} reports no problems.'
-          description: It is of an earlier release. Upgrade it.
-
   # What a daemon cannot say of itself.
   - name: meseta-daemons
     rules:
@@ -65,12 +56,10 @@ groups:
           summary: 'No master of cluster {{ $labels.cluster }} leads and answers Prometheus.'
           description: Without a leader no task starts. Start a quorum of the masters. `mesos status` says which are down.
 
-      # A service of an earlier release does not say whether it leads, so it may.
       - alert: MesetaNoServiceLeader
         expr: >-
           count by (cluster) (up{mesos_daemon="service"})
           unless on (cluster) marathon_leader == 1
-          unless on (cluster) (up{mesos_daemon="service"} == 1 unless on (job, instance) marathon_leader)
         for: 1m
         labels:
           severity: critical

@@ -12,10 +12,6 @@ reload() { # unit
     timeout 20 find -L /etc/mesos /etc/mesos-* \( -type f -o -type d \) -exec sync {} + 2>/dev/null
     [ $? != 124 ] || say "the settings are not yet on the disk. A power cut may bring the former ones back."
     deadline=$((SECONDS + 60))
-    if [ -z "$before" ]; then
-        say "this daemon is of an earlier release. Only its log tells whether it has taken the files."
-        exit 0
-    fi
     [[ $before == *'; reload '* ]] || before=
     while [ $SECONDS -lt $deadline ]; do
         now=$(systemctl show --property=StatusText --value "$1")

@@ -13,8 +13,6 @@ from test_services import definition, fill, press
 
 APP = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "portDefinitions": []}
 DIALOG = "dialog[open]"
-# The service of an earlier release has no such route.
-AS_OLDER = "{ const real = fetch; window.fetch = (url, ...rest) => real(url == '/v2/volumes' ? '/v2/unknown' : url, ...rest); }"
 
 
 def show(page, view, text):
@@ -148,6 +146,3 @@ def test_a_member_manages_her_volumes(cluster, secure, pages):
     confirm(page, "Destroy this volume")
     page.wait("document.querySelectorAll('#volumes tr[data-row]').length == 2")
     assert ask("GET", "/v2/volumes/pgdata").status == 404
-
-    page.run(AS_OLDER)
-    wait_in(page, "#older-service", "earlier release")

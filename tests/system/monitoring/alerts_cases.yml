@@ -46,14 +46,12 @@ tests:
       - {series: 'mesos_troubles{cluster="a",instance="m1"}', values: 1x14 stale 1x10}
       - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="warning",kind="agent_unreachable"}', values: 1x14 stale 1x10}
       - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="unknown",kind="agents_unreported"}', values: 1x14 stale 1x10}
-      - {series: 'mesos_master_elected{cluster="b",instance="m2"}', values: 1x14 stale 1x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="MesetaTrouble"}', value: 1}
           - {labels: '{alertname="MesetaStatusUnknown"}', value: 1}
-          - {labels: '{alertname="MesetaLeaderTooOld"}', value: 1}
 
   - name: A daemon that stops keeps its troubles, but revives none that had ended.
     interval: 30s
@@ -105,24 +103,19 @@ tests:
           - {labels: '{alertname="MesetaDaemonDown",severity="warning"}', value: 2}
           - {labels: '{alertname="MesetaAgentDown",severity="info"}', value: 1}
 
-  - name: What stays unknown alerts. A service of an earlier release may lead.
+  - name: What stays unknown alerts.
     interval: 1m
     input_series:
       - {series: 'up{cluster="a",mesos_daemon="master",instance="m1"}', values: 1x20}
       - {series: 'mesos_master_elected{cluster="a",instance="m1"}', values: 1x20}
       - {series: 'mesos_troubles{cluster="a",instance="m1"}', values: 1x20}
       - {series: 'mesos_troubles_of_kind{cluster="a",instance="m1",severity="unknown",part="service",kind="service_unreported"}', values: 1x20}
-      - {series: 'up{cluster="a",mesos_daemon="service",instance="old"}', values: 1x20}
-      - {series: 'up{cluster="a",mesos_daemon="service",instance="new"}', values: 1x20}
-      - {series: 'marathon_leader{cluster="a",instance="new"}', values: 0x20}
-      - {series: 'mesos_master_elected{cluster="b",instance="m2"}', values: 1x20}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m}
       - expr: count by (alertname, cluster, kind) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="MesetaStatusUnknown",cluster="a",kind="service_unreported"}', value: 1}
-          - {labels: '{alertname="MesetaLeaderTooOld",cluster="b"}', value: 1}
 
   - name: Two masters lead. A master and a service restart again and again, and another master twice.
     interval: 1m

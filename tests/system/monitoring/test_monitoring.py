@@ -2,7 +2,6 @@
 """The files of packaging/monitoring and the metrics' names, tried with Prometheus' own programs. test_mishaps.py has real troubles."""
 
 import itertools
-import json
 import pathlib
 import re
 import time
@@ -50,20 +49,6 @@ def test_the_panels_lie_apart_and_show_one_cluster():
         assert panel["datasource"]["uid"] == "${datasource}"
         for target in panel["targets"]:
             assert not re.search(r'\b(up|marathon_\w+|mesos_(?!daemon)\w+)\b(?!\{cluster="\$cluster")', target["expr"]), panel["title"]
-
-
-def test_a_leading_service_of_an_earlier_release_is_not_counted_as_none(tmp_path):
-    expression, = (one["expr"] for panel in read_dashboard()["panels"] for one in panel.get("targets", [])
-                   if "sum(marathon_leader" in one["expr"])
-    series = {'up{cluster="a",mesos_daemon="service",instance="old"}': "1 0",
-              'up{cluster="a",mesos_daemon="service",instance="new"}': "1 1",
-              'marathon_leader{cluster="a",instance="new"}': "0 0"}
-    checks = [{"expr": expression.replace("$cluster", "a"), "eval_time": at, "exp_samples": samples}
-              for at, samples in (("0m", []), ("1m", [{"labels": "{}", "value": 0}]))]
-    (tmp_path / "case.yml").write_text(json.dumps({"tests": [{
-        "interval": "1m", "input_series": [{"series": one, "values": series[one]} for one in series], "promql_expr_test": checks}]}))
-    done = promtool("test", "rules", tmp_path / "case.yml")
-    assert done.returncode == 0, done.stdout
 
 
 def test_promtool_complains_only_of_old_names(cluster):

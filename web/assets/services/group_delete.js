@@ -26,10 +26,7 @@ async function findUploads(apps) {
   const stacks = apps.filter(isService).map((app) => ({ owner: app.user ?? 'root', prefix: `compose.${nameOf(parentOf(app.id))}.` }));
   if (stacks.length === 0 || !reader.get()?.is_secure) return []; // An open cluster stores no secrets.
   /** @type {{secrets: Secret[]}} */
-  const { secrets } = await getJson('/page/secrets').catch((error) => {
-    if (error.status !== 404) throw error;
-    return { secrets: [] }; // During an upgrade, the leading mesos-marathon may lack the route.
-  });
+  const { secrets } = await getJson('/page/secrets');
   return secrets.filter((one) => stacks.some(({ owner, prefix }) => one.owner === owner && one.name.startsWith(prefix)))
     .map(({ owner, name }) => ({ owner, name })).sort((a, b) => a.name.localeCompare(b.name));
 }

@@ -13,7 +13,7 @@ import { Pill } from '../parts/bits.js';
 
 /** What “failed” stands for, in each list, filter and action. */
 export const FAILED_STATES = ['FAILED', 'TIMEOUT', 'OUT_OF_MEMORY', 'NODE_FAIL'];
-/** The service adds PREEMPTED to a query for those, and an earlier service refuses the word. */
+/** The service adds PREEMPTED to a query for those. */
 const SHOWN_AS_FAILED = [...FAILED_STATES, 'PREEMPTED'];
 
 /** @type {Record<string, [string, string]>} */

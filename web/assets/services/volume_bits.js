@@ -6,7 +6,7 @@ import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { bytes } from '../format.js';
 import { t } from '../words.js';
-import { Empty, Meter, Pill } from '../parts/bits.js';
+import { Meter, Pill } from '../parts/bits.js';
 import { appHref } from './bits.js';
 
 /**
@@ -19,15 +19,12 @@ import { appHref } from './bits.js';
 /** @type {(name: string) => string} */
 export const volumeHref = (name) => href(`/volumes/${seg(name)}`);
 
-/** @returns {{volumes: Volume[] | undefined, error: any, isOlder: boolean, reload: () => void}} `isOlder`: the service has no such route */
+/** @returns {{volumes: Volume[] | undefined, error: any, reload: () => void}} */
 export function useVolumes() {
   // No event tells of volumes.
   const { data, error, reload } = useLive('/v2/volumes', {}, { topics: ['link'], keep: true, every: 2000, isPlain: true });
-  return { volumes: data?.volumes, error, isOlder: error?.status === 404, reload };
+  return { volumes: data?.volumes, error, reload };
 }
-
-export const OlderService = () => html`<div class="card" id="older-service"><${Empty} title=${t('The leading mesos-marathon does not list volumes')}>
-  ${t('It is of an earlier release. This page works once an admin has upgraded it. Apps keep their persistent volumes meanwhile.')}<//></div>`;
 
 /** @type {(volume: Volume) => boolean} */
 export const isNamed = (volume) => !volume.app && !volume.copyOf;

@@ -9,7 +9,7 @@ import { DataTable } from '../parts/table.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { appHref } from './bits.js';
 import { CreateButton, VolumeActions } from './volume_actions.js';
-import { MountedBy, OlderService, Progress, VolumeState, findVolume, isCopyOf, isNamed, mountEntry, namesOfMounters, useVolumes, volumeHref } from './volume_bits.js';
+import { MountedBy, Progress, VolumeState, findVolume, isCopyOf, isNamed, mountEntry, namesOfMounters, useVolumes, volumeHref } from './volume_bits.js';
 
 /** @typedef {import('./volume_bits.js').Volume} Volume */
 
@@ -41,8 +41,7 @@ const COPY_COLUMNS = COLUMNS.filter((column) => !['kind', 'user', 'usedBy'].incl
 const rowHref = (volume) => volumeHref(volume.name);
 
 export function AllVolumes() {
-  const { volumes, error, isOlder, reload } = useVolumes();
-  if (isOlder) return html`<${PageHead} title=${t('Volumes')} /><${OlderService} />`;
+  const { volumes, error, reload } = useVolumes();
   return html`<${PageHead} title=${t('Volumes')}><div class="agent-actions beside"><${CreateButton} /></div><//>
     <div id="volumes"><${DataTable} label=${t('Volumes')} rows=${volumes} error=${error} retry=${reload} columns=${COLUMNS} sort="name" tall
       search=${(volumes?.length ?? 0) > 10} rowHref=${rowHref} empty=${t('No volume yet')}
@@ -93,10 +92,9 @@ function Details(props) {
 
 /** @param {{params: {volume: string}}} props */
 export function OneVolume({ params }) {
-  const { volumes, error, isOlder, reload } = useVolumes();
+  const { volumes, error, reload } = useVolumes();
   const volume = volumes && findVolume(volumes, params.volume);
   const head = html`<${PageHead} title=${params.volume} trail=${[[t('Volumes'), href('/volumes')]]} />`;
-  if (isOlder) return html`${head}<${OlderService} />`;
   const failure = error && html`<${Failure} error=${error} retry=${reload} />`;
   if (volume) return html`${failure}<${Details} key=${volume.name} volume=${volume} volumes=${volumes} done=${reload} />`;
   return html`${head}${failure || (volumes ? html`<${Empty} title=${t('There is no such volume')}><a href=${href('/volumes')}>${t('All volumes')}</a><//>` : html`<${Skeleton} lines=${6} />`)}`;
