@@ -137,8 +137,7 @@ static int listen_for_job(struct slurm *s, const char **ret_address, struct erro
 // Accepts a connection. Returns true if the peer knows the key.
 static bool take_call(int listener, const char *key, const char *context, struct slurm_link *link)
 {
-    const struct slurm_terms terms = {
-        .needs_tls = membership_is_used(), .key = key, .context = context};
+    const struct slurm_terms terms = {.key = key, .context = context};
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0)
         return false;

@@ -244,10 +244,8 @@ int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_
     s->has_partial_nodes = false;
     s->partitions = NULL;
     int r = slurm_ask(s, "/v1/queue/nodes", NULL, &answer, err);
-    if (r != 0 && r != CLI_ERROR_NOT_FOUND)
+    if (r != 0)
         return ask_master_instead(s, r, ret_nodes, ret_count, err);
-    if (r != 0 || !json_tree_has(answer, "nodes")) // an earlier service takes it for /v1/queue
-        return ask_master(s, ret_nodes, ret_count, err);
     if (!json_tree_is_true(answer, "complete")) {
         // The user's own login may see more than the service's.
         r = error_set(err, -EAGAIN, "the master does not list them for it");

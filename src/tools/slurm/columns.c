@@ -66,7 +66,7 @@ static const struct slurm_field *find_field(const struct slurm_field *fields, co
             continue;
         if (one->name[size] == '\0')
             return one;
-        if (takes_start && (found == NULL || (found->yields && !one->yields)))
+        if (takes_start && found == NULL)
             found = one;
     }
     return found;

@@ -19,7 +19,7 @@
 
 enum { PATIENCE_S = 9, PAUSE_US = 500000, IDS_MAX = 200 };
 
-// Every release of the service has the first nine.
+// The service has the first nine, and PREEMPTED.
 static const char *const states[][2] = {
     {"PENDING", "PD"},     {"RUNNING", "R"},       {"COMPLETING", "CG"},   {"COMPLETED", "CD"},
     {"FAILED", "F"},       {"CANCELLED", "CA"},    {"TIMEOUT", "TO"},      {"OUT_OF_MEMORY", "OOM"},
@@ -155,13 +155,9 @@ struct words slurm_states_of_service(const struct words *wanted)
 {
     struct words known = {.arena = wanted->arena};
     WORDS_FOREACH (wanted, state)
-        if (find_state(state) < STATES_OF_SERVICE || strcmp(state, "active") == 0)
+        if (find_state(state) < STATES_OF_SERVICE || strcmp(state, "active") == 0 ||
+            strcmp(state, "PREEMPTED") == 0)
             words_add(&known, state);
-    // An earlier service refuses that word. These together select every failure.
-    static const char *const failures[] = {"FAILED", "TIMEOUT", "OUT_OF_MEMORY", "NODE_FAIL"};
-    for (size_t i = 0; words_has(wanted, "PREEMPTED") && i < ARRAY_COUNT(failures); i++)
-        if (!words_has(&known, failures[i]))
-            words_add(&known, failures[i]);
     return known;
 }
 

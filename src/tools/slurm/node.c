@@ -59,7 +59,6 @@ static int read_spec(struct node *node, struct error *err)
     node->spec = words_unpack(node->arena, data, size > 0 ? (size_t)size : 0);
     struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
     node->key = words_get(&node->spec, "key");
-    node->needs_tls = getenv(SLURM_SECURE) != NULL;
     node->job = node_getenv("MESOS_JOB_ELEMENT_ID");
     node->rank = strtoul(node_getenv("MESOS_JOB_RANK"), NULL, 10);
     node->count = hosts.count;
@@ -604,7 +603,7 @@ static int run(struct node *node, struct error *err)
     if (listener < 0)
         return listener;
     node_make_own_variables(node);
-    int r = node->needs_tls ? write_key_file(node, err) : 0;
+    int r = getenv(SLURM_SECURE) != NULL ? write_key_file(node, err) : 0;
     if (r < 0)
         return node->rank == 0 ? refuse(node, r, err) : r;
     if (node->rank == 0)

@@ -28,7 +28,6 @@ struct node {
     struct words facts;       // those that describe the running job; only the first node has them
     const char *host;         // for connections, variables and file names; `name` is for messages
     const char *name, *job, *key, *context;
-    bool needs_tls;
     const char *key_file; // NULL: a variable has the key
     size_t rank, count;
     int64_t cpus;            // of each node

@@ -526,8 +526,7 @@ void node_steps_add(struct node *node, int fd, enum node_role role)
     const char *const contexts[] = {[NODE_STEP] = node->context,
                                     [NODE_SCRIPT] = "script",
                                     [NODE_GUEST] = arena_printf(arena, "guest %s", node->job)};
-    const struct slurm_terms terms = {
-        .is_node = true, .needs_tls = node->needs_tls, .key = node->key, .context = contexts[role]};
+    const struct slurm_terms terms = {.is_node = true, .key = node->key, .context = contexts[role]};
     slurm_link_open(&(*end)->link, fd, &terms);
 }
 
@@ -574,9 +573,6 @@ void node_steps_run(struct node *node, const struct pollfd *polls)
             at = &step->next;
             continue;
         }
-        if (r == -EPROTONOSUPPORT && step->role == NODE_SCRIPT)
-            dprintf(node->notes, "mesos-slurm-node: A secure cluster needs TLS, which this job's "
-                                 "srun lacks. Upgrade it.\n");
         has_room = has_room || step->held != NULL;
         remove_step(node, at);
     }

@@ -69,8 +69,8 @@ static bool needs_value(const struct slurm_option *option)
 static const struct slurm_option *find_long(const struct slurm_options *o, const char *word,
                                             size_t size, size_t *ret_count)
 {
-    const struct slurm_option *found[2] = {NULL, NULL}; // by `yields`
-    size_t counts[2] = {0, 0};
+    const struct slurm_option *found = NULL;
+    *ret_count = 0;
     OPTIONS_FOREACH (o, one) {
         if (size == 0 || strncmp(one->name, word, size) != 0)
             continue;
@@ -78,12 +78,10 @@ static const struct slurm_option *find_long(const struct slurm_options *o, const
             *ret_count = 1;
             return one;
         }
-        found[one->yields] = one;
-        counts[one->yields]++;
+        found = one;
+        ++*ret_count;
     }
-    bool yields = counts[false] == 0;
-    *ret_count = counts[yields];
-    return found[yields];
+    return found;
 }
 
 static int take_long(struct slurm_options *o, const char *word, const char *const **at,

@@ -23,7 +23,6 @@ struct slurm_option {
     const char *only;     // the commands that have it, with spaces between; NULL: all of its table
     const char *variable; // its default comes from there
     bool is_refused;      // `help` says why, and the way out
-    bool yields;          // it came later, so it leaves their abbreviations to the other options
 };
 
 struct slurm_options {

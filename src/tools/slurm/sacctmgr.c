@@ -38,8 +38,8 @@ static const struct slurm_field fields[] = {
     {"MaxTRESPerUser", .title = "MaxTRESPU", .width = 13, .what = LIMITS},
     {"MaxJobsPU", .width = 9, .what = MAX_JOBS},
     {"MaxJobsPerUser", .title = "MaxJobsPU", .width = 9, .what = MAX_JOBS},
-    {"MaxCPUsPU", .width = 9, .what = MAX_CPUS, .yields = true},
-    {"MaxCPUsPerUser", .title = "MaxCPUsPU", .width = 9, .what = MAX_CPUS, .yields = true},
+    {"MaxCPUsPU", .width = 9, .what = MAX_CPUS},
+    {"MaxCPUsPerUser", .title = "MaxCPUsPU", .width = 9, .what = MAX_CPUS},
     // Meseta has none of these.
     {"AdminLevel", .title = "Admin", .width = 9, .fixed = ""},
     {"DefaultAccount", .title = "Def Acct", .width = 10, .fixed = ""},

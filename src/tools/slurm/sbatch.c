@@ -148,9 +148,6 @@ static void put_container(struct slurm *s, const struct words *request, struct w
     }
     WORDS_FOREACH (request, pair)
         words_addf(spec, "container=%s", pair);
-    // An earlier node would run the script outside the image. It refuses a job without its input.
-    words_addf(spec, "container_in=%s", words_get(spec, "in"));
-    words_put(spec, "in=/dev/null/(upgrade this node for --container-image)");
 }
 
 // Returns SLURM_BAD_OPTION after saying what is wrong.

@@ -322,7 +322,7 @@ static const struct slurm_option options[] = {
     {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
      .variable = "SCANCEL_PARTITION"},
     {"qos", 'q', SLURM_LIST, .help = "only jobs with these qualities of service",
-     .variable = "SCANCEL_QOS", .yields = true},
+     .variable = "SCANCEL_QOS"},
     {"quiet", 'Q', SLURM_SWITCH,
      .help = "say nothing of jobs that have ended, as without --verbose"},
     {"reservation", 'R', SLURM_LIST, .help = "only jobs of these reservations"},

@@ -317,9 +317,7 @@ static int hold_for_user(struct slurm *s, const struct slurm_id *id, struct erro
 {
     struct json_tree *body = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(body, "releasable", json_tree_new_bool(s->arena, true));
-    int r = slurm_act(s, id, "hold", body, err);
-    // An earlier service refuses the member, and has no other kind of hold.
-    return r < 0 && s->cli.status == 422 ? slurm_act(s, id, "hold", NULL, err) : r;
+    return slurm_act(s, id, "hold", body, err);
 }
 
 // An array's first task has the array's own number. In that task, $SLURM_JOB_ID means the task.

@@ -118,10 +118,6 @@ int slurm_edit_partition(struct slurm *s, const char *verb, const struct words *
     AUTO_BUF struct buf target = BUF_INIT;
     buf_puts(&target, "/v1/queue/partitions/");
     text_percent_encode(&target, name);
-    r = deletes ? slurm_change(s, "DELETE", target.data, NULL, NULL, err)
-                : put(s, target.data, &settings, slurm_is(verb, "create"), err);
-    if (r != 0 && s->cli.status == 405)
-        return error_set(err, r,
-                         "mesos-marathon is of an earlier release, which stores no partitions");
-    return r;
+    return deletes ? slurm_change(s, "DELETE", target.data, NULL, NULL, err)
+                   : put(s, target.data, &settings, slurm_is(verb, "create"), err);
 }

@@ -22,12 +22,11 @@ static struct words words_of(struct arena *arena, const struct json_tree *object
 
 int slurm_get_reservations(struct slurm *s, const struct json_tree **ret_all, struct error *err)
 {
-    struct json_tree *answer = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *answer;
     int r = slurm_ask(s, ROOT, NULL, &answer, err);
-    if (r != 0 && r != CLI_ERROR_NOT_FOUND)
-        return r;
-    *ret_all = json_tree_get(answer, "reservations");
-    return 0;
+    if (r == 0)
+        *ret_all = json_tree_get(answer, "reservations");
+    return r;
 }
 
 static const struct json_tree *find(const struct json_tree *all, const char *name)
@@ -106,11 +105,7 @@ int slurm_show_reservations(struct slurm *s, const char *name, struct error *err
 static int change(struct slurm *s, const char *method, const char *name,
                   const struct json_tree *body, struct error *err)
 {
-    int r = slurm_change(s, method, target_of(s->arena, name), body, NULL, err);
-    if (r != 0 && s->cli.status == 405)
-        return error_set(err, r,
-                         "mesos-marathon is of an earlier release, which has no reservations");
-    return r;
+    return slurm_change(s, method, target_of(s->arena, name), body, NULL, err);
 }
 
 static void set_list(struct json_tree *body, const char *key, const struct words *list)

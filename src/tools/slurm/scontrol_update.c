@@ -198,8 +198,6 @@ static int update_job(struct slurm *s, const char *word, const struct words *set
         return r < 0 ? r : 0;
     bool has_held = r > 0;
     r = slurm_act(s, &id, "update", u.body, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        error_set(err, r, "mesos-marathon is of an earlier release, which updates no jobs");
     if (r < 0 && has_held)
         return error_wrap(err, r, "It is held, but not changed");
     return r < 0 ? r : 0;

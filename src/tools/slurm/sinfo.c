@@ -663,7 +663,7 @@ static const struct slurm_option options[] = {
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in Partition,CPUs"},
     {"hide", 0, SLURM_SWITCH, .help = "no partition is hidden"},
     {"iterate", 'i', SLURM_VALUE, .help = "show it again after so many seconds, for ever"},
-    {"json", 0, SLURM_SWITCH, .help = "print JSON instead of columns", .yields = true},
+    {"json", 0, SLURM_SWITCH, .help = "print JSON instead of columns"},
     {"list-reasons", 'R', SLURM_SWITCH, .help = "why nodes are down or drained"},
     {"local", 0, SLURM_SWITCH, .help = "only this cluster, as always"},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},

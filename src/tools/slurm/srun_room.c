@@ -49,9 +49,7 @@ int slurm_step_connect(const struct slurm_step *step, size_t node, struct slurm_
                          "%s. A firewall blocks that port, or job %s does not run there",
                          tell_failure(step, node, fd), step->job);
     const struct slurm_terms terms = {
-        .needs_tls = words_get(&step->s->environment, SLURM_SECURE) != NULL,
-        .key = step->key,
-        .context = arena_printf(step->s->arena, "%s %zu", step->job, node)};
+        .key = step->key, .context = arena_printf(step->s->arena, "%s %zu", step->job, node)};
     slurm_link_open(link, fd, &terms);
     return 0;
 }

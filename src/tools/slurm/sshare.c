@@ -15,11 +15,7 @@
 
 int slurm_get_shares(struct slurm *s, struct json_tree **ret_shares, struct error *err)
 {
-    int r = slurm_ask(s, "/v1/queue/shares", NULL, ret_shares, err);
-    if (r != CLI_ERROR_NOT_FOUND)
-        return r;
-    *ret_shares = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
-    return 0;
+    return slurm_ask(s, "/v1/queue/shares", NULL, ret_shares, err);
 }
 
 // This is Slurm's classic formula.
@@ -175,11 +171,11 @@ static int run(struct slurm *s, struct error *err)
 }
 
 static const struct slurm_option options[] = {
-    {"accounts", 'A', SLURM_LIST, .help = "only these accounts", .yields = true},
+    {"accounts", 'A', SLURM_LIST, .help = "only these accounts"},
     {"all", 'a', SLURM_SWITCH, .help = "all users, not only you"},
     {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"format", 'o', SLURM_LIST, .help = "the columns, as in User,FairShare"},
-    {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format", .yields = true},
+    {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format"},
     {"long", 'l', SLURM_SWITCH, .help = "more columns"},
     {"noheader", 'n', SLURM_SWITCH, .help = "no header"},
     {"parsable", 'p', SLURM_SWITCH, .help = "put | after each column"},

@@ -86,8 +86,6 @@ static int measure_batch(struct slurm *s, const struct slurm_job *job, size_t mo
         id = arena_printf(job->arena, "%s_%" PRId64, id, job->index);
     int r = slurm_ask(s, arena_printf(job->arena, "/v1/runs/%s/actions/measure", id), body, &answer,
                       err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        return error_set(err, r, "mesos-marathon is of an earlier release, which measures no jobs");
     if (r == 0)
         *ret_batch =
             (struct batch){json_tree_copy(s->arena, json_tree_get(answer, "elements")), last};
@@ -190,7 +188,7 @@ static int run(struct slurm *s, struct error *err)
 
 static const struct slurm_option options[] = {
     {"allsteps", 'a', SLURM_SWITCH, .help = "all steps; \"batch\" stands for them, as always"},
-    {"fields", 0, SLURM_LIST, .help = "the same as --format", .yields = true},
+    {"fields", 0, SLURM_LIST, .help = "the same as --format"},
     {"format", 'o', SLURM_LIST, .help = "the columns, as in JobID,MaxRSS,AveCPU"},
     {"help", 'h', SLURM_SWITCH, .help = "show this help"},
     {"helpformat", 'e', SLURM_SWITCH, .help = "list the names for --format"},

@@ -20,10 +20,9 @@ enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 #define SLURM_KEY "MESOS_SLURM_KEY"     // the job's secret
 #define SLURM_NODES "MESOS_SLURM_NODES" // where each node listens: "IP PORT" or "@NAME", by commas
 #define SLURM_HOSTS "MESOS_SLURM_HOSTS" // their host names, likewise
-#define SLURM_NODE_NAMES                                                                           \
-    "MESOS_SLURM_NAMES"                 // their node names, likewise; an earlier release sets none
-#define SLURM_PARENT "MESOS_SLURM_PID"  // of this node's mesos-slurm-node
-#define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
+#define SLURM_NODE_NAMES "MESOS_SLURM_NAMES" // their node names, likewise; may be unset
+#define SLURM_PARENT "MESOS_SLURM_PID"       // of this node's mesos-slurm-node
+#define SLURM_TASKS "MESOS_SLURM_TASKS"      // the job's number of tasks
 // The job's GPUs on a node, as CUDA names them. The node's number completes the variable's name.
 #define SLURM_DEVICES "MESOS_SLURM_DEVICES_"
 // The type that the job has asked for. By its prefix it goes wherever Slurm's own variables go.
@@ -45,8 +44,7 @@ enum { SLURM_CARRIER = 40, SLURM_TARGET_UNIT = 256 };
 enum slurm_target { SLURM_TO_STEPS = 1, SLURM_TO_SCRIPT = 2, SLURM_TO_ALL = 3 };
 
 // An srun outside the job asks the first node to call it, by two queued signals. A process ignores
-// both by default, so they harm neither a node that is still starting nor one of an earlier
-// release.
+// both by default, so they do not harm a node that is still starting.
 enum { SLURM_CALL_ADDRESS = SIGURG, SLURM_CALL_PORT = SIGWINCH };
 // Their values have 31 bits each. Returns false unless `address` is "IP PORT" with IPv4.
 bool slurm_call_pack(const char *address, int32_t ret_values[2]);
@@ -61,14 +59,13 @@ enum { SLURM_KILL_WAIT_S = 30 }; // the grace period of a job and of a step
 // ---- the connection (step_link.c) ----
 
 enum slurm_frame_type {
-    SLURM_HELLO = 1, // a random number, which also says whether the sender has TLS
-    SLURM_PROOF,     // that the sender knows the key; only without TLS
+    SLURM_HELLO = 1,
     // From srun.
-    SLURM_ASK,   // for room for a step, at the first node; it lasts while the connection does
-    SLURM_START, // this node's tasks
-    SLURM_INPUT, // for all of them; empty at the end of the input
+    SLURM_ASK = 3, // for room for a step, at the first node; it lasts while the connection does
+    SLURM_START,   // this node's tasks
+    SLURM_INPUT,   // for all of them; empty at the end of the input
     // `task` is the signal; the node queues it if it goes to another srun. A SIGTERM with data ends
-    // the step. An earlier release ignores the data.
+    // the step.
     SLURM_SIGNAL,
     SLURM_RESIZE, // a struct winsize
     // From the node.
@@ -84,7 +81,7 @@ enum slurm_frame_type {
     // gets it from a node that is told to end while tasks run there.
     SLURM_BROKEN,
     // From a first node that is ending, to each srun that holds room. srun passes it on to the
-    // step's nodes, which end too. `task` is 1 at the time limit. An earlier release ignores it.
+    // step's nodes, which end too. `task` is 1 at the time limit.
     SLURM_END,
     // A task's PMI request from its node, or the response from srun (pmi.h). A node sends it only
     // if the step's spec has `pmi`.
@@ -107,29 +104,27 @@ struct slurm_frame {
     size_t size;
 };
 
-enum { SLURM_NONCE_SIZE = 16, SLURM_FRAME_SIZE_MAX = 8 << 20 };
+enum { SLURM_HELLO_SIZE = 16, SLURM_FRAME_SIZE_MAX = 8 << 20 };
 
 struct slurm_terms {
     bool is_node;
-    bool needs_tls; // an end of an earlier release is refused
     const char *key;
     const char *context; // names the job and the node, so that a handshake fits no other
 };
 
 // Both ends first prove that they know the job's key, without showing it. Other frames pass only
-// after that, and by TLS unless one end is of an earlier release.
+// after that, and by TLS.
 struct slurm_link {
     int fd; // non-blocking
     struct slurm_terms terms;
-    bool has_hello, is_trusted;
-    bool is_lost; // it was reset or has timed out, and was not closed by the peer
-    unsigned char nonces[2][SLURM_NONCE_SIZE]; // srun's and the node's
-    struct tls_session *tls;                   // NULL before the hello, and without TLS
-    struct buf sealed;                         // received, and not yet decrypted
-    struct buf in, held;                       // frames: received, and waiting for the handshake
-    struct buf out;                            // for the socket
-    size_t taken;                              // of `in`
-    struct error cause;                        // why slurm_link_next has failed, if it has
+    bool is_trusted;
+    bool is_lost;            // it was reset or has timed out, and was not closed by the peer
+    struct tls_session *tls; // NULL before the hello
+    struct buf sealed;       // received, and not yet decrypted
+    struct buf in, held;     // frames: received, and waiting for the handshake
+    struct buf out;          // for the socket
+    size_t taken;            // of `in`
+    struct error cause;      // why slurm_link_next has failed, if it has
 };
 
 // Takes `fd` over. The strings are not copied.
@@ -147,7 +142,7 @@ void slurm_link_flush(struct slurm_link *link);         // writes what the socke
 // Writes and reads what the socket allows. Returns false once the peer has gone.
 bool slurm_link_pump(struct slurm_link *link);
 // Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger or its bytes
-// were altered. -EPROTONOSUPPORT: it lacks the TLS that the terms need.
+// were altered.
 int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame);
 // For the user of srun: why the link has failed or ended.
 const char *slurm_link_explain(const struct slurm_link *link, struct arena *arena);

@@ -3,17 +3,14 @@
 // The connection between srun and a node. A frame is its type, a task's number and its size, as
 // three big-endian words, and then its data.
 //
-// Each end begins with a plain HELLO. If both nonces begin with TLS_MARK, all else goes by TLS,
-// with the job's key. Earlier releases have no mark, and go on in plain text with a PROOF. That
-// covers both nonces, so whoever removes a mark on the way only breaks the connection.
+// Each end begins with a plain HELLO, whose data begin with TLS_MARK. All else goes by TLS, with
+// the job's key.
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <openssl/crypto.h>
-#include <openssl/hmac.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/random.h>
@@ -29,7 +26,7 @@
 
 #define TLS_MARK "TLS1.3"
 
-enum { HEAD_SIZE = 12, PROOF_SIZE = 32, READ_SIZE = 65536, CONNECT_S = 10 };
+enum { HEAD_SIZE = 12, READ_SIZE = 65536, CONNECT_S = 10 };
 // Ten minutes in all. That is longer than the service waits for a node.
 enum { PROBE_AFTER_S = 60, PROBE_PAUSE_S = 30, PROBE_COUNT = 18 };
 
@@ -57,10 +54,7 @@ void slurm_link_open(struct slurm_link *link, int fd, const struct slurm_terms *
     fcntl(fd, F_SETFL, O_NONBLOCK);
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-    unsigned char *nonce = link->nonces[terms->is_node];
-    CHECK(getrandom(nonce, SLURM_NONCE_SIZE, 0) == SLURM_NONCE_SIZE);
-    memcpy(nonce, TLS_MARK, sizeof(TLS_MARK) - 1);
-    put_frame(&link->out, SLURM_HELLO, 0, nonce, SLURM_NONCE_SIZE);
+    put_frame(&link->out, SLURM_HELLO, 0, (char[SLURM_HELLO_SIZE]){TLS_MARK}, SLURM_HELLO_SIZE);
 }
 
 void slurm_link_close(struct slurm_link *link)
@@ -181,45 +175,15 @@ static int begin_tls(struct slurm_link *link)
     return link->tls != NULL ? run_tls(link) : -EACCES;
 }
 
-// ---- the handshake of earlier releases ----
-
-static void make_proof(const struct slurm_link *link, bool of_node,
-                       unsigned char ret_proof[PROOF_SIZE])
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    buf_append(&text, link->nonces, sizeof(link->nonces));
-    buf_printf(&text, "%s %s", of_node ? "node" : "srun", link->terms.context);
-    CHECK(HMAC(EVP_sha256(), link->terms.key, (int)strlen(link->terms.key),
-               (unsigned char *)text.data, text.size, ret_proof, NULL) != NULL);
-}
-
-static int take_proof(struct slurm_link *link, const struct slurm_frame *frame)
-{
-    unsigned char proof[PROOF_SIZE];
-    make_proof(link, !link->terms.is_node, proof);
-    link->is_trusted = frame->type == SLURM_PROOF && frame->size == sizeof(proof) &&
-                       CRYPTO_memcmp(proof, frame->data, sizeof(proof)) == 0;
-    release_held(link);
-    return link->is_trusted ? 0 : error_set(&link->cause, -EACCES, "the other side lacks the key");
-}
-
 // ---- frames ----
 
 static int take_hello(struct slurm_link *link, const struct slurm_frame *frame)
 {
-    if (frame->type != SLURM_HELLO || frame->size != SLURM_NONCE_SIZE)
+    if (frame->type != SLURM_HELLO || frame->size != SLURM_HELLO_SIZE)
         return -EACCES;
-    link->has_hello = true;
-    if (memcmp(frame->data, TLS_MARK, sizeof(TLS_MARK) - 1) == 0)
-        return begin_tls(link);
-    if (link->terms.needs_tls)
-        return error_set(&link->cause, -EPROTONOSUPPORT,
-                         "a secure cluster needs TLS, which the other side lacks. Upgrade it");
-    unsigned char proof[PROOF_SIZE];
-    memcpy(link->nonces[!link->terms.is_node], frame->data, SLURM_NONCE_SIZE);
-    make_proof(link, link->terms.is_node, proof);
-    put_frame(&link->out, SLURM_PROOF, 0, proof, sizeof(proof));
-    return 0;
+    if (memcmp(frame->data, TLS_MARK, sizeof(TLS_MARK) - 1) != 0)
+        return error_set(&link->cause, -EACCES, "the other side lacks TLS. Upgrade it");
+    return begin_tls(link);
 }
 
 int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
@@ -233,7 +197,7 @@ int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
                                     .task = ntohl(head[1]),
                                     .data = link->in.data + link->taken + HEAD_SIZE,
                                     .size = ntohl(head[2])};
-        if (frame.size > (link->is_trusted ? SLURM_FRAME_SIZE_MAX : PROOF_SIZE))
+        if (frame.size > (link->is_trusted ? SLURM_FRAME_SIZE_MAX : SLURM_HELLO_SIZE))
             return -EACCES;
         if (link->in.size - link->taken < HEAD_SIZE + frame.size)
             break;
@@ -242,7 +206,7 @@ int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame)
             *ret_frame = frame;
             return 1;
         }
-        int r = link->has_hello ? take_proof(link, &frame) : take_hello(link, &frame);
+        int r = take_hello(link, &frame);
         if (r < 0)
             return r;
     }

@@ -232,7 +232,7 @@ static int find_reserved(struct job *job, struct words *hosts, struct error *err
     struct json_tree *answer;
     int r = slurm_ask(job->s, "/v1/queue/reservations", NULL, &answer, err);
     if (r != 0)
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+        return r;
     JSON_TREE_FOREACH (json_tree_get(answer, "reservations"), one)
         if (strcmp(json_tree_text(one, "name"), filled(job, "reservation")) == 0)
             JSON_TREE_FOREACH (json_tree_get(one, "hosts"), host)
@@ -689,7 +689,6 @@ static void put_run(struct job *job, const char *name, const struct words *spec)
         set_label(job, "exclusive", "1");
 }
 
-// A member that the options leave at its default is not sent, since an earlier service refuses it.
 static void put_place_in_queue(struct job *job)
 {
     const struct slurm_needs *n = job->needs;
@@ -710,37 +709,11 @@ static void put_place_in_queue(struct job *job)
         json_tree_set(job->definition, "requeue", json_tree_new_bool(job->s->arena, true));
 }
 
-// Takes out what was a note or a hint while the service lacked it. Returns false if there is none.
-static bool suit_earlier_service(struct job *job)
-{
-    static const char *const members[] = {"account", "priority", "requeue"};
-    bool has_any = false;
-    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
-        if (!json_tree_has(job->definition, members[i]))
-            continue;
-        has_any = true;
-        json_tree_remove(job->definition, members[i]);
-        if (i > 0)
-            slurm_say(job->s, "warning: %s has no effect until mesos-marathon is upgraded",
-                      i == 1 ? "a priority" : "--requeue");
-    }
-    return has_any;
-}
-
-static bool is_too_new(const struct job *job, int r, const struct error *err)
-{
-    return r < 0 && job->s->cli.status == 422 && err->cause == CODE_UNKNOWN_FIELD;
-}
-
 static int send_job(struct job *job, int64_t *ret_number, struct error *err)
 {
     struct json_tree *answer = NULL;
     slurm_check_mail(job->s);
     int r = slurm_ask(job->s, "/v1/runs", job->definition, &answer, err);
-    if (is_too_new(job, r, err) && suit_earlier_service(job))
-        r = slurm_ask(job->s, "/v1/runs", job->definition, &answer, err);
-    if (is_too_new(job, r, err))
-        return error_wrap(err, r, "This job needs a newer mesos-marathon");
     if (r != 0)
         return r;
     if (json_tree_has(answer, "warning") && !job->has_warned)

@@ -55,16 +55,6 @@ static const struct json_tree *find_item(const struct json_tree *answer, const c
     return NULL;
 }
 
-// An earlier service has neither accounts nor reservations.
-static int ask_queue(struct slurm *s, const char *target, struct json_tree **ret_answer,
-                     struct error *err)
-{
-    int r = slurm_ask(s, target, NULL, ret_answer, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        *ret_answer = json_tree_new(s->arena, JSON_TREE_OBJECT, NULL);
-    return r == CLI_ERROR_NOT_FOUND ? 0 : r;
-}
-
 static bool has_user(const struct slurm *s, const struct json_tree *settings)
 {
     const struct words users = slurm_list_users(s->arena, settings);
@@ -112,8 +102,8 @@ static int apply_rules(struct trial *t, struct error *err)
     const char *account = slurm_option(&s->options, "account");
     const char *name = slurm_option(&s->options, "reservation");
     struct json_tree *shares, *all;
-    int r = ask_queue(s, "/v1/queue/shares", &shares, err);
-    if (r != 0 || (r = ask_queue(s, "/v1/queue/reservations", &all, err)) != 0)
+    int r = slurm_ask(s, "/v1/queue/shares", NULL, &shares, err);
+    if (r != 0 || (r = slurm_ask(s, "/v1/queue/reservations", NULL, &all, err)) != 0)
         return r;
     r = check_limits(t, shares, err);
     if (r != 0)

@@ -76,7 +76,7 @@ int slurm_measure(struct slurm *s, struct slurm_job *job, struct error *err);
 
 // ---- users and accounts (sshare.c) ----
 
-// The service's /v1/queue/shares. A service of an earlier release has none: both lists are empty.
+// The service's /v1/queue/shares.
 int slurm_get_shares(struct slurm *s, struct json_tree **ret_shares, struct error *err);
 // From 1 for a user or an account without use, over 0.5 for the due share, towards 0.
 double slurm_fair_share(const struct json_tree *entry);
@@ -107,7 +107,6 @@ void slurm_print_record(const struct slurm *s, const struct words *pairs);
 
 // ---- scontrol_update.c, scontrol_reservation.c, scontrol_partition.c ----
 
-// A service of an earlier release has none.
 int slurm_get_reservations(struct slurm *s, const struct json_tree **ret_all, struct error *err);
 // These take the words after the verb, and return an exit status or a negative code.
 int slurm_update_jobs(struct slurm *s, const struct words *given, struct error *err);

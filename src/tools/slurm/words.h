@@ -107,7 +107,6 @@ struct slurm_field {
     int width;         // sacct's default; negative is left-aligned
     int what;          // the command's own number for it
     const char *fixed; // what Slurm shows where it has no such thing; NULL: the field has values
-    bool yields;       // it came later, so it leaves their abbreviations to the other fields
 };
 
 struct slurm_column {

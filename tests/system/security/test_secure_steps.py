@@ -25,7 +25,7 @@ def let_end(secure, process):
     return errors
 
 
-def test_a_node_refuses_the_srun_of_an_earlier_release(secure):
+def test_a_node_refuses_an_srun_without_tls(secure):
     secure.start(services=True, people=("ann",))
     srun = secure.popen("ann", "srun", "-Q", "sh", "-c", "echo $MESOS_SLURM_NODES" + WAIT % secure.home("ann"), **PIPES)
     name = srun.stdout.readline().strip()
@@ -36,7 +36,7 @@ def test_a_node_refuses_the_srun_of_an_earlier_release(secure):
         connection.connect("\0" + name[1:])
         connection.sendall(hello + bytes(16))
         with connection.makefile("rb") as answer:
-            assert len(answer.read(100)) <= len(hello) + 16, "the end, and no proof"
+            assert len(answer.read(100)) <= len(hello) + 16, "the end, and no handshake"
     let_end(secure, srun)
 
 

@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <openssl/hmac.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -22,7 +21,7 @@
 #include "net/tls_session.h"
 #include "slurm/step.h"
 
-enum { SRUN, NODE, HEAD_SIZE = 12, HELLO_SIZE = HEAD_SIZE + SLURM_NONCE_SIZE, ROUNDS = 6 };
+enum { SRUN, NODE, HEAD_SIZE = 12, HELLO_SIZE = HEAD_SIZE + SLURM_HELLO_SIZE, ROUNDS = 6 };
 
 #define KEY "0123456789abcdef0123456789abcdef"
 #define CONTEXT "17 1"
@@ -181,41 +180,18 @@ static void give_plainly(const struct end *end, enum slurm_frame_type type, cons
     give(end, data, size);
 }
 
-// Does what the other side of an earlier release does.
-static void meet_earlier_release(struct end *end, int side)
-{
-    static const char nonce[] = "abcdefghijklmnop";
-    assert_int_equal(turn(end), HELLO_SIZE);
-    const char *theirs = end->wire.data + HEAD_SIZE;
-    AUTO_BUF struct buf text = BUF_INIT;
-    buf_append(&text, side == SRUN ? theirs : nonce, SLURM_NONCE_SIZE);
-    buf_append(&text, side == SRUN ? nonce : theirs, SLURM_NONCE_SIZE);
-    buf_puts(&text, side == SRUN ? "node " CONTEXT : "srun " CONTEXT);
-    unsigned char proof[32];
-    HMAC(EVP_sha256(), KEY, strlen(KEY), (unsigned char *)text.data, text.size, proof, NULL);
-    give_plainly(end, SLURM_HELLO, nonce, SLURM_NONCE_SIZE);
-    give_plainly(end, SLURM_PROOF, proof, sizeof(proof));
-    give_plainly(end, SLURM_START, said[!side], strlen(said[!side]));
-    turn(end);
-}
-
-static void test_an_earlier_release_passes_only_outside_a_secure_cluster(void **state)
+static void test_an_end_without_tls_is_refused(void **state)
 {
     (void)state;
     for (int side = 0; side < 2; side++) {
         struct end end;
         open_end(&end, side, usual);
-        meet_earlier_release(&end, side);
-        assert_int_equal(end.result, 1);
-        assert_true(shows(&end, said[side]));
-        close_end(&end);
-
-        open_end(&end, side,
-                 (struct slurm_terms){.needs_tls = true, .key = KEY, .context = CONTEXT});
-        meet_earlier_release(&end, side);
-        assert_int_equal(end.result, -EPROTONOSUPPORT);
+        give_plainly(&end, SLURM_HELLO, "abcdefghijklmnop", SLURM_HELLO_SIZE);
+        give_plainly(&end, SLURM_START, said[!side], strlen(said[!side]));
+        turn(&end);
+        assert_int_equal(end.result, -EACCES);
         assert_int_equal(end.wire.size, HELLO_SIZE);
-        assert_explains(&end, "needs TLS");
+        assert_explains(&end, "lacks TLS");
         close_end(&end);
     }
 }
@@ -258,7 +234,7 @@ static void test_srun_tells_a_server_with_a_certificate_nothing(void **state)
     open_end(&end, SRUN, usual);
     struct tls_session *server = make_server_with_certificate();
     size_t at = turn(&end);
-    give_plainly(&end, SLURM_HELLO, "TLS1.3abcdefghij", SLURM_NONCE_SIZE);
+    give_plainly(&end, SLURM_HELLO, "TLS1.3abcdefghij", SLURM_HELLO_SIZE);
     int r = TLS_NEEDS_MORE;
     for (int i = 0; i < ROUNDS && r == TLS_NEEDS_MORE; i++) {
         AUTO_BUF struct buf out = BUF_INIT;
@@ -314,7 +290,7 @@ int main(void)
         cmocka_unit_test(test_only_the_job_gets_through_to_a_node),
         cmocka_unit_test(test_no_altered_byte_changes_or_shows_a_frame),
         cmocka_unit_test(test_nobody_can_talk_both_ends_out_of_tls),
-        cmocka_unit_test(test_an_earlier_release_passes_only_outside_a_secure_cluster),
+        cmocka_unit_test(test_an_end_without_tls_is_refused),
         cmocka_unit_test(test_a_plain_frame_behind_the_hello_is_not_taken),
         cmocka_unit_test(test_srun_tells_a_server_with_a_certificate_nothing),
         cmocka_unit_test(test_silence_has_the_kernels_span_unless_it_is_limited),

@@ -38,11 +38,11 @@ static void test_command_lines(void **state)
 {
     (void)state;
     static const char *const rows[][3] = {
-        {"srun", "-lN2 -n 4 --cpus=3 ls -l", "label= nodes=2 ntasks=4 cpus-per-task=3|ls -l"},
+        {"srun", "-lN2 -n 4 --cpus-per-t=3 ls -l", "label= nodes=2 ntasks=4 cpus-per-task=3|ls -l"},
         {"srun", "-K --exclusive x", "kill-on-bad-exit= exclusive=|x"},
         {"srun", "-K0 --mem 1 -- -x", "kill-on-bad-exit=0 mem=1|-x"},
         {"sbatch", "-J a -J b --get-user-env=L", "job-name=b get-user-env=L|"},
-        {"sbatch", "--mem-per=1 --cpus-per-g=2", "mem-per-cpu=1 cpus-per-gpu=2|"},
+        {"sbatch", "--mem-per-c=1 --cpus-per-g=2", "mem-per-cpu=1 cpus-per-gpu=2|"},
         {"sbatch", "--gpus-per=1", "option '--gpus-per=1' is ambiguous"},
         {"srun", "-W5 -K", "wait=5 kill-on-bad-exit=|"},
         {"salloc", "-K -I5 x", "kill-command= immediate=5|x"},
@@ -291,70 +291,15 @@ static const char *find_option(const struct slurm_command *command, const char *
     return arena_strndup(arena, o.values.items[0], strcspn(o.values.items[0], "="));
 }
 
-static size_t count_starts(const struct words *names, const char *start)
-{
-    size_t count = 0;
-    WORDS_FOREACH (names, name)
-        count += strncmp(name, start, strlen(start)) == 0;
-    return count;
-}
-
-static void test_the_short_options_of_the_first_release_mean_the_same(void **state)
+static void test_abbreviations_follow_slurm(void **state)
 {
     (void)state;
-    static const struct {
-        const struct slurm_command *command;
-        const char *names;
-    } rows[] = {
-        {&slurm_squeue, "account all array clusters format Format jobs long me name nodelist "
-                        "noheader partition sort states user"},
-        {&slurm_sacct, "accounts allocations allusers brief clusters delimiter duplicates endtime "
-                       "format helpformat jobs name nodelist noheader parsable parsable2 partition "
-                       "starttime state uid user"},
-        {&slurm_scancel,
-         "account batch clusters full me name nodelist partition quiet signal state user verbose"},
-        {&slurm_scontrol, "all clusters details oneliner"},
-        {&slurm_sacctmgr, "associations immediate noheader parsable parsable2"},
-        {&slurm_sshare, "all format noheader parsable parsable2 users Users"},
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        struct words names =
-            words_split(arena, arena_printf(arena, "%s help version", rows[i].names), ' ');
-        WORDS_FOREACH (&names, name) {
-            for (size_t size = 1; size <= strlen(name); size++) {
-                const char *start = arena_strndup(arena, name, size);
-                if (count_starts(&names, start) == 1)
-                    assert_string_equal(find_option(rows[i].command, start), name);
-            }
-        }
-    }
-}
-
-static void test_the_short_fields_of_the_first_release_mean_the_same(void **state)
-{
-    (void)state;
-    struct words names = words_split(
-        arena,
-        "Account AllocCPUS AllocNodes AllocTRES Cluster Comment Constraints CPUTime CPUTimeRAW "
-        "Elapsed ElapsedRaw End ExitCode JobID JobIDRaw JobName MaxRSS MaxVMSize NCPUS NNodes "
-        "NodeList NTasks Partition QOS Reason ReqCPUS ReqMem ReqNodes ReqTRES Start State Submit "
-        "Timelimit TotalCPU UID User WCKey WorkDir",
-        ' ');
-    WORDS_FOREACH (&names, name) {
-        for (size_t size = 1; size <= strlen(name); size++) {
-            const char *start = arena_strndup(arena, name, size), *first = NULL;
-            struct slurm_columns columns;
-            if (strcmp(start, "All") == 0) // as in Slurm, that is all fields
-                continue;
-            WORDS_FOREACH (&names, one)
-                if (first == NULL && strncasecmp(one, start, size) == 0)
-                    first = one;
-            assert_int_equal(slurm_columns_parse(arena, start, SLURM_SACCT, slurm_accounting_fields,
-                                                 &columns, &err),
-                             0);
-            assert_string_equal(columns.items[0].field->name, first);
-        }
-    }
+    struct slurm_columns columns;
+    assert_string_equal(find_option(&slurm_sacct, "form"), "format");
+    assert_string_equal(find_option(&slurm_sacct, "j"), ""); // --jobs or --json
+    assert_int_equal(
+        slurm_columns_parse(arena, "Max", SLURM_SACCT, slurm_accounting_fields, &columns, &err), 0);
+    assert_string_equal(columns.items[0].field->name, "MaxDiskRead"); // the first that fits
 }
 
 static void test_settings(void **state)
@@ -437,8 +382,7 @@ int main(void)
         cmocka_unit_test(test_host_lists),
         cmocka_unit_test(test_patterns_and_exports),
         cmocka_unit_test(test_columns),
-        cmocka_unit_test(test_the_short_options_of_the_first_release_mean_the_same),
-        cmocka_unit_test(test_the_short_fields_of_the_first_release_mean_the_same),
+        cmocka_unit_test(test_abbreviations_follow_slurm),
         cmocka_unit_test(test_settings),
         cmocka_unit_test(test_placement),
         cmocka_unit_test(test_a_job_that_may_have_run_is_no_launch_failure),
