@@ -470,14 +470,11 @@ static void take_processors(const struct order_record *record)
     (void)sched_setaffinity(0, sizeof(set), &set);
 }
 
-// An earlier agent sends no numbers for the rotation.
 static void take_output_pipes(const struct order_record *record)
 {
-    int64_t size_max = 0, file_count = 0;
     output_copy_prepare();
-    if (order_number(record, 2, &size_max) == 0 && order_number(record, 3, &file_count) == 0 &&
-        size_max > 0)
-        output_copy_rotate_at(size_max, (int)file_count);
+    if (number_of(record, 2) > 0)
+        output_copy_rotate_at(number_of(record, 2), (int)number_of(record, 3));
     if (number_of(record, 1) == ORDER_OUTPUT_HANDOVER)
         output_copy_offer_handover();
 }

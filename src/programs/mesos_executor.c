@@ -513,7 +513,7 @@ static void adopt(struct command_executor *e, const struct early_task *early)
     e->is_adopted = true;
     one_task_adopt(t, early->task, early->began);
     log_info("Adopted task %s at %d", t->task->task_id->value, (int)e->pid);
-    // The agent has usually said so. One of an earlier release has not, after a downgrade.
+    // The agent has usually said so, but may have ended before it could.
     one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_RUNNING);
     if (early->status >= 0)
         on_task_exit(e, e->pid, early->status);

@@ -109,9 +109,10 @@ class Marathon:
 
 
 class FakeService:
-    """Gives to each "GET /path" the answers that it is told, one after the other, and the last of them from then on. A number: that status."""
+    """Gives to each "GET /path" the answers that it is told, one after the other, and the last of them from then on. A number: that status.
+    Its protocol number is the client's, unless one is given; "" is none."""
 
-    def __init__(self, answers):
+    def __init__(self, answers, protocol=None):
         self.asked, self.targets, self.logins = [], [], set()
         service = self
 
@@ -127,6 +128,8 @@ class FakeService:
                 body = json.dumps({} if isinstance(one, int) else one).encode()
                 self.send_response(one if isinstance(one, int) else 200)
                 self.send_header("Content-Length", str(len(body)))
+                if number := self.headers["Meseta-Protocol"] if protocol is None else protocol:
+                    self.send_header("Meseta-Protocol", number)
                 self.end_headers()
                 self.wfile.write(body)
 

@@ -133,6 +133,7 @@ class Silly(http.server.BaseHTTPRequestHandler):
         body = self.server.answer
         self.server.authorizations.append(self.headers["Authorization"])
         self.send_response(self.server.status)
+        self.send_header("Meseta-Protocol", self.headers.get("Meseta-Protocol", ""))  # or the command asks for the release too
         self.send_header("Content-Length", str(len(body)))
         if self.server.status == 307:
             self.send_header("Location", self.server.location)

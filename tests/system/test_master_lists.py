@@ -24,7 +24,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.name, self.is_foreign, self.address = name, is_foreign, "127.0.0.1:%d" % self.server_port
         self.changed = threading.Condition()
         self.leader, self.masters, self.version = None, [], 0
-        self.cluster = None  # its id; a master of an earlier release has none
+        self.cluster = None  # its id; Apache's master has none
         self.links = self.open_links = self.answers = 0
         self.told, self.is_closed = None, False  # the version that the client has shown to know
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

@@ -289,7 +289,7 @@ void agent_shutdown(struct agent *agent, const char *message, struct instant now
 // The agent keeps its id. `why` is shown as the reason why it takes no tasks.
 void agent_close(struct agent *agent, const char *why, struct instant now);
 // Lets no further task start early. Returns whether all that have begun have their executors, or
-// have ended. An agent of an earlier release would take the success of the others for a failure.
+// have ended. An agent of Apache Mesos would take the success of the others for a failure.
 bool agent_settle_early_tasks(struct agent *agent);
 // Destroys all containers, without a grace period.
 void agent_destroy_containers(struct agent *agent);

@@ -376,8 +376,7 @@ static const char *check_oci(const struct run *run, const Mesos__V1__ContainerIn
         if (run->ranges[i]->first_id == container->oci->first_id &&
             strcmp(run->ranges[i]->owner, owner) == 0)
             return NULL;
-    return "The master gave the task no range of ids, which the runtime 'oci' needs. Upgrade the "
-           "masters";
+    return "The master gave the task no range of ids, which the runtime 'oci' needs";
 }
 
 static const char *find_oci_obstacle(const struct run *run,

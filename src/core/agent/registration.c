@@ -8,6 +8,7 @@
 #include "agent/internal.h"
 #include "agent/shortage.h"
 #include "base/check.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -15,7 +16,6 @@
 #include "model/end_texts.h"
 #include "model/operation.h"
 #include "model/secrets.h"
-#include "model/sentences.h"
 #include "model/task_details.h"
 #include "wire/wire.h"
 
@@ -723,8 +723,7 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
         log_error("Master refused this agent: %s", message->refused->message);
         if (agent->state == AGENT_CONNECTED) {
             set_refusal(agent, message->refused->message);
-            agent->refusal_cause =
-                sentence_code_unless(message->refused->cause, SENTENCE_OF_AGENT, agent->refusal);
+            agent->refusal_cause = code_of_number(message->refused->cause);
         }
         break;
     case TYPE(SHUTDOWN):

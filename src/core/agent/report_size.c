@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps a REREGISTER within the size of one message. The master refuses tasks that would make it
-// too large, but statuses and FrameworkInfos can grow later, and earlier masters have no such
-// limit. The agent then leaves out the largest descriptive fields. Every task is still reported.
+// too large, but statuses and FrameworkInfos can grow later. The agent then leaves out the largest
+// descriptive fields. Every task is still reported.
 
 #include <string.h>
 

@@ -64,7 +64,7 @@ enum hello_flag {
     HELLO_LEADS = 2,  // the sender was elected in this term, and asks for a promise
     HELLO_REIGNS = 4, // and it serves; the data is its info
     HELLO_HAS_FOUNDING = 8,
-    HELLO_TELLS_MORE = 16,    // it has the numbers from `kind` on, which the first releases lack
+    HELLO_TELLS_MORE = 16,    // always set, for the members of 0.6.0
     HELLO_IS_COLD = 32,       // the sender has known no leader since its start
     HELLO_IS_STUCK = 64,      // its disk takes no writes
     HELLO_SEES_VOTER = 128,   // it lists the receiver's address as a voter

@@ -130,8 +130,7 @@ static bool has_newer_seat(const struct group *g, const struct peer *peer)
         return false;
     if (peer->group_id != g->group_id || peer->seat_id == 0 || peer->id == peer->seat_id)
         return false;
-    bool tells_more = (peer->said.flags & HELLO_TELLS_MORE) != 0;
-    return (tells_more ? peer->said.stored_index : peer->last_index) > g->stored_index;
+    return peer->said.stored_index > g->stored_index;
 }
 
 static struct group_member describe(const struct group *g, const struct seat *seat)
@@ -156,10 +155,7 @@ static struct group_member describe(const struct group *g, const struct seat *se
     member.is_foreign = is_foreign(g, peer);
     member.silent_ns = peer->heard_at == NEVER ? -1 : g->clock - peer->heard_at;
     member.round_trip_ns = member.is_reachable ? peer->reply.took_ns : 0;
-    if (peer->said.flags & HELLO_TELLS_MORE)
-        member.index = peer->said.stored_index;
-    else
-        member.index = g->reign != 0 && !member.is_foreign ? peer->match : peer->last_index;
+    member.index = peer->said.stored_index;
     return member;
 }
 

@@ -286,7 +286,7 @@ static void judge_state(struct group *g)
             continue;
         if (group_peer_differs(peer))
             differing++;
-        else if (peer->compared.index >= index || !(peer->said.flags & HELLO_TELLS_MORE))
+        else if (peer->compared.index >= index)
             agreeing++;
     }
     if (differing > voters / 2)

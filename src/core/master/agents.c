@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "allocator/withheld.h"
+#include "base/codes.h"
 #include "base/text.h"
 #include "master/gpu_shares.h"
 #include "master/gpus.h"
@@ -20,7 +21,6 @@
 #include "master/silence.h"
 #include "model/broken_parts.h"
 #include "model/lease.h"
-#include "model/sentences.h"
 
 // ---- accounting ----
 
@@ -372,8 +372,7 @@ void master_agent_set_obstacle(struct agent *a, unsigned cause, const char *text
 {
     mem_free(a->obstacle);
     a->obstacle = mem_strdup(text);
-    a->obstacle_cause =
-        text != NULL ? sentence_code_unless(cause, SENTENCE_OF_AGENT, text) : CODE_NONE;
+    a->obstacle_cause = text != NULL ? code_of_number(cause) : CODE_NONE;
 }
 
 void master_agent_connect(struct agent *a, struct master_channel *channel,

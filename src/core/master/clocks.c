@@ -8,7 +8,6 @@
 #include "master/labels.h"
 #include "model/trouble_machine.h"
 
-// Agents of earlier releases tell no direction. They count as ahead.
 void master_clocks_note(struct master *m, const char *agent_id, const struct trouble *report)
 {
     uint64_t seconds;

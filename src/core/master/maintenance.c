@@ -101,7 +101,7 @@ bool master_agent_is_elsewhere(const struct agent *a,
 {
     struct arena *arena = a->master->scratch;
     // In a secure cluster a node is its key, at any address. duplicates.c refuses its clones, but
-    // cannot challenge an agent of an earlier release.
+    // cannot challenge an agent without a boot id.
     if (master_agent_owner(a->master, a->id) != NULL && description->boot != 0 &&
         (a->boot != 0 || a->channel == NULL))
         return false;

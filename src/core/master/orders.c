@@ -222,7 +222,7 @@ void master_order_teardown_on(struct agent *a, const char *framework_id)
     order_give(a->master, &what);
 }
 
-// An agent of an earlier release gives no receipt, so sending must do.
+// An agent of Apache Mesos gives no receipt, so sending must do.
 static void send_teardown(struct agent *a, const char *framework_id)
 {
     master_agent_send_shutdown_framework(a, framework_id);

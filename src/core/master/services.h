@@ -19,8 +19,7 @@ bool master_is_service(const struct framework *f);
 // tells the agent, whose roster may be older.
 bool master_may_order_upload(const struct framework *f, const Mesos__V1__TaskInfo *task);
 
-// For views: also true for a service of an earlier release and for Mesosphere's Marathon, which
-// have only their name.
+// For views: also true for Mesosphere's Marathon, which has only its name.
 bool master_counts_as_service(const struct framework *f);
 
 // Whether its owner may run tasks as anybody, and so gains nothing by the passwords that a page

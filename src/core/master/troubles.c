@@ -203,8 +203,6 @@ static void judge_agent(struct master *m, struct master_survey *survey, void *re
         return;
     if (survey->unreported++ == 0)
         text_format(survey->example, sizeof(survey->example), "%s", master_node_name(a));
-    trouble_judge_obstacle(m->troubles, master_node_name(a), a->id, a->obstacle_cause, a->obstacle,
-                           TROUBLE_ANY_WORK_DIR, m->now);
 }
 
 static void judge_awaited(struct master *m, struct master_survey *survey, void *record)

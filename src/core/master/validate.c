@@ -114,7 +114,7 @@ static int check_ids(struct framework *f, struct agent *a, const Mesos__V1__Task
     int r = validate_id(id, err);
     if (r < 0)
         return r;
-    // Services of earlier releases know these two refusals by their words.
+    // Frameworks know these two refusals by the words that Mesos has for them.
     if (map_has(&f->tasks, id))
         return error_set(err, -EINVAL, "Task has duplicate ID: %s", id);
     if (map_has(&f->unreachable, id))

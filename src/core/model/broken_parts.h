@@ -24,7 +24,7 @@ enum agent_part {
     AGENT_PART_SECRETS = 1 << 4,
     AGENT_PART_IMAGES = 1 << 5,
     // The runtime `oci`. No list names it: an agent lacks it unless the master says otherwise, with
-    // OCI_ATTRIBUTE, since earlier agents and masters know nothing of it.
+    // OCI_ATTRIBUTE, since Apache's agents and masters know nothing of it.
     AGENT_PART_OCI = 1 << 6,
     AGENT_PART_BRIDGE = 1 << 7,     // the bridge for that runtime; likewise, with BRIDGE_ATTRIBUTE
     AGENT_PART_GPU_SHARES = 1 << 8, // likewise, with GPU_SHARES_ATTRIBUTE

@@ -5,7 +5,7 @@
 #include "model/end_texts.h"
 #include "model/sentences.h"
 
-// Every agent sets the source. Those of Mesos and of earlier releases may pass on a forged cause.
+// Every agent sets the source. Those of Mesos may pass on a forged cause.
 enum code status_cause(const Mesos__V1__TaskStatus *status)
 {
     if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)

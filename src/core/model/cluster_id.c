@@ -31,7 +31,7 @@ bool cluster_is_foreign(const char *own, const struct cluster_claim *claim)
     if (own[0] == '\0')
         return false; // the client has no cluster yet
     if (claim->id[0] == '\0')
-        return false; // an earlier release leads, as during an upgrade
+        return false; // a master of Apache Mesos leads, or one without a stored registry
     return strcmp(own, claim->id) != 0 && strcmp(own, claim->former) != 0;
 }
 

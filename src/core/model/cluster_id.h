@@ -20,8 +20,7 @@
 
 enum { CLUSTER_ID_SIZE = UUID_TEXT_SIZE, CLUSTER_CLAIM_SIZE = 2 * CLUSTER_ID_SIZE };
 
-// The cluster that a master says it leads. Masters of earlier releases and of Apache Mesos claim
-// none: all zeros.
+// The cluster that a master says it leads. Masters of Apache Mesos claim none: all zeros.
 struct cluster_claim {
     char id[CLUSTER_ID_SIZE];
     char former[CLUSTER_ID_SIZE]; // the id that this one has replaced

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages of a task's last status, for cases that Mesos has no reason code for. Schedulers of
-// earlier releases match these words. Current schedulers read the cause (causes.h).
+// Messages of a task's last status, for cases that Mesos has no reason code for. Programs read the
+// cause (causes.h).
 
 #pragma once
 

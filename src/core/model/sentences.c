@@ -22,7 +22,6 @@ static const struct {
 } rows[] = {
     {SENTENCE_OF_TASK, CODE_LATEST_STATE, "Reconciliation: Latest task state"},
     {SENTENCE_OF_TASK, CODE_UNDELIVERED, "Killed before delivery to the executor"},
-    {SENTENCE_OF_TASK, CODE_AGENT_REMOVED, "Its agent was removed"},
     {SENTENCE_OF_TASK, CODE_DUPLICATE_TASK_ID, "Task has duplicate ID*"},
     {SENTENCE_OF_TASK, CODE_UNREACHABLE_TASK_ID, "Task reuses the ID of an unreachable task*"},
     {SENTENCE_OF_TASK, CODE_INVALID_OFFERS, "Task launched with invalid offers*"},
@@ -44,29 +43,9 @@ static const struct {
     {SENTENCE_OF_SCHEDULER, CODE_FRAMEWORK_UNAUTHORIZED, "Not authorized*"},
     {SENTENCE_OF_SCHEDULER, CODE_ROLES_REFUSED, "Roles { *"},
 
-    {SENTENCE_OF_AGENT, CODE_DISK_FULL, "The disk of the agent's work directory *"},
-    {SENTENCE_OF_AGENT, CODE_NO_CONTAINERS, "No container can be started: *"},
-    {SENTENCE_OF_AGENT, CODE_MACHINE_DOWN, "its machine is DOWN for maintenance"},
-
-    {SENTENCE_OF_MEMBER, CODE_VOTERS_REMOVED, "*mesos group recover --marathon*"},
-    {SENTENCE_OF_MEMBER, CODE_NOT_ADDED, "*Add this member to that group*"},
-
-    {SENTENCE_OF_REFUSAL, CODE_INVALID_ID, "There is nothing at '*': each part *"},
-    {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_PATH, "There is nothing at '*"},
-    {SENTENCE_OF_REFUSAL, CODE_NO_SUCH_STATE, "There is no state '*"},
     {SENTENCE_OF_REFUSAL, CODE_AGENT_AWAY, "Agent removed while processing the call*"},
     {SENTENCE_OF_REFUSAL, CODE_AGENT_ACTIVE, "Agent is not deactivated*"},
     {SENTENCE_OF_REFUSAL, CODE_AGENT_DRAINING, "Agent is still in the DRAINING state*"},
-    {SENTENCE_OF_REFUSAL, CODE_KEY_REVOKED, "The cluster has revoked this key*"},
-    {SENTENCE_OF_REFUSAL, CODE_UNKNOWN_AUTHORITY,
-     "*is of another cluster, or of an authority that was replaced*"},
-    {SENTENCE_OF_REFUSAL, CODE_NEEDS_RESTART, "*ask without restart=false*"},
-    {SENTENCE_OF_REFUSAL, CODE_UNKNOWN_FIELD, "*is no field of a run*"},
-
-    {SENTENCE_OF_WARNING, CODE_TAKES_APPS, "This change takes apps from members*"},
-    {SENTENCE_OF_WARNING, CODE_UNKNOWN_FIELD, "*: an unknown field is ignored: *"},
-    {SENTENCE_OF_WARNING, CODE_HEALTH_CHECKS_FAIL, "/*: all health checks fail at once*"},
-    {SENTENCE_OF_WARNING, CODE_HEALTH_CHECKS_FAIL, "/*: * of its instances fail a health check*"},
 
     {SENTENCE_OF_ELEMENT, CODE_NOT_STARTED, "Not started: *"},
     {SENTENCE_OF_ELEMENT, CODE_LAUNCH_FAILED, "Failed to launch container*"},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns sentences into codes, for senders that give none: Apache Mesos, other programs, and earlier
-// releases with their stored records. No other C file may match English (tests/lint/sentences.py).
+// Turns sentences into codes, for what has none: the messages of Apache Mesos and other programs,
+// and stored records. No other C file may match English (tests/lint/sentences.py).
 // The sentences here are those of the past, and stay when today's messages change.
 
 #pragma once
@@ -15,11 +15,8 @@ enum sentence_place {
     SENTENCE_OF_TASK,      // a status from a master or an agent
     SENTENCE_OF_OPERATION, // its status
     SENTENCE_OF_SCHEDULER, // its ERROR event
-    SENTENCE_OF_AGENT,     // its obstacle, or the master's refusal of it
-    SENTENCE_OF_MEMBER,    // its obstacle: why its group has no leader
     SENTENCE_OF_REFUSAL,   // the body of an HTTP answer, or its member "message"
-    SENTENCE_OF_WARNING,
-    SENTENCE_OF_ELEMENT, // the message of a job array's element, or of a job's run
+    SENTENCE_OF_ELEMENT,   // the message of a job array's element, or of a job's run
 };
 
 // Returns CODE_OTHER for any other text, and for NULL.

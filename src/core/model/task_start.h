@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The variables with which a command task asks the agent for a cheaper start, or reports its
-// failure. An agent may ignore them, as earlier releases do. So the command must work without them.
+// failure. An agent may ignore them, as Apache Mesos does. So the command must work without them.
 //
 // An *early start*: mesos-containerizer starts the command itself. It executes mesos-executor only
 // if the command fails, or still runs after a moment (src/programs/contain_task.c). Such a task has

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The variables with which a task asks its agent for log rotation, or for the cluster's DNS names.
-// mesos-marathon sets them for apps and pods. Earlier agents ignore them.
+// mesos-marathon sets them for apps and pods. Apache's agents ignore them.
 
 #pragma once
 

@@ -252,7 +252,7 @@ static struct share *find_share(struct map *shares, struct arena *arena,
 static void put_report_item(struct json_writer *w, const struct item *item)
 {
     json_object_open(w);
-    // An earlier master would take a note for a warning. A later master goes by the kind.
+    // A master that lacks the kind would take a note for a warning.
     trouble_put_fields(w, item->entry, MIN(severity_of(item), TROUBLE_IS_UNKNOWN));
     JSON_KEY_STRING(w, "key", strchr(item->entry->id, ':') + 1);
     if (item->entry->facts.is_package)

@@ -226,7 +226,7 @@
       "Start an agent, or reactivate one. If agents run, their logs say why they stay away.",      \
       "mesos node list")                                                                           \
     K(AGENTS_UNREPORTED, "agents_unreported", UNKNOWN, "cluster",                                  \
-      "Agents of an earlier release or of Apache Mesos tell nothing of their disks, "              \
+      "Agents of Apache Mesos tell nothing of their disks, "              \
       "certificates and clocks: {1} in all, such as {0}.",                                         \
       "Upgrade those agents.",                                                                     \
       "")                                                                                          \
@@ -412,7 +412,7 @@
       "")                                                                                          \
     K(SERVICE_UNREPORTED, "service_unreported", UNKNOWN, "service",                                \
       "mesos-marathon {0} has not told the master of its apps and jobs.",                          \
-      "Ask again in some seconds. If this stays, upgrade mesos-marathon, and allow "               \
+      "Ask again in some seconds. If this stays, allow "               \
       "/troubles/report in --firewall_rules.",                                                     \
       "")
 
@@ -460,8 +460,7 @@
       "")                                                                                          \
     K(SERVICE_STANDBY_UNREPORTED, "service_standby_unreported", UNKNOWN, "service",                \
       "mesos-marathon {0} does not tell the leader of its disk and certificate: {1}.",             \
-      "Let the replicas reach /troubles/own of each other. If it is of an earlier release, "       \
-      "upgrade it.",                                                                               \
+      "Let the replicas reach /troubles/own of each other.", \
       "")                                                                                          \
     K(SERVICE_NO_MASTER, "service_no_master", CRITICAL, "service",                                 \
       "mesos-marathon {0} is not subscribed at a master, so no app or job starts.",                \

@@ -7,7 +7,7 @@
 
 #include "model/trouble.h"
 
-// How an agent's obstacles begin. Masters of earlier releases match these words.
+// How an agent's obstacles begin.
 #define OBSTACLE_OF_DISK "The disk of the agent's work directory "
 #define OBSTACLE_OF_CONTAINERS "No container can be started: "
 

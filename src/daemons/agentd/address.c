@@ -38,7 +38,7 @@ static void tell_core(struct agent_daemon *d)
 static bool may_move(const struct agent_daemon *d)
 {
     return membership_roster() != NULL &&
-           (d->agent->info->id == NULL || agent_link_takes_moves(d->link));
+           (d->agent->info->id == NULL || agent_link_connection(d->link) != 0);
 }
 
 // Rewrites the contact files, in which executors without a socket find the agent's address.
@@ -219,13 +219,10 @@ void agent_address_link_opened(struct agent_daemon *d, const char *link_ip, uint
     if (membership_roster() != NULL)
         text_format(d->link_ip, sizeof(d->link_ip), "%s",
                     own_address_is_gone(link_ip) ? "" : link_ip);
-    if (wanted != NULL && may_move(d)) {
+    if (wanted != NULL) {
         take_ip(d, wanted);
         return;
     }
-    if (wanted != NULL)
-        log_warning("The leader's release cannot move this agent to %s. Upgrade the masters",
-                    wanted);
     if (d->is_address_known || *link_ip == '\0') {
         tell_core(d);
         return;

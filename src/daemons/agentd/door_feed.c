@@ -18,7 +18,7 @@
 #include "net/transport.h"
 
 #define RETRY_NS NS_PER_S
-// The door of a master refuses the feed, and so does the door of an earlier release.
+// The door of a master refuses the feed.
 #define REFUSED_RETRY_NS (10 * NS_PER_S)
 
 struct attempt {

@@ -273,7 +273,7 @@ static const struct flag rows[] = {
         "their tasks."),
     ROW(browse_volumes, FLAG_BOOL, "false", FLAG_CLUSTER,
         "Show the files of persistent volumes in sandboxes, to those who may run `mesos task "
-        "exec`. A secure cluster always does. Upgrade masters and mesos-marathon to 0.5.0 first."),
+        "exec`. A secure cluster always does."),
     ROW(strict, FLAG_BOOL, "true", FLAG_MACHINE | FLAG_LOCAL,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
         "they are left out. Likewise for settings that would lock out a running executor."),

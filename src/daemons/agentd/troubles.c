@@ -26,7 +26,6 @@ struct agent_troubles {
     struct troubles *set;
     struct checkup *checkup;
     struct timer survey;
-    bool is_wanted;      // the master of this registration takes reports
     bool is_new;         // it has not got one yet
     uint64_t changes;    // of the set, at the last report
     bool has_clock;      // that master has told its time
@@ -108,7 +107,7 @@ static bool is_empty(const struct troubles *set)
 // Sends the troubles if they have changed. A healthy agent sends nothing, even after a failover.
 static void report(struct agent_troubles *t)
 {
-    if (!t->is_wanted || t->daemon->agent->state != AGENT_REGISTERED)
+    if (t->daemon->agent->state != AGENT_REGISTERED)
         return;
     bool is_due = t->is_new ? !is_empty(t->set) : t->changes != troubles_changes(t->set);
     t->is_new = false;
@@ -157,7 +156,6 @@ void agent_troubles_hear(struct agent_daemon *d, const Meseta__Link__ToAgent *me
 {
     struct agent_troubles *t = d->troubles;
     if (message->registered != NULL) {
-        t->is_wanted = message->registered->takes_troubles;
         t->has_clock = false;
         if (d->agent->state != AGENT_REGISTERED) // else it answers a repeated request
             t->is_new = true;

@@ -21,9 +21,7 @@ struct api_volumes {
     size_t count;
     const char *user;                     // of the container
     bool allows_exec, allows_member_exec; // whatever the ACLs say
-    // Outside a secure cluster the operator must ask for it: a relay of 0.4.0 passes on the
-    // requests of mere readers without API_NO_VOLUMES.
-    bool is_shown;
+    bool is_shown;                        // outside a secure cluster, only with --browse_volumes
 };
 
 // Whether this daemon's logins, ACLs and firewall rules let the client run a command in a container

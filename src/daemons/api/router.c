@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/http_origin.h"
+#include "net/protocol.h"
 #include "proto/firewall.pb-c.h"
 #include "wire/wire.h"
 
@@ -316,10 +317,27 @@ static bool find_principal(struct api_router *router, const struct entry *entry,
     return true;
 }
 
+// Answers a protocol number with ours. Responds with 400 if the two do not work together.
+static bool require_protocol(struct http_request *r)
+{
+    const char *number = http_get_header(r, PROTOCOL_HEADER);
+    struct error err;
+    if (number == NULL)
+        return true;
+    http_memo(r)->is_once = true; // the next request needs the header too
+    http_add_answer_header(r, PROTOCOL_HEADER, PROTOCOL_TEXT);
+    if (protocol_check(protocol_of_header(number), "the client", "the server", &err) == 0)
+        return true;
+    http_respond_text(r, 400, "Refused: %s\n", err.text);
+    return false;
+}
+
 // Makes the checks that depend only on the request's head. Returns NULL if the request was
 // answered, or has to wait.
 static const struct entry *admit(struct api_router *router, struct http_request *r)
 {
+    if (!require_protocol(r))
+        return NULL;
     const char *path = http_path(r);
     bool is_exact;
     const struct entry *entry = find_longest(router, path, &is_exact);

@@ -74,7 +74,7 @@ static void judge(const struct standby *s)
         raise_for(s, s->all->differing_kind, s->differing.data, 2 * STANDBY_ASK_NS);
     if (s->has_other_hashes)
         raise_for(s, TROUBLE_PASSWORD_HASHES_DIFFER, NULL, 2 * STANDBY_ASK_NS);
-    if (s->silence.code != 0 && !s->all->allows_silence)
+    if (s->silence.code != 0)
         raise_for(s, s->all->silent_kind, s->silence.text, STANDBY_SILENCE_NS);
 }
 

@@ -43,7 +43,6 @@ struct standbys {
     int64_t timeout_ns;
     bool speaks_plainly; // uses no TLS
     enum trouble_kind differing_kind, silent_kind;
-    bool allows_silence;
     // Takes `answer`. After an error, the standby's problems are dropped.
     int (*read)(void *ctx, struct standby *standby, struct error *err);
     void *ctx;

@@ -78,8 +78,7 @@ static void warn_of_refusal(struct node *node, int status)
                     name);
     else
         log_warning("%s refuses the restore (status %d). If it is a node of this cluster, run "
-                    "`mesos cluster join --again TOKEN` there. For an earlier release, see "
-                    "docs/admin/backup.md",
+                    "`mesos cluster join --again TOKEN` there",
                     name, status);
 }
 

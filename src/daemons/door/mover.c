@@ -165,7 +165,6 @@ static void refuse_duplicate(struct mover *m)
                 "readdress` here");
 }
 
-// A master of an earlier release does not name itself, and cannot have moved there.
 static bool has_original_answered(const struct mover *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -177,8 +176,7 @@ static bool has_original_answered(const struct mover *m)
     const char *reached = json_tree_text(json, "reached_at");
     if (!host_is_loopback(reached) && own_address_is_here(reached))
         return false;
-    return !json_tree_has(json, "self") ||
-           strcmp(json_tree_text(json, "self"), m->door->machine.name) == 0;
+    return strcmp(json_tree_text(json, "self"), m->door->machine.name) == 0;
 }
 
 static void on_answered(void *ctx, const struct error *err)

@@ -11,13 +11,13 @@
 #include "access/access.h"
 #include "auth/roster_address.h"
 #include "base/arena.h"
+#include "base/codes.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "door/internal.h"
 #include "door/mover.h"
 #include "env/own_address.h"
 #include "membership/membership.h"
-#include "model/sentences.h"
 #include "wire/json_tree.h"
 
 #define LOOK_NS NS_PER_S
@@ -287,16 +287,11 @@ static void check_address(struct renewer *n)
         return;
     }
     bool is_new = n->lack.code == 0;
-    if (names_host(door, n->kind, door->machine.address))
-        error_set(&n->lack, -1,
-                  "The leader's release cannot move this master to %s. Upgrade all masters",
-                  door->machine.address);
-    else
-        error_set(
-            &n->lack, -1,
-            "The certificate lacks this machine's address %s, which another machine holds, or the "
-            "site's CA forbids: see `mesos machine list` and `mesos cluster authority`",
-            door->machine.address);
+    error_set(
+        &n->lack, -1,
+        "The certificate lacks this machine's address %s, which another machine holds, or the "
+        "site's CA forbids: see `mesos machine list` and `mesos cluster authority`",
+        door->machine.address);
     if (is_new)
         log_warning("%s", n->lack.text);
     force(n, n->kind, n->lack_pause_ns);
@@ -345,6 +340,7 @@ static void ask(struct renewer *n, const char *body, struct tls_trust *trust,
                 const struct address *only,
                 void (*on_result)(void *ctx, const struct errand_result *result))
 {
+    // Without `may_move`, a leader of 0.6.0 keeps a master at its former address.
     const struct errand_order order = {.target = "/meseta/renew?may_move=true",
                                        .body = body,
                                        .trust = trust,
@@ -394,8 +390,7 @@ static void on_result(void *ctx, const struct errand_result *result)
         return;
     // --firewall_rules refuse with the same status. So does a leader from the past, which does not
     // know the key.
-    if (result->status == 403 &&
-        sentence_code_unless(result->code, SENTENCE_OF_REFUSAL, result->text) == CODE_KEY_REVOKED)
+    if (result->status == 403 && result->code == CODE_KEY_REVOKED)
         door_note_removal(n->door);
     if (result->status != 200) {
         fail(n, result->text);

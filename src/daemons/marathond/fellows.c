@@ -105,8 +105,6 @@ static int read_answer(void *ctx, struct standby *s, struct error *err)
     const struct fellows *f = ctx;
     const struct trouble_source source = {s->address, STANDBY_REPORT_MAX, admit, NULL};
     const struct buf *body = &s->answer.body;
-    if (s->answer.status == 404)
-        return error_set(err, -EIO, "it is of an earlier release");
     if (s->answer.status != 200)
         return error_set(err, -EIO, "it answers with status %d", s->answer.status);
     if (body->overflow || body->size == 0)
@@ -214,7 +212,6 @@ void fellows_examine(struct fellows *f)
 {
     struct replica *replica = f->server->replica;
     AUTO_BUF struct buf lack = BUF_INIT;
-    f->standbys.allows_silence = hides_report(f->server); // an earlier release refuses to respond
     f->standbys.speaks_plainly = strcmp(server_scheme(f->server), "http") == 0; // like our port
     if (replica_member(replica) != NULL)
         examine_group(f, replica_member(replica));

@@ -77,12 +77,6 @@ static void change_labels(struct master_server *server, struct http_request *r, 
         http_respond_text(r, 404, "There is no node '%.255s'", node);
         return;
     }
-    // A master of an earlier release could not load the registry afterwards.
-    if (server->core->labels.count == 0 &&
-        troubles_count(server->core->troubles, TROUBLE_MASTER_VERSION_DIFFERS) > 0) {
-        http_respond_text(r, 409, "The masters run different releases. Upgrade all of them first");
-        return;
-    }
     int status = master_label_node(server->core, node, (const Mesos__V1__Labels *)changes, r,
                                    env_now(server->env), &err);
     master_v1_finish(server, r, status, &err);

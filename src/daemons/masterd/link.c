@@ -29,6 +29,8 @@
 #include "membership/roster_feed.h"
 #include "net/http_origin.h"
 #include "net/link.h"
+#include "net/protocol.h"
+#include "replica/follow/master_list.h"
 #include "rollout/rollout.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
@@ -49,6 +51,7 @@ struct agent_link {
     uint64_t age;     // master_number_link
     const struct principal *who;
     const char *machine; // in a secure cluster: that of its certificate; else NULL
+    bool is_too_old;     // its agents are refused
     struct membership_follower follower;
     struct roster_subscriber subscriber;
     struct rollout_peer settings;
@@ -376,12 +379,33 @@ static void hand_over_labels(struct master_server *server, const char *machine,
         master_labels_hand_over_host(server->core, host, machine, env_now(server->env));
 }
 
+// An agent logs the text of this message, but not that of a refused link.
+static void refuse_release(const struct agent_link *l, uint32_t number)
+{
+    struct error err;
+    protocol_check(PROTOCOL_TOO_OLD, "the agent", "the master", &err);
+    log_warning("Refusing the agent at %s: %s", link_peer(l->net), err.text);
+    Meseta__Link__ToAgent__Refused refused = MESETA__LINK__TO_AGENT__REFUSED__INIT;
+    Meseta__Link__ToAgent message = MESETA__LINK__TO_AGENT__INIT;
+    refused.message = err.text;
+    message.type = MESETA__LINK__TO_AGENT__TYPE__REFUSED;
+    message.refused = &refused;
+    const void *data;
+    size_t size = wire_pack(&message.base, &data);
+    link_send(l->net, number, data, size);
+}
+
 static void on_frame(void *ctx, struct link *net, uint32_t number, const void *data, size_t size)
 {
     struct agent_link *l = ctx;
     struct master_server *server = l->server;
     if (timer_is_set(&l->cut))
         return;
+    if (l->is_too_old) {
+        if (number != SETTINGS_CHANNEL && size > 0)
+            refuse_release(l, number);
+        return;
+    }
     if (number == SETTINGS_CHANNEL && l->machine != NULL) {
         master_settings_take_report(server, &l->settings, data, size);
         return;
@@ -538,6 +562,9 @@ static void accept_link(void *ctx, struct http_request *r)
     l->server = server;
     l->who = api_principal(r);
     l->machine = machine;
+    // An agent of 0.6.0 has no protocol number, but is the first that names itself.
+    l->is_too_old =
+        http_get_header(r, PROTOCOL_HEADER) == NULL && http_get_header(r, AGENT_HEADER) == NULL;
     l->cut.run = cut;
     l->follower.run = on_roster;
     membership_follow(&l->follower);

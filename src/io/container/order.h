@@ -42,8 +42,7 @@ enum order_tag : uint32_t {
     // Number: stay as the command's parent, and write two lines to ORDER_RUN_FD: the own pid, and
     // later the command's status from waitpid. 1: the command outlives the agent. 0: it is killed
     // when the agent ends. Behind the number, a second such record may hold the records of a task
-    // to start early (src/programs/contain_task.c). Earlier helpers ignore those, and start the
-    // executor.
+    // to start early (src/programs/contain_task.c).
     ORDER_SUPERVISE,
     // Number, ignored: make standard input the controlling terminal of the new session.
     ORDER_TERMINAL,
@@ -143,17 +142,17 @@ enum order_oci_option {
 enum { ORDER_KEPT_FD = 41 };
 
 // An ORDER_PRCTL with this option, which changes nothing, has further numbers: the processors to
-// run on, for the supervisor too. Earlier helpers ignore those.
+// run on, for the supervisor too.
 #define ORDER_PRCTL_PROCESSORS PR_GET_DUMPABLE
 
 // The file of a namespace to join may be followed by a NUL and this letter. Root then refuses every
-// namespace that a task has made. Earlier helpers ignore the letter, but would refuse a new tag.
+// namespace that a task has made.
 #define ORDER_GUARD 'g'
 
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
 // written before that process execs.
 #define ORDER_RUN_INNER 'i'
-// For an early task that line is repeated, with three more numbers that earlier agents ignore: one
+// For an early task that line is repeated, with three more numbers: one
 // of these, microseconds of processor time, and KiB of memory. The last such line counts. If the
 // task has not begun after all, or has finished, the supervisor adds that at the end, with pid 0.
 enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINISHED };
@@ -164,8 +163,7 @@ enum order_task_state { ORDER_TASK_NOT_BEGUN, ORDER_TASK_BEGUN, ORDER_TASK_FINIS
 #define ORDER_RUN_GONE 'g'
 
 // The last argument of an executor whose task has begun: its pid, its status from waitpid or -1,
-// the monotonic time of its start, and offset and size of ORDER_TASK_INFO in ORDER_FD. An earlier
-// executor refuses the argument, so it cannot run the task again.
+// the monotonic time of its start, and offset and size of ORDER_TASK_INFO in ORDER_FD.
 #define ORDER_EARLY_TASK_FORMAT "--task=%d,%d,%lld,%zu,%zu"
 
 enum order_mount_option {

@@ -20,7 +20,7 @@
 #include "container/output_pipe.h"
 #include "model/task_output.h"
 
-// The number after ORDER_PRCTL_OUTPUT_PIPES that asks for the socket. Earlier helpers ignore it.
+// The number after ORDER_PRCTL_OUTPUT_PIPES that asks for the socket.
 #define ORDER_OUTPUT_HANDOVER 1
 
 enum {

@@ -19,10 +19,9 @@
 #include <time.h>
 #include <unistd.h>
 
-// An ORDER_PRCTL with this option, which changes nothing, asks for the pipes. Earlier helpers would
-// refuse a new tag. The record comes before ORDER_PROCESSES. Its third number is the size at which
-// the files are rotated, or 0. The fourth is how many rotated files are kept. Earlier helpers
-// ignore both.
+// An ORDER_PRCTL with this option, which changes nothing, asks for the pipes. The record comes
+// before ORDER_PROCESSES. Its third number is the size at which the files are rotated, or 0. The
+// fourth is how many rotated files are kept.
 #define ORDER_PRCTL_OUTPUT_PIPES PR_GET_KEEPCAPS
 
 enum {

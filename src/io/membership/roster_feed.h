@@ -5,8 +5,7 @@
 //   leader --(the agent link)--> agent --(a link on door.sock)--> door
 //
 // The agent opens its link with ROSTER_DIGEST_HEADER, and the leader responds with its own digest.
-// The leader sends its roster on ROSTER_CHANNEL if the digests differ, and after each change. An
-// earlier release sends no such header, and the door then asks the masters by itself.
+// The leader sends its roster on ROSTER_CHANNEL if the digests differ, and after each change.
 //
 // The agent passes each roster on to the door. It also sends a status on FEED_STATUS_CHANNEL, after
 // each change and at least every FEED_STATUS_NS:
@@ -30,8 +29,7 @@
 // The link also carries the cluster's settings (settings/follow.h), if the leader's response has
 // this header. The agent sends reports on SETTINGS_CHANNEL, and the leader sends values.
 #define SETTINGS_HEADER "Meseta-Settings"
-// With this value of it, the leader lets the agent keep its id at a new address. An earlier release
-// would have the agent kill its tasks.
+// Its value. Agents of 0.6.0 move to a new address only with this one.
 #define SETTINGS_AND_MOVES "2"
 
 #define ROSTER_CHANNEL UINT32_MAX

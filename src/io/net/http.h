@@ -104,7 +104,7 @@ const void *http_body(const struct http_request *r, size_t *ret_size);
 const char *http_form(struct http_request *r, const char *name);
 // Adds a header to whichever response this request gets, up to HTTP_ANSWER_HEADERS_MAX. Both
 // strings must outlive the request.
-enum { HTTP_ANSWER_HEADERS_MAX = 8 };
+enum { HTTP_ANSWER_HEADERS_MAX = 9 };
 void http_add_answer_header(struct http_request *r, const char *name, const char *value);
 bool http_accepts_gzip(const struct http_request *r); // by its Accept-Encoding
 // "127.0.0.1:40312"; "" when the connection has gone.

@@ -15,6 +15,7 @@
 #include "base/shared_bytes.h"
 #include "net/answer.h"
 #include "net/frame.h"
+#include "net/protocol.h"
 #include "net/tls_context.h"
 #include "net/transport_internal.h"
 
@@ -27,9 +28,16 @@
 
 enum { QUEUE_SIZE_MAX = 64 * 1024 * 1024, REDIRECT_SIZE_MAX = 200 };
 
-// CONNECTING -> ASKING -> OPEN on the client's side, UPGRADING -> OPEN on the server's; any ->
-// CLOSED.
-enum link_state { LINK_CONNECTING, LINK_ASKING, LINK_UPGRADING, LINK_OPEN, LINK_CLOSED };
+// CONNECTING -> ASKING [-> CHECKING] -> OPEN on the client's side, UPGRADING -> OPEN on the
+// server's; any -> CLOSED. While CHECKING, a server without a protocol number is asked its release.
+enum link_state {
+    LINK_CONNECTING,
+    LINK_ASKING,
+    LINK_CHECKING,
+    LINK_UPGRADING,
+    LINK_OPEN,
+    LINK_CLOSED,
+};
 
 struct link {
     uint32_t magic;
@@ -45,7 +53,12 @@ struct link {
     void *ctx;
     char *host;                   // client side
     char *headers;                // further lines of the opening request, or NULL
-    struct answer_reader *answer; // client side, while ASKING
+    struct answer_reader *answer; // client side, until it is open
+    char *server_host;            // with the next two: for `query`; NULL: it is not checked
+    uint16_t server_port;
+    bool is_plain;
+    struct protocol_query *query; // while CHECKING
+    struct buf unread;            // what came behind the server's answer
     struct buf early;             // frames sent before the link is open
     struct frame_reader frames;
     int64_t sent_at;
@@ -67,6 +80,8 @@ static void link_release(struct link *link)
         mem_free(link->answer);
     }
     buf_free(&link->early);
+    buf_free(&link->unread);
+    mem_free(link->server_host);
     frame_reader_free(&link->frames);
     mem_free(link->host);
     mem_free(link->headers);
@@ -79,6 +94,7 @@ static void link_shut(struct link *link)
 {
     link->state = LINK_CLOSED;
     link->transport = transport_close(link->transport);
+    link->query = protocol_query_free(link->query);
     env_timer_cancel(link->env, &link->timer);
 }
 
@@ -303,6 +319,7 @@ struct link *link_accept(struct env *env, struct http_request *request,
     link->state = LINK_UPGRADING;
     // No timeout is needed yet: the HTTP server always calls on_upgraded().
     http_peer(request, link->peer);
+    http_add_answer_header(request, PROTOCOL_HEADER, PROTOCOL_TEXT);
     http_upgrade(request, LINK_PROTOCOL, on_upgraded, link);
     return link;
 }
@@ -324,6 +341,32 @@ static bool redirect_target(const char *location, char ret_target[REDIRECT_SIZE_
     return true;
 }
 
+// Fails the link unless this program works with a server of that protocol number.
+static bool require_protocol(struct link *link, unsigned number)
+{
+    struct error err;
+    if (protocol_check(number, "its release", "this daemon", &err) == 0)
+        return true;
+    link_fail(link, err.code, err.text);
+    return false;
+}
+
+static void on_checked(void *ctx, unsigned number)
+{
+    struct link *link = CHECK_CAST(link, LINK_MAGIC, ctx);
+    link->query = NULL;
+    if (!require_protocol(link, number))
+        return;
+    link_open(link);
+    if (link->callbacks.on_open != NULL)
+        link->callbacks.on_open(link->ctx, link);
+    answer_free(link->answer);
+    mem_free(TAKE_PTR(link->answer));
+    if (link->state == LINK_OPEN && link->unread.size > 0)
+        take_frames(link, link->unread.data, link->unread.size);
+    buf_free(&link->unread);
+}
+
 static void take_answer(struct link *link, const char *data, size_t size)
 {
     size_t used;
@@ -332,14 +375,20 @@ static void take_answer(struct link *link, const char *data, size_t size)
     if (result == ANSWER_IS_BAD) {
         link_fail(link, -EBADMSG, link->answer->bad_text);
     } else if (result == ANSWER_IS_WHOLE && status == 101) {
-        link_open(link);
-        if (link->callbacks.on_open != NULL)
-            link->callbacks.on_open(link->ctx, link);
-        answer_free(link->answer);
-        mem_free(TAKE_PTR(link->answer));
-        if (link->state == LINK_OPEN && used < size)
-            take_frames(link, data + used, size - used);
+        unsigned number = protocol_of_header(answer_header(link->answer, PROTOCOL_HEADER));
+        buf_append(&link->unread, data + used, size - used);
+        if (number != PROTOCOL_NONE || link->server_host == NULL) {
+            on_checked(link, number);
+            return;
+        }
+        link->state = LINK_CHECKING;
+        transport_read(link->transport, false);
+        link->query = protocol_query_new(link->env, link->server_host, link->server_port,
+                                         link->is_plain, on_checked, link);
     } else if (link->answer->head_told) {
+        if (!require_protocol(link,
+                              protocol_of_header(answer_header(link->answer, PROTOCOL_HEADER))))
+            return;
         char text[REDIRECT_SIZE_MAX];
         const char *location = answer_header(link->answer, "Location");
         if (status >= 300 && status < 400 && redirect_target(location, text)) {
@@ -378,7 +427,7 @@ static void on_connect(void *ctx, const struct error *err)
     struct buf head AUTO_BUF = BUF_INIT;
     buf_printf(&head,
                "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
-               "Upgrade: " LINK_PROTOCOL "\r\n%s\r\n",
+               "Upgrade: " LINK_PROTOCOL "\r\n" PROTOCOL_HEADER ": " PROTOCOL_TEXT "\r\n%s\r\n",
                link->path, link->host, link->headers != NULL ? link->headers : "");
     transport_write(link->transport, head.data, head.size);
     transport_read(link->transport, true);
@@ -455,7 +504,14 @@ void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE]
 
 void link_speak_plainly(struct link *link)
 {
+    link->is_plain = true;
     transport_speak_plainly(link->transport);
+}
+
+void link_check_release(struct link *link, const char *host, uint16_t port)
+{
+    link->server_host = mem_strdup(host);
+    link->server_port = port;
 }
 
 int link_refusal(const struct link *link)
@@ -490,6 +546,8 @@ static void on_read(void *ctx, const void *data, size_t size)
     struct link *link = CHECK_CAST(link, LINK_MAGIC, ctx);
     if (link->state == LINK_ASKING)
         take_answer(link, data, size);
+    else if (link->state == LINK_CHECKING)
+        buf_append(&link->unread, data, size);
     else if (link->state == LINK_CONNECTING)
         link_fail(link, -EPROTO, "the server has sent data before the request");
     else

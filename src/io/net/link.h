@@ -58,6 +58,10 @@ const char *link_header(const struct link *link, const char *name);
 void link_server_key(const struct link *link, char ret_key[TLS_FINGERPRINT_SIZE]);
 // Turns TLS off for this link. Call it right after connecting.
 void link_speak_plainly(struct link *link);
+// Has a server that names no protocol number (net/protocol.h) asked for its release at this
+// address, before the link opens. Call it right after connecting. on_close reports a release that
+// is too old or too new with -EPROTONOSUPPORT.
+void link_check_release(struct link *link, const char *host, uint16_t port);
 // For a link between the members of a group, right after connecting or accepting. It is read in
 // every turn, however far the process is behind. A client asks for `path`, which is not copied.
 void link_make_vital(struct link *link, const char *path, size_t frame_size_max);

@@ -37,6 +37,7 @@ net_lib = static_library('meseta-net', files(
     'link.c',
     'member_relay.c',
     'pki.c',
+    'protocol.c',
     'request.c',
     'known_head.c', 'request_read.c',
     'response.c',

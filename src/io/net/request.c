@@ -141,6 +141,8 @@ void http_add_answer_header(struct http_request *r, const char *name, const char
             header->value = arena_printf(http_arena(r), "%s, %s", header->value, value);
             return;
         }
+        if (strcmp(header->name, name) == 0 && strcmp(header->value, value) == 0)
+            return; // a request that has waited is routed again
     }
     CHECK(r->answer_header_count < HTTP_ANSWER_HEADERS_MAX);
     r->answer_headers[r->answer_header_count++] = (struct http_header){name, value};

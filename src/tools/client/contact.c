@@ -33,7 +33,7 @@ static char *make_authorization(const struct executor_environment *e, char *cons
     return token != NULL ? mem_printf("Bearer %s", token) : NULL;
 }
 
-// An agent of an earlier release has no token socket, and a user may be unable to reach it.
+// An agent of Apache Mesos has no token socket, and a user may be unable to reach it.
 static bool is_served(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

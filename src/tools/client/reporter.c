@@ -28,7 +28,7 @@ static void on_answer(void *ctx, int tag, int status, const char *text)
     (void)tag;
     struct reporter *r = ctx;
     r->is_under_way = false;
-    // A master of an earlier release answers 404.
+    // A master of Apache Mesos answers 404.
     if (status >= 400 && status != 404 && status != r->status)
         log_warning("The master refuses the report of problems (%d): %s", status, text);
     r->status = status;

@@ -105,7 +105,7 @@ void scheduler_report_troubles(struct scheduler *scheduler, const struct buf *re
 enum scheduler_state scheduler_get_state(const struct scheduler *scheduler);
 const char *scheduler_framework_id(const struct scheduler *scheduler); // "" before the first one
 // The cluster that it stays with, known by the time of SUBSCRIBED. "": none, as under a master of
-// an earlier release or one whose registry is in memory.
+// Apache Mesos or one whose registry is in memory.
 const char *scheduler_cluster_id(const struct scheduler *scheduler);
 // Whether its master leads that cluster, perhaps under a new id. Ask from SUBSCRIBED on.
 bool scheduler_is_in_cluster(const struct scheduler *scheduler, const char *cluster_id);

@@ -26,7 +26,7 @@ struct serve_callbacks {
 
 // The agents' URLs contain a random key, so that nobody else can fetch from them.
 struct serve_options {
-    bool has_tls; // with a key that the URLs pin; fetchers of earlier releases cannot follow them
+    bool has_tls; // with a key that the URLs pin
     const char *ip;
     struct launch_ports ports; // for the agents
     const char *socket_path;

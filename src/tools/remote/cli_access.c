@@ -102,20 +102,3 @@ const struct json_tree *cli_machines_of_roster(struct arena *arena)
     roster_free(roster);
     return all;
 }
-
-const char *cli_machine_host(struct cli *cli, const char *name)
-{
-    struct json_tree *json;
-    struct error ignored;
-    if (!membership_is_used())
-        return NULL;
-    bool is_admin = cli_access_ask(cli, "GET", "/meseta/machines", NULL, &json, &ignored) == 0;
-    const struct json_tree *machines =
-        is_admin ? json_tree_get(json, "machines") : cli_machines_of_roster(cli->arena);
-    JSON_TREE_FOREACH (machines, machine) {
-        const struct json_tree *host = json_tree_get(machine, "hosts")->first;
-        if (host != NULL && text_is_equal_nocase(json_tree_text(machine, "name"), name))
-            return host->text;
-    }
-    return NULL;
-}

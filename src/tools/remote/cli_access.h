@@ -24,8 +24,6 @@ const char *cli_access_name_program(struct cli *cli);
 
 // The masters' machines, as /meseta/machines lists them. Everybody may know these.
 const struct json_tree *cli_machines_of_roster(struct arena *arena);
-// Returns the address of the machine with that name, or NULL. Only admins learn those of agents.
-const char *cli_machine_host(struct cli *cli, const char *name);
 
 // ---- cli_locksmith.c ----
 

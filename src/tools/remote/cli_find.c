@@ -237,21 +237,6 @@ static int explain_absence(struct cli *cli, const struct node_search *absent, st
                      title, advise_on_awaited(cli, needs_id));
 }
 
-// Under a leader of an earlier release, agents lack their nodes' names. The machine's address leads
-// to its agent then.
-static struct node_search search_by_machine(struct cli *cli, agent_message **agents, size_t count,
-                                            const char *wanted)
-{
-    bool is_id_part = wanted[0] == 'S' && wanted[1 + strspn(wanted + 1, DIGITS)] == '\0';
-    struct node_search search = {.word = is_id_part ? NULL : cli_machine_host(cli, wanted),
-                                 .wants_agent = true};
-    for (size_t i = 0; i < count && search.word != NULL; i++) {
-        const struct node_names names = node_names_of_agent(agents[i]->agent_info, agents[i]->pid);
-        node_search_offer(&search, &names, agents[i]);
-    }
-    return search;
-}
-
 static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
                       agent_message **ret_agent, struct error *err)
 {
@@ -284,8 +269,6 @@ static int find_agent(struct cli *cli, const char *wanted, bool takes_awaited,
     // "n1" must not mean n1.example.org while the node n1 is away.
     if (search.count == 0 || search.fit == NODE_FIT_SHORT) {
         const struct node_search absent = search_absent(cli, agents + count, awaited, wanted, true);
-        if (search.count == 0 && absent.count == 0)
-            search = search_by_machine(cli, agents, count, wanted);
         if (search.count == 0 || absent.fit > search.fit ||
             (absent.fit == search.fit &&
              strcmp(absent.candidates[0].name, search.candidates[0].name) != 0)) {

@@ -5,18 +5,21 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "auth/roster.h"
 #include "base/check.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "membership/membership_client.h"
 #include "model/job_access.h"
 #include "model/sentences.h"
 #include "net/libcurl.h"
+#include "net/protocol.h"
 #include "net/tls.h"
 #include "net/tls_session.h"
 #include "net/tls_trust.h"
@@ -35,6 +38,7 @@
 struct cli_http {
     CURL *curl;
     CURLSH *connections;
+    struct map protocols; // "host:port" -> unsigned, of each server that has answered
 };
 
 struct cli_http *cli_http_new(void)
@@ -55,6 +59,9 @@ struct cli_http *cli_http_free(struct cli_http *http)
         curl_easy_cleanup(http->curl);
         curl_share_cleanup(http->connections);
         curl_global_cleanup();
+        MAP_FOREACH (&http->protocols, entry)
+            mem_free(entry->value);
+        map_free(&http->protocols);
         mem_free(http);
     }
     return NULL;
@@ -314,6 +321,7 @@ static struct curl_slist *prepare(struct taking *taking)
     if (request->content_type != NULL)
         headers = cli_curl_header(headers, "Content-Type", request->content_type);
     headers = cli_curl_header(headers, "Accept", request->accept != NULL ? request->accept : "*/*");
+    headers = cli_curl_header(headers, PROTOCOL_HEADER, PROTOCOL_TEXT);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, taking);
@@ -356,7 +364,8 @@ static int on_progress(void *ctx, curl_off_t size, curl_off_t taken, curl_off_t 
     return 0;
 }
 
-static int ask_once(struct cli *cli, const struct cli_request *request,
+// With `is_aside`, the status and the warning codes of the last answer stay the command's.
+static int ask_once(struct cli *cli, const struct cli_request *request, bool is_aside,
                     struct cli_answer *ret_answer, struct error *err)
 {
     CURL *curl = cli->http->curl;
@@ -384,6 +393,7 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
         .status = cli_curl_status(curl),
         .warning = arena_strdup(cli->arena, libcurl_find_header(&received, "Warning", 0)),
         .code = code_of_name(libcurl_find_header(&received, CODE_HEADER, 0)),
+        .protocol = protocol_of_header(libcurl_find_header(&received, PROTOCOL_HEADER, 0)),
         .location = arena_strdup(cli->arena, location),
         .size = taking.body.size,
         .body = arena_dup(cli->arena, taking.body.size > 0 ? taking.body.data : "",
@@ -392,9 +402,11 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
         .is_unsent = !taking.was_connected,
         .has_timed_out = code == CURLE_OPERATION_TIMEDOUT,
     };
-    cli->status = ret_answer->status;
-    cli_warning_codes_note_header(cli->arena,
-                                  libcurl_find_header(&received, CODE_WARNINGS_HEADER, 0));
+    if (!is_aside) {
+        cli->status = ret_answer->status;
+        cli_warning_codes_note_header(cli->arena,
+                                      libcurl_find_header(&received, CODE_WARNINGS_HEADER, 0));
+    }
     buf_free(&taking.body);
     curl_slist_free_all(headers);
     if (taking.result < 0) {
@@ -411,22 +423,56 @@ static int ask_once(struct cli *cli, const struct cli_request *request,
 // The gate has done nothing for such a request, so it may be sent again.
 static bool lags_behind_authority(const struct cli_answer *answer)
 {
-    return answer->status == 401 && membership_is_used() &&
-           sentence_code_unless(answer->code, SENTENCE_OF_REFUSAL, answer->body) ==
-               CODE_UNKNOWN_AUTHORITY;
+    return answer->status == 401 && membership_is_used() && answer->code == CODE_UNKNOWN_AUTHORITY;
 }
 
+// Asks the server of `first` for its release, with the same login.
+static unsigned ask_protocol(struct cli *cli, const struct cli_request *first)
+{
+    struct cli_request request = {.method = "GET",
+                                  .address = first->address,
+                                  .target = PROTOCOL_DAEMON_PATH,
+                                  .principal = first->principal,
+                                  .secret = first->secret,
+                                  .timeout_ms = CONNECT_MS};
+    struct cli_answer answer;
+    struct error ignored; // a server that does not tell is used as it is
+    if (text_starts_with(first->target, "/v1/") || text_starts_with(first->target, "/v2/"))
+        request.target = PROTOCOL_SERVICE_PATH;
+    int r = ask_once(cli, &request, true, &answer, &ignored);
+    return r == 0 ? protocol_of_answer(answer.body, answer.size) : PROTOCOL_NONE;
+}
+
+// The check follows a server's first answer, so that it costs today's servers no further request.
+// If that answer confirms a change, the change has happened, and the refusal is only a warning.
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err)
 {
     enum { TRIES_MAX = 40, PAUSE_US = 250 * 1000 };
-    for (unsigned tries = 1;; tries++) {
-        int r = ask_once(cli, request, ret_answer, err);
+    const struct address *address = request->address;
+    AUTO_FREE char *server = mem_printf("%s:%u", address->host, address->port);
+    const unsigned *known = map_get(&cli->http->protocols, server);
+    *ret_answer = (struct cli_answer){.is_unsent = true};
+    int r = known != NULL ? protocol_check(*known, server, "this command", err) : 0;
+    for (unsigned tries = 1; r == 0; tries++) {
+        r = ask_once(cli, request, false, ret_answer, err);
         if (r < 0 || tries == TRIES_MAX || request->read_body != NULL ||
             !lags_behind_authority(ret_answer))
-            return r;
+            break;
         usleep(PAUSE_US);
     }
+    // The masters check their agents, and a door's socket leads to a service on another machine.
+    if (r < 0 || known != NULL || address->is_agent || address_is_socket(address))
+        return r;
+    unsigned number = ret_answer->protocol ?: ask_protocol(cli, request);
+    map_put(&cli->http->protocols, server, mem_dup(&number, sizeof(number)));
+    struct error refusal;
+    if (protocol_check(number, server, "this command", &refusal) == 0)
+        return 0;
+    if (request->is_question || text_is_equal(request->method, "GET") || ret_answer->status >= 300)
+        return error_set(err, refusal.code, "%s", refusal.text);
+    fprintf(stderr, "Warning: %s\n", refusal.text);
+    return 0;
 }
 
 // ---- many requests ----

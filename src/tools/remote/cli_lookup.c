@@ -40,15 +40,8 @@ int cli_run_get(struct cli *cli, const char *id, const char *query, struct json_
 
 int cli_volume_read_rows(struct cli *cli, const struct json_tree **ret_rows, struct error *err)
 {
-    const struct address *service;
     struct json_tree *json;
-    int r = cli_app_service(cli, &service, err);
-    if (r != 0)
-        return r;
-    r = cli_app_ask(cli, "GET", "/v2/volumes", NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "This service has no `mesos volume` yet: upgrade mesos-marathon");
+    int r = cli_app_ask(cli, "GET", "/v2/volumes", NULL, &json, err);
     if (r == 0)
         *ret_rows = json_tree_get(json, "volumes");
     return r;
@@ -58,8 +51,6 @@ int cli_ingress_read_hosts(struct cli *cli, const struct json_tree **ret_hosts, 
 {
     struct json_tree *json;
     int r = cli_app_ask(cli, "GET", CLI_INGRESS_PATH, NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND && err->cause != CODE_NO_SUCH_FRAMEWORK)
-        return error_set(err, CLI_ERROR_FAILED, "This mesos-marathon has no ingress: upgrade it");
     if (r == 0)
         *ret_hosts = json_tree_get(json, "hosts");
     return r;

@@ -230,6 +230,8 @@ static int call_master(struct cli *cli, const Mesos__V1__Master__Call *call,
         .accept = CONTENT_PROTOBUF_NAME,
         .body = body.data,
         .body_size = body.size,
+        .is_question = text_starts_with(
+            wire_enum_name(&mesos__v1__master__call__type__descriptor, (int)call->type), "GET_"),
     };
     return cli_master_ask(cli, &request, ret_answer, err);
 }
@@ -422,8 +424,7 @@ int cli_find_cluster_id(struct cli *cli, const char **ret_id, struct error *err)
         return error_set(err, CLI_ERROR_UNREACHABLE, "No master serves as the leader: try again");
     if (view.cluster.id[0] == '\0')
         return error_set(err, CLI_ERROR_FAILED,
-                         "The leading master names no id: it is of Apache Mesos, or of an earlier "
-                         "release. Upgrade it");
+                         "The leading master names no id: it is of Apache Mesos");
     *ret_id = arena_strdup(cli->arena, view.cluster.id);
     return 0;
 }

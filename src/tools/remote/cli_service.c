@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "membership/membership_client.h"
-#include "model/sentences.h"
 #include "net/tls.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
@@ -261,6 +261,8 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     };
     cli_app_log_in(cli, &request);
     r = ask_leader(cli, &request, &answer, err);
+    if (r == -EPROTONOSUPPORT)
+        return r;
     if (r < 0) {
         service = (struct address){0}; // it may have moved to another machine
         bool is_preview =
@@ -278,7 +280,6 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, body != NULL, &text);
-        enum code cause = sentence_code_unless(answer.code, SENTENCE_OF_REFUSAL, text.data);
         bool has_token = text_is_equal(cli->master_source, "$" CLI_TOKEN_VARIABLE);
         if (answer.status == 401 && has_token)
             return error_set(err, CLI_ERROR_DENIED,
@@ -298,7 +299,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
                       : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
                                                                      : CLI_ERROR_FAILED,
                       "mesos-marathon refuses: %s", cli_clean(cli->arena, text.data));
-        return error_tag(err, cause, r);
+        return error_tag(err, answer.code, r);
     }
     if (ret_json != NULL && json_tree_read(cli->arena, answer.body, answer.size, ret_json, err) < 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "mesos-marathon's answer cannot be read");

@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/map.h"
-#include "model/sentences.h"
 
 enum { TEXTS_MAX = 10000 }; // a command that watches may see ever new texts
 
@@ -34,6 +34,5 @@ enum code cli_warning_code(const struct json_tree *warning)
 {
     if (warning->text == NULL)
         return CODE_OTHER;
-    return sentence_code_unless((unsigned)(uintptr_t)map_get(&codes, warning->text),
-                                SENTENCE_OF_WARNING, warning->text);
+    return (enum code)(uintptr_t)map_get(&codes, warning->text) ?: CODE_OTHER;
 }

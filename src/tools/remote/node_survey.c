@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/map.h"
 #include "base/text.h"
-#include "model/sentences.h"
 #include "model/trouble_machine.h"
 #include "remote/cli_access.h"
 #include "remote/node_survey.h"
@@ -203,11 +203,8 @@ static const char *state_of(const struct node_agent *agent)
     if (json_tree_is_true(json, "deactivated"))
         return "deactivated";
     if (json_tree_has(json, "obstacle"))
-        return sentence_code_unless(code_of_name(json_tree_text(json, "obstacle_code")),
-                                    SENTENCE_OF_AGENT,
-                                    json_tree_text(json, "obstacle")) == CODE_DISK_FULL
-                   ? "disk_full"
-                   : "blocked";
+        return code_of_name(json_tree_text(json, "obstacle_code")) == CODE_DISK_FULL ? "disk_full"
+                                                                                     : "blocked";
     return json_tree_is_true(json, "active") ? "active" : "disconnected";
 }
 

@@ -97,6 +97,7 @@ struct cli_request {
     int64_t connect_ms; // connect timeout; 0: 5 seconds
     int64_t timeout_ms; // for the whole request; 0: none
     int64_t silence_s;  // for which the server may send nothing; 0: a minute
+    bool is_question;   // it changes nothing, although it is no GET
     bool proves_root;   // by a new connection from a port below 1024
     // If set, receives the body of a 200 response as it arrives, in place of cli_answer.body. A
     // negative result aborts the request.
@@ -109,9 +110,10 @@ struct cli_request {
 
 struct cli_answer {
     int status;
-    char *location; // the redirect's target, in the arena; may be NULL
-    char *warning;  // the header Warning, likewise
-    unsigned code;  // of a refusal, from base/codes.h; 0: the server has given none
+    char *location;    // the redirect's target, in the arena; may be NULL
+    char *warning;     // the header Warning, likewise
+    unsigned code;     // of a refusal, from base/codes.h; 0: the server has given none
+    unsigned protocol; // of the server (net/protocol.h); 0: it has given none
     const char *body;
     size_t size;    // `body` is followed by a NUL
     bool has_begun; // on_data was called, so a retry would repeat data
@@ -121,6 +123,7 @@ struct cli_answer {
 };
 
 // Sends one request. The response is in the arena. CLI_ERROR_UNREACHABLE if none came.
+// -EPROTONOSUPPORT: this release does not work with that of the server.
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err);
 // Reads the TLS settings for addresses with `is_tls`, and changes nothing for the others.

@@ -316,12 +316,6 @@ def test_the_only_master_moves_only_on_its_own_card(secure, network):
     m1.start("master")
     wait_for(lambda: m1.ask(MASTER, "/meseta/authority").get("leads"), 30, "the leader")
 
-    # The door of an earlier release puts first whatever address it has taken last.
-    request = subprocess.run(["openssl", "req", "-new", "-key", m1.path("master", "key.pem"), "-subj", "/CN=m1", "-addext",
-                              "subjectAltName=IP:172.30.0.9,IP:" + m1.address], capture_output=True, text=True, check=True).stdout
-    assert harness.request("POST", "%s:%d" % (m1.address, MASTER), "/meseta/renew", {"request": request}).status == 200
-    assert m1.ask(MASTER, "/meseta/roster")["masters"][0]["hosts"][:2] == [m1.address, "172.30.0.9"]
-
     # The original is silent while its clone starts, and has only its other card.
     clone = copy_master(secure, network, m1)
     m1.place.run("address flush dev eth0")

@@ -200,14 +200,6 @@ def test_an_agent_that_hangs_hides_only_the_last_lines(cluster, mesos):
     assert "1_1 and 1 more: failed, exit code 1" in said and "does not answer)" in said
 
 
-def test_a_service_without_summaries(mesos):
-    """Earlier releases ignore what they do not know in `embed`. A proxy takes it out here."""
-    mesos("job submit --wait --array=1,2 --cpus=0.1 -- ./prog {index}", FAILED)
-    with proxy_of(mesos.service.address, lambda path, _: path.replace("summary", "unknown")) as proxy:
-        done = mesos.run("job wait 1 --service=" + proxy)
-    assert done.returncode == FAILED and b"data/in.1\n1_2: failed, exit code 1\n    reading in.2" in done.stderr
-
-
 def test_a_requeue_just_before_the_summary(mesos):
     mesos("job submit --wait --array=1,2 --cpus=0.1 -- ./prog {index}", FAILED)
     summaries = []

@@ -25,6 +25,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = self.server.answer(self.command)
         if body is not None:
             self.send_response(200)
+            self.send_header("Meseta-Protocol", self.headers.get("Meseta-Protocol", ""))  # or the command asks for the release too
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)

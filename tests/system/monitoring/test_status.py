@@ -253,10 +253,10 @@ def test_what_it_cannot_ask_is_never_well(cluster, master, agent):
     assert nobody in Status(cluster, nobody).wait(UNREACHABLE, "no_master_found")["no_master_found"]["text"]
     Status(cluster, master).wait(DONE)
     with FakeService({"GET /v2/leader": [{"leader": "x:1"}]}) as old:
-        assert "earlier release" in Status(cluster, master, old.flag).wait(DOUBTFUL, "service_not_heard")["service_not_heard"]["text"]
-    with FakeService({"GET /maintenance/schedule": [{}]}) as old:  # as a leading master of an earlier release answers
+        assert "keeps no list" in Status(cluster, master, old.flag).wait(DOUBTFUL, "service_not_heard")["service_not_heard"]["text"]
+    with FakeService({"GET /maintenance/schedule": [{}]}) as old:  # as Apache's leading master answers
         found = Status(cluster, old.flag.partition("=")[2]).wait(DOUBTFUL, "master_not_heard")
-        assert "earlier release" in found["master_not_heard"]["text"]
+        assert "keeps no list" in found["master_not_heard"]["text"]
     odd = {"troubles": [{"kind": "later", "severity": "dire", "id": "x", "text": "a\x1b[2Jb"}, 7], "counts": {"later": 31}, "unknown": 1}
     with FakeService({"GET /v2/leader": [{"leader": "x:1"}], "GET /v1/troubles": [odd]}) as new:
         text = command_line.Cli(cluster, master)(["status", PATIENT, new.flag], DOUBTFUL)

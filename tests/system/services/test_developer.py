@@ -182,12 +182,10 @@ def test_unread_previews_count_towards_the_limit(cluster, master):
 
 
 def test_a_preview_is_never_sent_to_a_service_that_would_deploy_it(cluster, master):
-    steps = {"steps": [{"actions": [{"action": "RestartApplication", "app": "/shop/web"}]}]}
-    for build, status, text in (("62f0c48", FAILED, b"nothing was sent"), ("meseta-0.1.0", 0, b"/shop/web: RestartApplication")):
-        with FakeService({"GET /v2/info": [{"buildref": build}], "PUT /v2/apps/shop/web": [steps]}) as service:
-            done = Cli(cluster, master).run(["app", "deploy", "-", "--dry-run", service.flag], WEB.encode())
-        assert done.returncode == status and text in done.stdout + done.stderr
-        assert ("PUT /v2/apps/shop/web" in service.asked) == (status == 0)
+    with FakeService({"GET /v2/info": [{"buildref": "62f0c48"}]}) as marathon:
+        done = Cli(cluster, master).run(["app", "deploy", "-", "--dry-run", marathon.flag], WEB.encode())
+    assert done.returncode == FAILED and b"nothing was sent" in done.stderr
+    assert "PUT /v2/apps/shop/web" not in marathon.asked
 
 
 def test_exec_passes_over_an_instance_whose_agent_is_awaited(cluster):

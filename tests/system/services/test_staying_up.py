@@ -200,7 +200,7 @@ def test_the_limits_of_a_drain(cluster, master, tmp_path):
 
 
 def test_a_drain_goes_on_under_a_service_that_cannot_move(cluster, master):
-    """Marathon and older releases know no /v2/drains. This service names a server without any route as its address."""
+    """Marathon knows no /v2/drains. This service names a server without any route as its address."""
     agent_id = start_agent(cluster, master).state()["id"]
     with FakeService({}) as older:
         marathon = Marathon(cluster, master, webui_url="http://" + older.flag.partition("=")[2]).start()

@@ -13,7 +13,7 @@ import pytest
 from cli import AMBIGUOUS, DENIED, FAILED, NOT_FOUND, USAGE, Cli
 from harness import wait_for
 from lib.node_volumes import describe, make_tar
-from marathon_service import FakeService, Marathon
+from marathon_service import Marathon
 from secure import run_secure
 
 secure = pytest.fixture(run_secure, name="secure")
@@ -190,12 +190,6 @@ def test_an_apps_own_volume(site):
     mesos.fails("volume remove --yes db", NOT_FOUND, "give '/db'")
     mesos("volume remove --yes /db")
     assert not os.path.exists(after["path"])
-
-
-def test_an_older_service(cluster):
-    with FakeService({}) as service:
-        for words in "list", "create data", "import data -", "move data n2":
-            Cli(cluster).fails(f"volume {words} {service.flag}", FAILED, "upgrade mesos-marathon")
 
 
 def test_two_members(secure):

@@ -222,13 +222,13 @@ static bool launches_oci(struct fixture *f, const char *ranges)
     return f->launched_count > count;
 }
 
-// An earlier master passes on the `first_id` that a framework has chosen.
+// The `first_id` that a framework has chosen counts for nothing.
 static void test_only_the_master_gives_ids(void **state)
 {
     struct fixture *f = *state;
     restart_secure(f, NULL);
     assert_false(launches_oci(f, ""));
-    assert_non_null(strstr(f_last_status(f)->message, "Upgrade the masters"));
+    assert_non_null(strstr(f_last_status(f)->message, "no range of ids"));
     assert_false(launches_oci(f, "{'owner':'bob','first_id':65536}"));
     assert_true(launches_oci(f, "{'owner':'ann','first_id':65536}"));
 }

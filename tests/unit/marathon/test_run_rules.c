@@ -2,6 +2,7 @@
 //
 // The single rules by which elements of submitted runs wait and end.
 
+#include "base/codes.h"
 #include "marathon/batch/jobs/run.h"
 #include "model/end_texts.h"
 #include "run_stories.h"
@@ -56,6 +57,7 @@ static void test_a_task_that_seemed_unreachable_gets_its_grace_after_a_removal(v
         world_send_state(&w, task, TASK(UNREACHABLE));
         turn(&w, 1);
         skip_time(&w, 60);
+        task->cause = is_gone ? CODE_NONE : CODE_AGENT_REMOVED;
         end_as(&w, task, is_gone ? TASK(GONE_BY_OPERATOR) : TASK(UNKNOWN), REASON(RECONCILIATION),
                is_gone ? NULL : END_REMOVED_TEXT);
         turn(&w, 3);

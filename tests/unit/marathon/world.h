@@ -34,6 +34,7 @@ struct world_task {
     bool is_over;
     bool is_end_known;         // the core has acknowledged it
     const char *message;       // of its last update; NULL: none
+    unsigned cause;            // likewise, of base/codes.h; 0: none
     int reason;                // likewise; 0: none
     float cpu_seconds, mem_mb; // that it has used; 0: not measured
     const char *order;         // the last message to its executor; NULL: none

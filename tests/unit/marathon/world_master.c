@@ -140,6 +140,8 @@ static void send_status(struct world *w, const struct world_task *task, const ch
     } else if (task != NULL) {
         status.has_uuid = !w->is_exact || task->is_over; // only ends are repeated
         status.message = (char *)(uintptr_t)task->message;
+        status.has_meseta_cause = task->cause != 0;
+        status.meseta_cause = task->cause;
         status.has_reason = task->reason != 0;
         status.reason = (Mesos__V1__TaskStatus__Reason)task->reason;
         status.has_source =

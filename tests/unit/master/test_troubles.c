@@ -312,19 +312,11 @@ static void an_agent_cannot_write_into_a_remedy(void **state)
     }
 }
 
-static void an_earlier_agent_is_judged_by_its_obstacle(void **state)
+static void an_agent_of_apache_mesos_is_named_as_unreported(void **state)
 {
     struct scene *c = *state;
     end_break(&c->w, &c->e[0]);
     connect_agent(c, 0, "M-S0", false);
-    assert_false(
-        end_next(&c->e[0], MESETA__LINK__TO_AGENT__TYPE__REREGISTERED)->registered->takes_troubles);
-    end_send(&c->w, &c->e[0],
-             "{\"type\":\"OBSTACLE\",\"obstacle\":{\"text\":"
-             "\"The disk of the agent's work directory is full\"}}");
-    assert_string_equal(after(c, 1), "agent_disk_full:n0 agents_unreported:n0 ");
-    end_send(&c->w, &c->e[0],
-             "{\"type\":\"OBSTACLE\",\"obstacle\":{\"text\":\"The agent is draining\"}}");
     assert_string_equal(after(c, 1), "agents_unreported:n0 ");
 }
 
@@ -627,7 +619,7 @@ int main(void)
         CASE(planned_restarts_are_no_flaps),
         CASE(an_agent_reports_only_of_itself),
         CASE(an_agent_cannot_write_into_a_remedy),
-        CASE(an_earlier_agent_is_judged_by_its_obstacle),
+        CASE(an_agent_of_apache_mesos_is_named_as_unreported),
         CASE(maintenance_is_a_trouble_only_after_its_window),
         CASE(a_node_that_has_joined_needs_an_agent),
         CASE(next_months_window_hides_no_dead_agent),

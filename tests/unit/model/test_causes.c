@@ -51,11 +51,10 @@ static void test_the_cause_of_a_status(void **state)
         {SOURCE(EXECUTOR), CODE_NONE, END_REBOOTED_TEXT, CODE_OTHER},
         {SOURCE(AGENT), CODE_NONE, "Failed to launch container: " END_REBOOTED_TEXT, CODE_OTHER},
         {SOURCE(MASTER), CODE_NONE, "Role 'Task has duplicate ID' is invalid", CODE_OTHER},
-        // Mesos and earlier releases. The latter also match today's words.
+        // Mesos, and stored updates.
         {SOURCE(AGENT), CODE_NONE, END_REBOOTED_TEXT, CODE_REBOOTED},
         {SOURCE(AGENT), CODE_NONE, "Killed; " END_VANISHED_TEXT, CODE_VANISHED},
         {SOURCE(AGENT), CODE_NONE, END_UNDELIVERED_TEXT, CODE_UNDELIVERED},
-        {SOURCE(MASTER), CODE_NONE, END_REMOVED_TEXT, CODE_AGENT_REMOVED},
         {SOURCE(MASTER), CODE_NONE, END_LATEST_TEXT, CODE_LATEST_STATE},
         {SOURCE(MASTER), CODE_NONE, END_LATEST_TEXT END_AFTER_REBOOT, CODE_UNKNOWN_AFTER_REBOOT},
         {SOURCE(MASTER), CODE_NONE, "Task has duplicate ID: a", CODE_DUPLICATE_TASK_ID},

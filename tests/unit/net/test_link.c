@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "net/frame.h"
 #include "net/link.h"
+#include "net/protocol.h"
 
 // ---- frames ----
 
@@ -269,7 +270,7 @@ static void expect_close(const char *answer, int code, const char *text)
     harness_receive(&pair.h, fd, &request, "\r\n\r\n");
     char *expected AUTO_FREE =
         mem_printf("GET /meseta/link HTTP/1.1\r\nHost: localhost:%u\r\nConnection: Upgrade\r\n"
-                   "Upgrade: meseta-link/1\r\n\r\n",
+                   "Upgrade: meseta-link/1\r\n" PROTOCOL_HEADER ": " PROTOCOL_TEXT "\r\n\r\n",
                    port);
     assert_string_equal(request.data, expected);
     harness_puts(&pair.h, fd, answer);

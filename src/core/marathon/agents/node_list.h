@@ -88,7 +88,7 @@ struct node_list {
     struct node *down;
     size_t user_count;
     struct node_user *users;
-    // The master has left this framework out of `foreign`. An older one does not, nor one whose
+    // The master has left this framework out of `foreign`. Apache's does not, nor one whose
     // ACLs hide the framework from its own principal.
     bool is_without_own;
     // Whether the master offers agents with GPUs only to frameworks that ask for them.
@@ -100,7 +100,7 @@ struct node_list *node_list_free(struct node_list *list); // NULL is fine; retur
 // Returns -EINVAL for an unexpected response.
 int node_list_read(struct node_list *list, const char *text, size_t size, struct error *err);
 bool node_list_has_gpus(const struct node_list *list);
-// An older master tells `gpu_rule` only at `GET /flags`. An unexpected response changes nothing.
+// Apache's master tells `gpu_rule` only at `GET /flags`. An unexpected response changes nothing.
 void node_list_read_flags(struct node_list *list, const char *text, size_t size);
 // Returns the node's value for a constraint's field, or NULL.
 const char *node_value_of(const struct node *node, const char *field);

@@ -525,7 +525,7 @@ void nodes_note_loss(struct marathon *m, const char *agent_id)
 
 // ---- the master's list ----
 
-// Subtracts our own tasks, which an older master counts too. They take reserved resources first.
+// Subtracts our own tasks, which Apache's master counts too. They take reserved resources first.
 static void leave_out_own(struct node *node)
 {
     struct amounts own = held_plainly(node->entry);

@@ -273,7 +273,7 @@ static bool check_volumes(struct rest_call *c, const struct change *change)
 }
 
 // An app that is too large already can still be scaled and deleted. An app without instances
-// launches nothing, so earlier releases served it in full, and it is accepted.
+// launches nothing, so it is accepted.
 static bool check_size(struct rest_call *c, const struct change *change)
 {
     const Marathon__App *next = change->definition;

@@ -229,7 +229,7 @@ static bool check_takings(struct rest_call *c, const struct change *changes, siz
         buf_printf(&takings, "; and %zu more", taken - NAMED_MAX);
     if (taken > 0 && !may_go_on)
         return refuse(c, takings.data, deleted > 0, deleted < taken);
-    if (taken > 0) // `mesos app deploy` of earlier releases knows these first words
+    if (taken > 0)
         rest_warn_of(c, CODE_TAKES_APPS, "This change takes apps from members: %s", takings.data);
     return true;
 }

@@ -285,7 +285,7 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
                     r->agent_id, r->app->id, message);
         quarantine_note_refusal(r->app, r->agent_id, r->id, message);
     }
-    // Agents of older releases refuse operations that ask for feedback.
+    // Agents of older versions of Mesos refuse operations that ask for feedback.
     m->reservations->asks_no_feedback =
         m->reservations->asks_no_feedback || operation_cause(status) == CODE_FEEDBACK_REFUSED;
     // If only the offer had expired, the app has not failed.

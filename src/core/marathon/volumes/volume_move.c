@@ -309,7 +309,7 @@ static void take_failure(struct marathon *m, struct volume *v, struct volume_cop
     volume_note(m, v,
                 "The move to %s has failed, and was cancelled. The agent on %s says: %.500s%s",
                 v->target->node, copy->node, text,
-                status == 404 ? " (an agent of an earlier release cannot move volumes)" : "");
+                status == 404 ? " (an agent of Apache Mesos cannot move volumes)" : "");
     log_warning("Volume '%s': %s", v->name, v->message);
     volume_cancel_move(m, v);
 }

@@ -133,7 +133,6 @@ void agent_gpus_hear(struct agent_gpus *g, const Meseta__Link__ToAgent *message)
 {
     if (g == NULL || message->registered == NULL)
         return;
-    g->is_wanted = message->registered->takes_gpus;
     buf_clear(&g->told);
     agent_gpus_tell_master(g);
 }

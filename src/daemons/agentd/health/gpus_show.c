@@ -15,7 +15,7 @@ enum { HOLDERS_NAMED_MAX = 8 }; // a master takes only 16 troubles of an agent
 
 void agent_gpus_tell_master(struct agent_gpus *g)
 {
-    if (!g->is_wanted || g->checked_at == 0 || g->daemon->agent->state != AGENT_REGISTERED)
+    if (g->checked_at == 0 || g->daemon->agent->state != AGENT_REGISTERED)
         return;
     Meseta__Link__Gpus__Gpu all[GPUS_MAX], *pointers[GPUS_MAX];
     for (size_t i = 0; i < g->gpus->count; i++) {

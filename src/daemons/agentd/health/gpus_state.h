@@ -32,7 +32,6 @@ struct agent_gpus {
     struct timer timer;    // starts a check
     struct program *check; // while it runs
     int pidfd;             // of the last check, which may hang in the kernel; or -1
-    bool is_wanted;        // the master takes reports
     struct buf told;       // the last report, encoded
     unsigned untold_count; // the checks since that report
 };

@@ -235,7 +235,7 @@ static void ask(struct timer *timer, struct instant now)
 
 // ---- the order ----
 
-// Guesses for a master up to 0.5.0, which does not say whether a task may order an upload.
+// Guesses for a task that is launched again from its checkpoint, which lacks the master's word.
 // The service keeps its first principal: that of a master which may be gone, or a login from before
 // the cluster was secure. A new member is also unlisted for a moment, but runs tasks as herself.
 static bool guess_may_order(const struct agent_daemon *d, const struct agent_executor *e)

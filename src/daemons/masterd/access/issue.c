@@ -23,7 +23,6 @@ struct issue {
     const char *certificates[MEMBER_KIND_COUNT];
     int64_t began;
     bool is_join, shows_roster;
-    bool may_move; // a master takes the first of `hosts` as its address
 };
 
 // ---- the steps ----
@@ -249,29 +248,22 @@ static int decide_renewal(struct access_job *job, struct access_grant *ret_grant
 {
     struct master_access *s = job->shell;
     struct issue *issue = job->state;
-    const char *hosts[1 + PKI_HOSTS_MAX] = {0};
-    size_t count = 0;
-    // The door of an earlier release may put first an address to which its master never moves.
-    const Meseta__Roster__Roster__Master *master =
-        roster_find_master(membership_roster(), issue->keys[0]);
-    if (master != NULL && !issue->may_move && issue->hosts->count > 0)
-        hosts[count++] = arena_strdup(job->arena, roster_master_host(master).text);
+    const char *hosts[PKI_HOSTS_MAX] = {0};
     for (size_t i = 0; i < issue->hosts->count; i++)
-        hosts[count++] = issue->hosts->names[i];
+        hosts[i] = issue->hosts->names[i];
     issue->object = issue->keys[0];
     // The core may hold a removal that is not durable. The published roster never does.
     if (roster_is_revoked(membership_roster(), issue->keys[0]))
         return error_tag(&job->err, CODE_KEY_REVOKED,
                          error_set(&job->err, -EACCES,
-                                   ACCESS_REVOKED_TEXT
-                                   ", since its machine or laptop was removed: join "
-                                   "again, with a new token from an admin"));
+                                   "The cluster has revoked this key, since its machine or laptop "
+                                   "was removed: join again, with a new token from an admin"));
     if (access_check_move(s, issue->keys[0], issue->hosts, &job->err) < 0)
         return job->err.code;
     // A laptop has no door that follows the roster.
     issue->shows_roster = map_has(access_table(s->core, ACCESS_LAPTOPS), issue->keys[0]);
-    return access_renew(s->core, issue->keys[0], hosts, count, access_now(s), ret_grants,
-                        &job->err);
+    return access_renew(s->core, issue->keys[0], hosts, issue->hosts->count, access_now(s),
+                        ret_grants, &job->err);
 }
 
 static void serve_renewal(void *ctx, struct http_request *r)
@@ -285,7 +277,6 @@ static void serve_renewal(void *ctx, struct http_request *r)
         return;
     renew = issue->body;
     issue->decide = decide_renewal;
-    issue->may_move = text_is_equal(http_query(r, "may_move"), "true");
     issue->requests[0] = renew->request;
     issue->hosts = arena_alloc(issue->job->arena, sizeof(*issue->hosts));
     access_job_run(issue->job, verify_requests, decide);

@@ -114,7 +114,7 @@ int access_logins_check(const struct master_access *s, const char *name, struct 
         return 0;
     return error_set(err, -EAGAIN,
                      "A group admits a new user only once mesos-marathon has listed its logins, "
-                     "and it does not: try again when it runs, and is upgraded");
+                     "and it does not: try again when it runs");
 }
 
 void access_logins_free(struct master_access *s)

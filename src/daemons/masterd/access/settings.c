@@ -202,20 +202,6 @@ const struct api_route access_settings_routes[] = {
     {0},
 };
 
-const char *access_settings_find_silent_master(const struct master_access *s)
-{
-    const Meseta__Roster__Roster *roster = roster_message(membership_roster());
-    for (size_t i = 0; i < roster->n_masters; i++) {
-        bool has_reported = roster->masters[i] == membership_own_master();
-        LIST_FOREACH (&s->reporters, struct waiter, link, w)
-            has_reported |= w->peer.daemon == SETTINGS_MASTER &&
-                            strcmp(w->peer.node, roster->masters[i]->name) == 0;
-        if (!has_reported)
-            return roster->masters[i]->name;
-    }
-    return NULL;
-}
-
 // ---- the list ----
 
 struct listing {

@@ -348,9 +348,6 @@ void access_cancel_change(struct master_access *s)
 static int check_wish(const struct master_access *s, const Meseta__Access__Settings *wish,
                       struct error *err)
 {
-    // An earlier master refuses a registry that has settings, so none may be among the voters.
-    const char *silent =
-        access_settings(s->core) == NULL ? access_settings_find_silent_master(s) : NULL;
     if (wish->n_changes == 0 || wish->n_changes > CHANGES_MAX || wish->has_is_locking ||
         wish->has_is_closing)
         return error_set(err, -EINVAL, "Give 1 to %d 'changes', and nothing about a lock",
@@ -365,11 +362,6 @@ static int check_wish(const struct master_access *s, const Meseta__Access__Setti
                          "The cluster stores settings only after `mesos cluster lock`");
     if (s->change != NULL)
         return error_set(err, -EAGAIN, "Another change of the settings is being checked");
-    if (silent != NULL)
-        return error_set(err, -EAGAIN,
-                         "The master %s is down, or is of a release without cluster settings. "
-                         "Start, upgrade or remove it before the cluster's first setting",
-                         silent);
     return wish->has_lifetime_seconds ? access_check_lifetime(wish->lifetime_seconds, err) : 0;
 }
 

@@ -192,8 +192,6 @@ void access_settings_load(struct master_access *s); // gives the core's record t
 void access_settings_store(void *ctx, const Meseta__Settings__Stored *stored); // and commits
 void access_settings_tend(struct master_access *s);                            // once a second
 void access_settings_judge(const struct master_access *s, struct instant now);
-// The name of a master that has not reported its settings, or NULL.
-const char *access_settings_find_silent_master(const struct master_access *s);
 // These two write members of an open object, and no secret.
 void access_settings_put(struct master_access *s, struct json_writer *w);
 void access_settings_put_one(struct json_writer *w, const Meseta__Settings__Setting *one);

@@ -124,11 +124,6 @@ static int read_answer(void *ctx, struct standby *peer, struct error *err)
     const struct http_answer *answer = &peer->answer;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *json;
-    if (answer->status == 404) {
-        text_format(peer->version, sizeof(peer->version), "< %s", MESETA_VERSION);
-        troubles_drop_source(t->set, peer->address);
-        return 0;
-    }
     if (answer->status != 200)
         return error_set(err, -1, "status %d", answer->status);
     if (answer->body.overflow || answer->body.size == 0 ||

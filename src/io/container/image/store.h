@@ -30,7 +30,7 @@ struct image_store {
     int lock_fd;
 };
 
-// -EAGAIN: a prune of an earlier release holds the store's lock exclusively.
+// -EAGAIN: another program holds the store's lock exclusively.
 int image_store_open(struct image_store *store, const char *path, struct error *err);
 // Removes what this process has left in staging/.
 void image_store_close(struct image_store *store);

@@ -76,8 +76,7 @@ static int check(struct container *container, struct error *err)
                          "containers");
     if (!id_range_is_valid(oci->first_id))
         return error_set(err, -EINVAL,
-                         "The runtime 'oci' needs a range of ids, and the master has given none. "
-                         "Upgrade the masters");
+                         "The runtime 'oci' needs a range of ids, and the master has given none");
     if (oci->working_dir != NULL && oci->working_dir[0] != '/' && oci->working_dir[0] != '\0')
         return error_set(err, -EINVAL, "The working directory '%s' is not absolute",
                          oci->working_dir);

@@ -17,7 +17,7 @@
 #include <sys/socket.h>
 
 // The executor's last argument: the pid of the first process, its socket, and the spawner's socket
-// or -1. An earlier executor refuses the argument, so it cannot run the task on the host.
+// or -1.
 #define OCI_EXECUTOR_FORMAT "--oci=%d,%d,%d"
 
 struct oci_request {

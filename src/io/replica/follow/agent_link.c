@@ -54,6 +54,7 @@ struct agent_link {
     bool is_stopping;    // no more tries
     int refusal;         // the HTTP status that ended the last try; 0: none
     bool met_other;      // the last try led to another cluster
+    bool met_release;    // or to a release that this one does not work with
     unsigned failures;   // since the last open connection
     struct timer retry;
     struct membership_follower follower;
@@ -66,7 +67,7 @@ struct agent_link {
     const struct roster *own_roster;
     struct list_watch *list; // It supplies the connections. NULL: the link makes them.
     bool has_retried_login;  // A refusal of the certificate was passed over since the last opening.
-    bool leader_sends_roster, leader_has_settings, leader_takes_moves;
+    bool leader_sends_roster, leader_has_settings;
     char *roster_text;      // The link has announced this roster, or has got it from the leader.
     bool is_leaders_roster; // The connected leader has that roster.
     uint64_t roster_version, roster_serial;
@@ -155,6 +156,7 @@ static void on_open(void *ctx, struct link *link)
 {
     struct agent_link *l = ctx;
     const struct cluster_claim claim = cluster_claim_parse(link_header(link, CLUSTER_HEADER));
+    l->met_release = false;
     l->met_other = l->callbacks.accepts != NULL && !l->callbacks.accepts(l->ctx, &claim);
     if (l->met_other) {
         leave_other_cluster(l, &claim);
@@ -173,7 +175,6 @@ static void on_open(void *ctx, struct link *link)
     if (l->own_roster != NULL)
         compare_rosters(l, link_header(link, ROSTER_DIGEST_HEADER));
     l->leader_has_settings = link_header(link, SETTINGS_HEADER) != NULL;
-    l->leader_takes_moves = text_is_equal(link_header(link, SETTINGS_HEADER), SETTINGS_AND_MOVES);
     struct address peer = l->address;
     address_parse(link_peer(link), peer.port, &peer, NULL);
     l->callbacks.on_open(l->ctx, link_local_ip(link), peer.host, peer.port);
@@ -228,6 +229,7 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
     if (err == NULL || err->code != -EREMCHG) {
         l->refusal = link_refusal(link);
         l->met_other = false;
+        l->met_release = err != NULL && err->code == -EPROTONOSUPPORT;
     }
     link_free(link);
     l->link = NULL;
@@ -264,6 +266,7 @@ static const struct link_callbacks link_callbacks = {
 static void add_headers(struct agent_link *l)
 {
     link_set_authorization(l->link, l->authorization);
+    link_check_release(l->link, l->address.host, l->address.port);
     leader_watch_introduce(l->watch, l->link);
     if (l->own_roster != NULL)
         announce_roster(l);
@@ -466,6 +469,8 @@ const char *agent_link_refusal(const struct agent_link *l)
         return "it has removed this machine; see the log of mesos-door";
     if (l->met_other)
         return "it leads another cluster; the agent's log has the ways out";
+    if (l->met_release)
+        return "its release is too far from this agent's; see docs/admin/upgrading.md";
     switch (l->refusal) {
     case 401:
         if (membership_roster() != NULL)
@@ -549,11 +554,6 @@ void agent_link_put_status(const struct agent_link *l, struct buf *out)
         json_key_string(&w, "obstacle", obstacle.data);
     }
     json_object_close(&w);
-}
-
-bool agent_link_takes_moves(const struct agent_link *l)
-{
-    return l->is_open && l->leader_takes_moves;
 }
 
 void agent_link_connect_anew(struct agent_link *l)

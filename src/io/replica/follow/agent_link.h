@@ -60,8 +60,6 @@ const char *agent_link_roster(const struct agent_link *link, uint64_t *ret_seria
 bool agent_link_needs_door(const struct agent_link *link);
 // Appends the status for the door.
 void agent_link_put_status(const struct agent_link *link, struct buf *out);
-// Whether the connected leader lets the agent keep its id at another address or host name.
-bool agent_link_takes_moves(const struct agent_link *link);
 // Gives up the connections to all masters, which an address that is gone has left open.
 void agent_link_connect_anew(struct agent_link *link);
 // Sends a report of the agent's settings, if a leader that takes such reports is connected.

@@ -59,7 +59,7 @@ bool leader_view_leads(const struct leader_view *view); // whether its sender le
 // -EBADMSG: it is no such answer. Addresses that cannot be parsed are left out.
 int leader_view_parse(const char *json, size_t size, struct leader_view *ret_view,
                       struct error *err);
-// Masters of Apache Mesos and of earlier releases lack LEADER_PATH. This makes a view from the
+// Masters of Apache Mesos lack LEADER_PATH. This makes a view from the
 // Location of their /redirect (NULL: no leader). Addresses serve as ids.
 void leader_view_from_redirect(const struct address *sender, const char *location,
                                struct leader_view *ret_view);

@@ -66,7 +66,7 @@ struct peer {
     bool is_open;
     char key[TLS_FINGERPRINT_SIZE];       // in a secure cluster, while it is open
     char reached_ip[TRANSPORT_NAME_SIZE]; // likewise
-    bool refuses;                         // the last try has failed at the password or at TLS
+    bool refuses; // the last try has failed at the login, TLS or the release
     char *problem;
 };
 
@@ -137,7 +137,8 @@ static void on_peer_closed(void *ctx, struct link *link, const struct error *err
 {
     struct peer *peer = ctx;
     int status = link_refusal(link);
-    peer->refuses = status == 401 || status == 426 || err->code == -EPROTO;
+    peer->refuses =
+        status == 401 || status == 426 || err->code == -EPROTO || err->code == -EPROTONOSUPPORT;
     peer_fail(peer,
               status == 401 && membership_roster() != NULL && peer->links->authorization == NULL
                   ? "its roster does not list this machine, or it needs --group_credential"
@@ -173,6 +174,7 @@ static void peer_connect(struct peer *peer)
         link_add_header(peer->link, RECEIVER_HEADER, master->key);
     peer->connected_at = env_now(links->env).mono;
     link_make_vital(peer->link, MEMBER_LINK_PATH, 0);
+    link_check_release(peer->link, peer->address.host, peer->address.port);
     if (links->is_plain)
         link_speak_plainly(peer->link);
     if (links->authorization != NULL)

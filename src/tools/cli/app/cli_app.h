@@ -42,8 +42,7 @@ enum cli_lookup_need {
     CLI_LOOKUP_WANTED,     // a failure is a warning, and gives NULL
     CLI_LOOKUP_INCIDENTAL, // likewise, and so is a digest that was rolled back
 };
-// These two resolve the tag of an app that has a digest. An earlier release answers the first with
-// CLI_ERROR_NOT_FOUND.
+// These two resolve the tag of an app that has a digest.
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
 int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lookup_need need,
                        const char **ret_digest, struct error *err);

@@ -96,7 +96,7 @@ static int run_session(struct forward *f, const struct app_view *view,
     const struct cli_exec exec = {.words = words, .is_interactive = port != NULL};
     r = cli_task_exec_in(cli, &place.agent->sandbox.agent, place.container, &exec, err);
     if (r == CLI_ERROR_FAILED)
-        return cli_wrap(err, r, "Cannot forward on %s, which needs Meseta 0.6.0", task->node);
+        return cli_wrap(err, r, "Cannot forward on %s", task->node);
     return r;
 }
 

@@ -133,7 +133,7 @@ int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **t
     const char separator = strchr(*target, '?') != NULL ? '&' : '?';
     const char *digest = NULL;
     struct app_view view;
-    struct error ignored; // the restart itself is refused, or an earlier release resolves the tag
+    struct error ignored; // the restart itself is then refused
     if (cli_has_flag(cli, "keep-image")) {
         *target = arena_printf(cli->arena, "%s%ckeepImage=true", *target, separator);
         return 0;

@@ -102,18 +102,6 @@ static struct json_tree *find_differences(struct arena *arena, const struct json
     return cli_diff_find(arena, before, after);
 }
 
-// An earlier release of the service names only the steps.
-static void print_steps(struct cli *cli, const struct json_tree *steps)
-{
-    JSON_TREE_FOREACH (steps, step)
-        JSON_TREE_FOREACH (json_tree_get(step, "actions"), action)
-            cli_say(cli, "%s: %s",
-                    json_tree_text(action, json_tree_has(action, "pod") ? "pod" : "app"),
-                    json_tree_text(action, "action"));
-    cli_say(cli,
-            "mesos-marathon is too old to show the fields that differ. Upgrade it to see them.");
-}
-
 int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err)
 {
     struct json_tree *plan, *sent;
@@ -138,8 +126,6 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
     }
     JSON_TREE_FOREACH (changes, one)
         print_change(cli, one, change->target);
-    if (steps->count > 0 && changes->type == JSON_TREE_NULL)
-        print_steps(cli, steps);
     cli_say(cli, "%s",
             steps->count > 0 ? "This was a dry run: nothing was changed."
                              : "No app or pod would change.");

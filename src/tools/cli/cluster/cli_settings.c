@@ -35,12 +35,7 @@ enum {
 
 int cli_settings_get(struct cli *cli, struct json_tree **ret_json, struct error *err)
 {
-    int r = cli_access_ask(cli, "GET", TARGET, NULL, ret_json, err);
-    if (r == 0 && !json_tree_has(*ret_json, "settings"))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The leading master is of a release without cluster settings. Upgrade "
-                         "all masters");
-    return r;
+    return cli_access_ask(cli, "GET", TARGET, NULL, ret_json, err);
 }
 
 static const char *text_of(struct cli *cli, const struct json_tree *json, const char *key)

@@ -20,45 +20,15 @@ enum {
 
 // ---- getting it ----
 
-// Makes a summary for a service of an earlier release: each of the first ten tasks is a cause.
-static int make_summary(struct cli *cli, const char *id, struct json_tree *run, struct error *err)
-{
-    struct json_tree *summary = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL), *troubled;
-    struct json_tree *causes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    int r = cli_run_get(cli, id, "embed=elements&limit=10&state=CANCELLED," CLI_FAILED_STATES,
-                        &troubled, err);
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(troubled, "elements"), element) {
-        struct json_tree *cause = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-        struct json_tree *examples = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-        json_tree_add(examples, json_tree_copy(cli->arena, element));
-        json_tree_set(cause, "state", json_tree_copy(cli->arena, json_tree_get(element, "state")));
-        json_tree_set(cause, "count", json_tree_new_integer(cli->arena, 1));
-        json_tree_set(
-            cause, "indices",
-            json_tree_new(cli->arena, JSON_TREE_TEXT, cli_run_text(cli, element, "index")));
-        json_tree_set(cause, "examples", examples);
-        json_tree_add(causes, cause);
-    }
-    int64_t all = cli_run_count_failed(troubled) +
-                  json_tree_integer(json_tree_get(troubled, "counts"), "CANCELLED");
-    int64_t others = json_tree_has(troubled, "next") ? all - (int64_t)causes->count : 0;
-    json_tree_set(summary, "causes", causes);
-    json_tree_set(summary, "withOtherCauses", json_tree_new_integer(cli->arena, others));
-    json_tree_set(run, "summary", summary);
-    return 0;
-}
-
 int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
                         struct json_tree **ret_run, struct error *err)
 {
     int r = cli_run_get(cli, id, arena_printf(cli->arena, "embed=summary%s", query), ret_run, err);
     if (r != 0)
         return r;
-    if ((*ret_run)->type != JSON_TREE_OBJECT)
+    if (!json_tree_has(*ret_run, "summary"))
         return error_set(err, CLI_ERROR_FAILED, "mesos-marathon's answer is no job");
-    return json_tree_has(*ret_run, "summary") ? 0 : make_summary(cli, id, *ret_run, err);
+    return 0;
 }
 
 bool cli_run_is_anothers(struct cli *cli, const char *id)

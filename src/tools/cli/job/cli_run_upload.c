@@ -120,7 +120,8 @@ static int send_to(struct sending *s, const char *agent_id, struct json_tree *su
     }
     cli_progress_end();
     if (answer.status == 404)
-        return error_set(err, CLI_ERROR_FAILED, "Its agent needs an upgrade");
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Its agent is of Apache Mesos, which takes no uploads");
     if (r != 0)
         return r;
     struct json_tree *upload = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);

@@ -188,7 +188,7 @@ int cli_run_list(struct cli *cli, struct error *err)
     return 0;
 }
 
-// Metronome and earlier releases have no such runs, so an error is no failure.
+// Metronome has no such runs, so an error is no failure.
 static const struct json_tree *get_active(struct cli *cli)
 {
     struct json_tree *answer;

@@ -62,7 +62,7 @@ int cli_run_wait_for(struct cli *cli, const char *const *ids, size_t count, bool
 int cli_run_wait(struct cli *cli, struct error *err);
 
 // ---- cli_run_report.c ----
-// Gets the run with its `summary`, also from an earlier release. `query` has further parameters.
+// Gets the run with its `summary`. `query` has further parameters.
 int cli_run_get_summary(struct cli *cli, const char *id, const char *query,
                         struct json_tree **ret_run, struct error *err);
 // Appends each cause with what its programs wrote last, and the commands that lead on.

@@ -280,12 +280,8 @@ int move_read_masters(struct move *m, struct error *err)
         return r;
     if (json_tree_get(m->leader_status, "denied")->count > 0)
         return refuse_partial_view(m, err);
-    // Only Meseta has this flag. Its earlier releases lack /move.
+    // Only Meseta has this flag.
     m->leader_kind = json_tree_has(m->leader_flags, "log_format") ? MOVE_MESETA : MOVE_MESOS;
-    if (r != 0 && m->leader_kind == MOVE_MESETA) {
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The leader is an earlier release of Meseta. Upgrade the masters first");
-    }
     if (m->leader_kind == MOVE_MESOS)
         take_quorum(m, m->leader_flags);
     m->has_election = json_tree_has(m->leader_flags, "zk");

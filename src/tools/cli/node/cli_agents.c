@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -16,7 +17,6 @@
 #include "cli/node/cli_node.h"
 #include "model/attributes.h"
 #include "model/node_name.h"
-#include "model/sentences.h"
 #include "model/task_state.h"
 #include "model/trouble_machine.h"
 #include "wire/json_tree.h"
@@ -72,8 +72,7 @@ static const char *state_of(const agent_message *agent, const struct json_tree *
         return "active";
     if (obstacle == NULL)
         return "disconnected";
-    enum code cause = sentence_code_unless(code_of_name(json_tree_text(obstacle, "obstacle_code")),
-                                           SENTENCE_OF_AGENT, json_tree_text(obstacle, "obstacle"));
+    enum code cause = code_of_name(json_tree_text(obstacle, "obstacle_code"));
     return cause == CODE_DISK_FULL ? "disk_full" : "blocked";
 }
 

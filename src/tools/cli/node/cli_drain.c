@@ -311,10 +311,10 @@ static int do_without(struct cli *cli, const struct cli_drain *drain, int code, 
     *err = own;
     if (lacks_route && cli_has_flag(cli, "service"))
         return error_set(err, CLI_ERROR_FAILED,
-                         "Not drained, since --service cannot move instances: it is Marathon, an "
-                         "older release, or no service. " WAY_OUT);
+                         "Not drained, since --service cannot move instances: it is Marathon, or "
+                         "no service. " WAY_OUT);
     if (lacks_route) { // no drain could be better, and scripts rely on the command
-        fprintf(stderr, "Warning: mesos-marathon is Marathon or an older release, and cannot start "
+        fprintf(stderr, "Warning: The service is Marathon, and cannot start "
                         "replacements first. Its instances there end now\n");
         return 0;
     }

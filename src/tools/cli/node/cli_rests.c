@@ -15,9 +15,6 @@ static int read_rests(struct cli *cli, const struct json_tree **ret_rests, struc
 {
     struct json_tree *json;
     int r = cli_app_ask(cli, "GET", "/v2/rests", NULL, &json, err);
-    if (r == CLI_ERROR_NOT_FOUND && err->cause != CODE_NO_SUCH_FRAMEWORK)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "This service puts no agents to rest: upgrade mesos-marathon");
     if (r == 0)
         *ret_rests = json_tree_get(json, "rests");
     return r;

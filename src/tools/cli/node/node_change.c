@@ -44,7 +44,7 @@ static int send_labels(struct cli *cli, const struct cli_node *node,
     int r = cli_master_ask(cli, &request, &answer, err);
     struct error ignored;
     if (r == CLI_ERROR_NOT_FOUND && cli_master_get(cli, "/labels", &answer, &ignored) == r)
-        return error_set(err, CLI_ERROR_FAILED, "This master keeps no labels. Upgrade the masters");
+        return error_set(err, CLI_ERROR_FAILED, "Apache's master keeps no labels");
     return r;
 }
 

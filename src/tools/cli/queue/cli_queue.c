@@ -31,15 +31,8 @@ enum { ACCOUNT_SETTINGS = 5 }; // an account has the first of these
 static int ask(struct cli *cli, const char *method, const char *target,
                const struct json_tree *body, struct json_tree **ret_json, struct error *err)
 {
-    int r = cli_app_ask(cli, method, target, body != NULL ? cli_json_text(cli, body) : NULL,
-                        ret_json, err);
-    // An older service takes these paths for Metronome's queue.
-    bool is_unknown = r == CLI_ERROR_NOT_FOUND &&
-                      (err->cause == CODE_NO_SUCH_PATH || err->cause == CODE_INVALID_ID);
-    if (is_unknown || (r == 0 && ret_json != NULL && (*ret_json)->type != JSON_TREE_OBJECT))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "This service has no shared queue: upgrade mesos-marathon");
-    return r;
+    return cli_app_ask(cli, method, target, body != NULL ? cli_json_text(cli, body) : NULL,
+                       ret_json, err);
 }
 
 static int find_path(struct cli *cli, const char *root, const char **ret_path, struct error *err)

@@ -501,11 +501,10 @@ static bool hides_work(const struct roll_call *roll)
            json_tree_has(roll->leader->troubles, "hides_work");
 }
 
-// Returns whether the item says that a node does not answer. An earlier master tells only the kind.
+// Returns whether the item says that a node does not answer.
 static bool is_outage(const struct json_tree *item)
 {
-    return json_tree_is_true(item, "outage") || has(item, "kind", "agent_disconnected") ||
-           has(item, "kind", "agent_unreachable");
+    return json_tree_is_true(item, "outage");
 }
 
 static bool is_of_work(const struct json_tree *item)

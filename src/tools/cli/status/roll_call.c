@@ -193,7 +193,7 @@ static void take_troubles(struct question *q, const struct cli_answer *answer)
         daemon->troubles = json;
     else if (answer->status == 404 || answer->status == 307)
         error_set(&daemon->refusal, CLI_ERROR_NOT_FOUND,
-                  "it is of an earlier release, which keeps no list. Upgrade it");
+                  "it keeps no list of problems, like Apache Mesos and Marathon");
     else if (answer->status == 401 && daemon->is_service && q->asking->roll->withholds_login)
         error_set(&daemon->refusal, CLI_ERROR_DENIED,
                   "it wants a login, and gets none while its framework is not active. If it is "

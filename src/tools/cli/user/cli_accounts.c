@@ -178,10 +178,6 @@ static int add_group(struct cli *cli, const Meseta__Access__NewAccount *wish, st
     int r = add_account(cli, wish, &group, err);
     if (r != 0)
         return r;
-    if (!json_tree_is_true(group, "is_group"))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The leading master knows no groups, and has added a user of that name. "
-                         "Remove that user, and upgrade the masters");
     if (cli->output == CLI_JSON)
         cli_app_put_json(cli, group);
     else

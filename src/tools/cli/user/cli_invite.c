@@ -117,7 +117,6 @@ int cli_user_invite(struct cli *cli, struct error *err)
 
 // ---- listing and removing ----
 
-// A master of an earlier release lacks the route, and has no sessions.
 bool cli_user_add_browsers(struct cli *cli, struct json_tree *people)
 {
     struct json_tree *json;

@@ -53,8 +53,6 @@ static int ask(struct cli *cli, const struct order *order, const char *progress,
             json_tree_set(body, members[i][0],
                           json_tree_new(cli->arena, JSON_TREE_TEXT, members[i][1]));
     int r = cli_app_ask(cli, "POST", "/v2/backups", cli_json_text(cli, body), &json, err);
-    if (r == CLI_ERROR_NOT_FOUND)
-        return error_set(err, CLI_ERROR_FAILED, "This service has no backups: upgrade it");
     if (r != 0)
         return r;
     struct wait wait = {cli_app_path(cli, "/v2/backups", json_tree_text(json, "id"), ""), progress,

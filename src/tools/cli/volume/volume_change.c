@@ -146,12 +146,10 @@ int cli_volume_make_sized(struct cli *cli, int64_t megabytes, const struct json_
 
 int cli_volume_create(struct cli *cli, struct error *err)
 {
-    const struct json_tree *rows, *row;
+    const struct json_tree *row;
     const char *given = cli_flag_value(cli, "size");
     int64_t size = VOLUME_SIZE_DEFAULT;
     int r = given != NULL ? cli_volume_read_size(given, &size, err) : 0;
-    if (r == 0)
-        r = cli_volume_read_rows(cli, &rows, err); // it names an older service
     if (r == 0)
         r = cli_volume_make_sized(cli, size, &row, err);
     if (r == 0)

@@ -101,9 +101,8 @@ static int ask(struct stream *s, const struct cli_volume_transfer *transfer, con
     if (answer.status == 409 && transfer->moment != NULL && !transfer->is_unused)
         return error_set(err, r, "The agent on %s needs an upgrade to pause tasks for an export",
                          transfer->agent->host);
-    if (answer.status == 404) // an earlier release lacks the route
-        return cli_wrap(err, r, "The agent on %s lacks the volume, or needs an upgrade",
-                        transfer->agent->host);
+    if (answer.status == 404)
+        return cli_wrap(err, r, "The agent on %s lacks the volume", transfer->agent->host);
     return r;
 }
 

@@ -55,7 +55,7 @@ static bool add_state(struct rest_call *c, const char *word, unsigned *states)
         c->answer->code = CODE_NO_SUCH_STATE;
     }
     *states |= found;
-    // Clients name these four for "failed", since an earlier service knows no other failure.
+    // Clients name these four for "failed", which includes a preemption.
     const unsigned failures = 1U << ELEMENT_FAILED | 1U << ELEMENT_TIMEOUT |
                               1U << ELEMENT_OUT_OF_MEMORY | 1U << ELEMENT_NODE_FAIL;
     if ((*states & failures) == failures)

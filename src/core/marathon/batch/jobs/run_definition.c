@@ -383,7 +383,7 @@ static void set_kind(struct run *run, const Marathon__Submission *given)
     }
     // No offer shows that a share has become free.
     run->is_picky = run->nodes > 1 || run->counts_tasks || gpu_is_share(run->gpus);
-    run->has_constraints |= gpu_is_share(run->gpus); // an older agent cannot share
+    run->has_constraints |= gpu_is_share(run->gpus); // Apache's agents cannot share
     run->kind = mem_strdup(kind.data);
 }
 

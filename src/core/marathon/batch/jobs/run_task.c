@@ -103,7 +103,6 @@ static void set_variables(struct making *t)
         set(t, "MESOS_JOB_SECURE", "1");
     if (run->marathon->options.names_slurm_nodes)
         set(t, "MESOS_JOB_USES_NAMES", "1");
-    // The service asks for this, not sbatch: an earlier service would miss the late end of a rank.
     if (run->overtime_s > 0)
         set(t, TASK_GRACE_AT_OOM_VARIABLE, "1");
     if (run->nodes > 1)

@@ -221,7 +221,7 @@ void upload_note_start(const struct instance *i)
     copy->former = swap_copy(i, copy);
 }
 
-// An agent of an earlier release runs a task without its copy, which then cannot start.
+// An agent of Apache Mesos runs a task without its copy, which then cannot start.
 void upload_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     const struct run *run = run_of(i->app);

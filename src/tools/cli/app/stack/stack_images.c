@@ -121,12 +121,8 @@ int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct 
     JSON_TREE_FOREACH (wanted, one)
         if (r == 0)
             r = cli_app_begin_lookup(cli, find_holder(stack, one->key), err);
-    if (r == CLI_ERROR_NOT_FOUND && cli_has_flag(cli, "pull"))
-        return error_set(err, CLI_ERROR_FAILED,
-                         "--pull needs a newer mesos-marathon. Until it is upgraded, `mesos app "
-                         "restart` runs a newer push");
-    if (r != 0) // an earlier release resolves each tag when a task starts
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r;
+    if (r != 0)
+        return r;
     JSON_TREE_FOREACH (wanted, one) {
         const struct json_tree *holder = find_holder(stack, one->key);
         const char *fresh = NULL;

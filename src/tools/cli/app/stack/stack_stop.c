@@ -11,16 +11,6 @@
 #include "cli/app/stack/cli_stack.h"
 #include "remote/cli_progress.h"
 
-// An earlier service would ignore the parameters, and so forget the numbers or change the images.
-static int check_release(const struct json_tree *app, struct error *err)
-{
-    return json_tree_has(app, "instancesBeforeStop")
-               ? 0
-               : error_set(err, CLI_ERROR_FAILED,
-                           "This needs mesos-marathon of Meseta 0.6.0. Scale or restart the apps "
-                           "one by one");
-}
-
 static bool is_stopped(const struct json_tree *app)
 {
     return json_tree_integer(app, "instancesBeforeStop") > 0;
@@ -39,7 +29,7 @@ static int read_services(struct cli *cli, const struct cli_stack *stack,
     JSON_TREE_FOREACH (apps, app)
         if (cli_stack_has_app(app))
             json_tree_add(*ret_services, json_tree_copy(cli->arena, app));
-    return apps->count > 0 ? check_release(apps->first, err) : 0;
+    return 0;
 }
 
 static void add_id(struct cli *cli, struct json_tree *ids, const struct json_tree *app)
@@ -113,7 +103,10 @@ static int find_one(struct cli *cli, struct json_tree **ret_apps, struct error *
                              : "is a one-time step. `mesos app restart` runs it again");
     *ret_apps = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     json_tree_add(*ret_apps, json_tree_copy(cli->arena, view.shown));
-    return check_release(view.shown, err);
+    if (!json_tree_has(view.shown, "instancesBeforeStop"))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Marathon would forget the number of instances. Scale the app instead");
+    return 0;
 }
 
 static int change_numbers(struct cli *cli, const char *id, const struct json_tree *apps,

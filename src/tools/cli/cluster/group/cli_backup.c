@@ -183,12 +183,6 @@ static int remove_old(struct cli *cli, const struct plan *plan, const struct bac
                       const char *saved, struct error *err)
 {
     glob_t found;
-    // A master of an earlier release names no cluster, so two of them would share a prefix.
-    if (backup->kind == BACKUP_OF_REGISTRY && backup->cluster.id[0] == '\0') {
-        fprintf(stderr, "mesos: No backup is removed until the leading master is upgraded, because "
-                        "it does not name its cluster\n");
-        return 0;
-    }
     cli_backup_list(plan->path, name_prefix(cli, plan, backup), ".db", &found);
     int r = cli_backup_remove_old(cli, &found, plan->keep, saved, tell_loss_between, err);
     globfree(&found);

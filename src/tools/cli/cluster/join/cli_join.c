@@ -504,7 +504,6 @@ static int list_settings(struct cli *cli, struct join_plan *plan, struct error *
                               err);
 }
 
-// A leader of an earlier release sends no settings.
 static int save_settings(struct cli *cli, const struct join_folder *folder,
                          const struct json_tree *all, struct error *err)
 {

@@ -13,13 +13,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/codes.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_join.h"
 #include "cli/frame/cli_story.h"
 #include "env/machine.h"
-#include "model/sentences.h"
 #include "remote/cli_membership.h"
 #include "remote/cli_progress.h"
 #include "remote/cli_race.h"
@@ -146,7 +146,7 @@ int join_act_as_machine(struct cli *cli, const char *folder, struct error *err)
 }
 
 // Names the flags and password files in which a standby differs from its leader. `view` is the
-// standby's /members. A leader of an earlier release does not tell them.
+// standby's /members.
 static void warn_of_differences(struct cli *cli, const struct json_tree *view)
 {
     const char *own = json_tree_text(view, "name");
@@ -195,8 +195,7 @@ static size_t count_voters(struct cli *cli, const struct address *member,
     }
     const char *obstacle = json_tree_text(view, "obstacle");
     error_set(why, CLI_ERROR_FAILED, "%s", obstacle[0] != '\0' ? obstacle : "it has not caught up");
-    why->cause = sentence_code_unless(code_of_name(json_tree_text(view, "obstacle_code")),
-                                      SENTENCE_OF_MEMBER, obstacle);
+    why->cause = code_of_name(json_tree_text(view, "obstacle_code"));
     return votes && json_tree_is_true(view, "has_quorum") ? count : 0;
 }
 

@@ -110,14 +110,12 @@ static struct found_master *identify(struct readdress *a, const char *host, uint
         json_tree_read(a->cli->arena, answer.body, answer.size, &json, why) != 0)
         return NULL;
     for (struct found_master *one = a->masters; one < a->masters + a->count; one++) {
-        // A master of an earlier release does not name itself, and cannot have moved.
-        if (json_tree_has(json, "self") ? strcmp(json_tree_text(json, "self"), one->name) == 0
-                                        : strcmp(host, one->former) == 0 && port == one->port) {
+        if (strcmp(json_tree_text(json, "self"), one->name) == 0) {
             one->answer = json;
             return one;
         }
     }
-    error_set(why, CLI_ERROR_FAILED, "it runs an earlier release, so upgrade it first");
+    error_set(why, CLI_ERROR_FAILED, "it is no master of this machine's roster");
     return NULL;
 }
 

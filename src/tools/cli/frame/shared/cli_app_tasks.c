@@ -48,7 +48,7 @@ static struct app_task name_task(struct arena *arena, const char *id, bool is_po
     return task;
 }
 
-// `outdated` has the ids that the service names. An older one names none, and then `guess` counts.
+// `outdated` has the ids that the service names. Marathon names none, and then `guess` counts.
 static bool is_current(const struct app_view *view, const struct map *outdated, const char *id,
                        bool guess)
 {

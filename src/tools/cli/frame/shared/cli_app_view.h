@@ -37,7 +37,7 @@ struct app_view {
     const struct json_tree *shown;      // the app, or the pod's status
     const struct json_tree *definition; // within that
     const struct json_tree *warnings;
-    const struct json_tree *rollout;   // what ?embed=app.rollout adds; null for an older service
+    const struct json_tree *rollout;   // what ?embed=app.rollout adds; null for Marathon
     double instances;                  // wanted
     double ready;                      // instances that are current and ready
     size_t outdated;                   // tasks that are not current

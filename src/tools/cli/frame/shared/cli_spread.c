@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codes.h"
 #include "cli/frame/shared/cli_admin.h"
-#include "model/sentences.h"
 #include "remote/cli_progress.h"
 
 enum { PATIENCE_S = 5, CONNECT_MS = 1000, ANSWER_MS = 3000, PAUSE_US = 100 * 1000 };
@@ -94,7 +94,7 @@ void cli_access_warn_of_services(struct cli *cli)
         const struct json_tree *view = ask_view(cli, &service);
         const char *obstacle = view != NULL ? json_tree_text(view, "obstacle") : "";
         enum code code = code_of_name(view != NULL ? json_tree_text(view, "obstacle_code") : NULL);
-        if (sentence_code_unless(code, SENTENCE_OF_MEMBER, obstacle) == CODE_VOTERS_REMOVED) {
+        if (code == CODE_VOTERS_REMOVED) {
             fprintf(stderr, "mesos: mesos-marathon at %s has no leader, since %s\n",
                     cli_clean(cli->arena, json_tree_text(master, "service")),
                     cli_clean(cli->arena, obstacle));
