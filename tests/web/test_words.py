@@ -169,7 +169,8 @@ def test_no_string_is_outside_of_the_table():
 
 
 def test_page_and_commands_have_the_same_states_of_apps():
-    source = read_c(os.path.join(ROOT, "src", "tools", "cli", "app", "cli_apps.c"))
+    source = read_c(os.path.join(ROOT, "src", "tools", "remote", "cli_definition.c"))
+    source += read_c(os.path.join(ROOT, "src", "tools", "cli", "app", "cli_apps.c"))
     source += read_c(os.path.join(ROOT, "src", "core", "marathon", "apps", "once.c"))  # the commands print its states as they come
     table = re.search(r"(?s)const STATES = \{.*?\};", read(os.path.join(ASSETS, "services", "bits.js")))[0]
     assert [text for text in find_texts(table) if '"%s"' % text.lower() not in source] == []

@@ -61,5 +61,5 @@ int cli_task_open_sandbox(struct cli *cli, struct cli_sandbox *ret_sandbox, stru
 {
     Mesos__V1__Task *task;
     int r = cli_find_task(cli, &task, err);
-    return r < 0 ? r : cli_sandbox_open(cli, task, ret_sandbox, err);
+    return r != 0 ? r : cli_sandbox_open(cli, task, ret_sandbox, err);
 }
