@@ -4,9 +4,13 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <getopt.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/mem.h"
 #include "base/text.h"
 
 #define DIRECTIVE "#SBATCH"
@@ -60,90 +64,75 @@ static void set(struct slurm_options *o, const struct slurm_option *option, cons
     words_putf(&o->ranks, "%s=%d", option->name, o->rank);
 }
 
-static bool needs_value(const struct slurm_option *option)
-{
-    return option->kind == SLURM_VALUE || option->kind == SLURM_LIST;
-}
+enum {
+    GOT_WORD = 1,  // getopt_long()'s result for a word that is no option
+    GOT_LONG = 256 // and for the first long option
+};
 
-// Returns one of the `ret_count` options that the first `size` letters of `word` may stand for.
-static const struct slurm_option *find_long(const struct slurm_options *o, const char *word,
-                                            size_t size, size_t *ret_count)
+// Returns the long options for getopt_long(), and appends the short ones to `letters`.
+static struct option *list_options(const struct slurm_options *o, struct buf *letters)
 {
-    const struct slurm_option *found = NULL;
-    *ret_count = 0;
+    size_t count = 0;
+    OPTIONS_FOREACH (o, one)
+        count++;
+    struct option *all = mem_calloc(count + 1, sizeof(*all)), *end = all;
     OPTIONS_FOREACH (o, one) {
-        if (size == 0 || strncmp(one->name, word, size) != 0)
-            continue;
-        if (one->name[size] == '\0') {
-            *ret_count = 1;
-            return one;
-        }
-        found = one;
-        ++*ret_count;
+        int has_value = one->kind == SLURM_SWITCH     ? no_argument
+                        : one->kind == SLURM_OPTIONAL ? optional_argument
+                                                      : required_argument;
+        // An abbreviation is ambiguous only among options with different results.
+        *end = (struct option){one->name, has_value, NULL, GOT_LONG + (int)(end - all)};
+        end++;
+        if (one->letter != 0)
+            buf_printf(letters, "%c%.*s", one->letter, has_value, "::");
     }
-    return found;
+    return all;
 }
 
-static int take_long(struct slurm_options *o, const char *word, const char *const **at,
-                     struct error *err)
+// Calls getopt_long(). Its messages are also Slurm's, but it can only print them, so stderr is
+// replaced during the call.
+static int get_option(const struct words *args, const char *letters, const struct option *all,
+                      struct error *err)
 {
-    size_t size = strcspn(word, "="), count = 0;
-    const struct slurm_option *found = find_long(o, word, size, &count);
-    if (found == NULL && size == strlen("copy") && strncmp(word, "copy", size) == 0)
+    char said[sizeof(err->text)] = "";
+    FILE *usual = stderr, *memory = fmemopen(said, sizeof(said) - 1, "w");
+    CHECK(memory != NULL);
+    stderr = memory;
+    int got = getopt_long((int)args->count, (char *const *)args->items, letters, all, NULL);
+    stderr = usual;
+    fclose(memory);
+    if (got != '?')
+        return got < 0 ? 0 : got;
+    const char *word = args->items[optind - 1];
+    if (optopt == 0 && (strcmp(word, "--copy") == 0 || text_starts_with(word, "--copy=")))
         return error_set(err, -EINVAL,
                          "unrecognized option '--copy'. To upload a directory, use `mesos job "
                          "submit --copy=DIR`");
-    if (found == NULL)
-        return error_set(err, -EINVAL, "unrecognized option '--%s'", word);
-    if (count > 1)
-        return error_set(err, -EINVAL, "option '--%s' is ambiguous", word);
-    if (word[size] == '=' && found->kind == SLURM_SWITCH)
-        return error_set(err, -EINVAL, "option '--%s' doesn't allow an argument", found->name);
-    if (word[size] != '=' && needs_value(found) && **at == NULL)
-        return error_set(err, -EINVAL, "option '--%s' requires an argument", found->name);
-    set(o, found, word[size] == '=' ? word + size + 1 : needs_value(found) ? *(*at)++ : "");
-    return 0;
-}
-
-static int take_short(struct slurm_options *o, const char *word, const char *const **at,
-                      struct error *err)
-{
-    while (*word != '\0') {
-        const struct slurm_option *found = next(o, NULL);
-        while (found != NULL && found->letter != *word)
-            found = next(o, found);
-        if (found == NULL)
-            return error_set(err, -EINVAL, "invalid option -- '%c'", *word);
-        word++;
-        if (found->kind == SLURM_SWITCH) {
-            set(o, found, "");
-            continue;
-        }
-        if (*word == '\0' && needs_value(found) && **at == NULL)
-            return error_set(err, -EINVAL, "option requires an argument -- '%c'", found->letter);
-        set(o, found, *word != '\0' || !needs_value(found) ? word : *(*at)++);
-        break;
-    }
-    return 0;
+    return error_set(err, -EINVAL, "%s", text_trim(said + strlen(": ")));
 }
 
 int slurm_options_parse(struct slurm_options *o, const char *const *args, struct error *err)
 {
-    bool has_ended = false;
-    int r = 0;
-    while (r == 0 && args != NULL && *args != NULL) {
-        const char *word = *args++;
-        if (has_ended || word[0] != '-' || word[1] == '\0') {
-            words_add(&o->words, word);
-            has_ended = has_ended || o->stops_at_word;
-        } else if (strcmp(word, "--") == 0) {
-            has_ended = true;
-        } else {
-            r = word[1] == '-' ? take_long(o, word + 2, &args, err)
-                               : take_short(o, word + 1, &args, err);
-        }
+    struct words line = {.arena = o->words.arena};
+    words_add(&line, ""); // the program's name, which begins each message
+    for (; args != NULL && *args != NULL; args++)
+        words_add(&line, *args);
+    AUTO_BUF struct buf letters = BUF_INIT;
+    buf_putc(&letters, o->stops_at_word ? '+' : '-'); // both keep the order of the words
+    AUTO_FREE struct option *all = list_options(o, &letters);
+    int got;
+    for (optind = 0; (got = get_option(&line, letters.data, all, err)) > 0;) {
+        const struct slurm_option *found = next(o, NULL);
+        for (int n = GOT_LONG; found != NULL && got != n && got != found->letter; n++)
+            found = next(o, found);
+        if (got == GOT_WORD)
+            words_add(&o->words, optarg);
+        else
+            set(o, found, optarg != NULL ? optarg : "");
     }
-    return r;
+    for (size_t i = (size_t)optind; got == 0 && i < line.count; i++)
+        words_add(&o->words, line.items[i]);
+    return got;
 }
 
 int slurm_split_line(const char *line, struct words *words, struct error *err)
