@@ -45,11 +45,7 @@ void text_put_bytes(struct buf *out, uint64_t bytes); // "2GB", largest unit tha
 // [1e-6, 1e21) it uses an exponent ("1e30", "1.5e-7"). Infinity and NaN become "null".
 void text_put_double(struct buf *out, double value);
 
-// Like vsnprintf, but faster if the format uses only %s, %d, %u and %zu.
-int text_print(char *out, size_t size, const char *format, va_list args)
-    __attribute__((format(printf, 3, 0)));
-
-// The same for snprintf.
+// snprintf for texts that may be cut: the compiler does not warn of that here.
 int text_format(char *out, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
