@@ -81,8 +81,8 @@ static void drop_oldest_secret(Meseta__Access__Cluster *cluster, const char *own
     cluster->n_changes--;
 }
 
-// Drops the former change of the same group or secret. With `is_listed`, this one takes its place.
-static void put_change(struct access *a, Meseta__Roster__Roster__Change *change, bool is_listed)
+// It takes the place of the former change of the same group or secret.
+static void put_change(struct access *a, Meseta__Roster__Roster__Change *change)
 {
     const Meseta__Access__Cluster *former = access_cluster(a);
     Meseta__Access__Cluster next = *former;
@@ -91,10 +91,7 @@ static void put_change(struct access *a, Meseta__Roster__Roster__Change *change,
     WIRE_FOREACH (former, changes, one)
         if (strcmp(one->name, change->name) != 0 || !text_is_equal(one->secret, change->secret))
             next.changes[next.n_changes++] = one;
-    if (!is_listed && next.n_changes == former->n_changes)
-        return;
-    if (is_listed)
-        next.changes[next.n_changes++] = change;
+    next.changes[next.n_changes++] = change;
     if (next.n_changes > CHANGES_MAX)
         drop_oldest_secret(&next, change->name);
     access_put(a, ACCESS_CLUSTER, "", &next.base);
@@ -105,7 +102,7 @@ void access_note_group(struct access *a, const char *name, const char *role)
     Meseta__Roster__Roster__Change change = MESETA__ROSTER__ROSTER__CHANGE__INIT;
     change.name = (char *)name;
     change.role = (char *)role;
-    put_change(a, &change, true);
+    put_change(a, &change);
 }
 
 // Each user of a node can read the roster, so it has no secret's name. This is FNV-1a.
@@ -117,6 +114,15 @@ static char *hash_name(struct access *a, const char *name)
     return arena_printf(a->scratch, "%016" PRIx64, hash);
 }
 
+static bool awaits_renewal(const struct access *a, const Meseta__Roster__Roster__Change *change)
+{
+    WIRE_FOREACH (access_cluster(a), changes, one)
+        if (strcmp(one->name, change->name) == 0 && text_is_equal(one->secret, change->secret))
+            return !one->has_renewed;
+    return false;
+}
+
+// A deleted secret stays listed when it is set again, since a backup may have the deleted value.
 void access_note_secret(struct access *a, const char *owner, const char *name, bool is_deleted)
 {
     // A stack's file is deleted when a deploy replaces it, and the restored stack needs it again.
@@ -125,8 +131,12 @@ void access_note_secret(struct access *a, const char *owner, const char *name, b
     Meseta__Roster__Roster__Change change = MESETA__ROSTER__ROSTER__CHANGE__INIT;
     change.name = (char *)owner;
     change.secret = hash_name(a, name);
-    put_change(a, &change, is_deleted);
     const char *key = arena_printf(a->scratch, "%s/%s", owner, name);
+    const Meseta__Access__Secret *secret = access_get(a, ACCESS_SECRETS, key);
+    if (secret != NULL)
+        WIRE_SET(&change, renewed, secret->updated);
+    if (is_deleted || awaits_renewal(a, &change))
+        put_change(a, &change);
     const char *grant_key = make_grant_key(a, ACCESS_SECRETS, key);
     if (!is_deleted)
         access_note_grant(a, ACCESS_SECRETS, key, (Meseta__Access__Grant){0});
@@ -255,6 +265,7 @@ static void remove_secret(struct repeat *r, const Meseta__Roster__Roster__Change
         const Meseta__Access__Secret *own = entry->value;
         if (strcmp(own->owner, later->name) != 0 ||
             strcmp(hash_name(r->access, own->name), later->secret) != 0 ||
+            (later->has_renewed && own->updated >= later->renewed) ||
             find_grant(r, ACCESS_SECRETS, entry->key) != NULL)
             continue;
         note(r, ACCESS_REMOVED_SECRET, entry->key);

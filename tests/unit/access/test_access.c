@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "access/internal.h"
-#include "access/secrets.h"
 #include "access/sessions.h"
 #include "auth/roster_address.h"
 #include "base/mem.h"
@@ -851,7 +850,6 @@ static void test_a_grant_yields_to_a_later_removal(void **state)
     expect_account("carol", "none", "");
 }
 
-// The clock of the restored master need not be ahead of the lost one's.
 static void test_a_lost_roster_with_the_restored_version_counts(void **state)
 {
     (void)state;
@@ -861,28 +859,6 @@ static void test_a_lost_roster_with_the_restored_version_counts(void **state)
     assert_int_equal(access_cluster(a)->version, saved->version + 1);
     return_with(saved, "'changes':[{'name':'staff','role':'none'}]");
     assert_null(access_get(a, ACCESS_GROUPS, "staff"));
-}
-
-static void delete_secret(const char *owner, const char *name)
-{
-    Meseta__Access__Secret secret = MESETA__ACCESS__SECRET__INIT;
-    secret.owner = secret.updated_by = (char *)owner;
-    secret.name = (char *)name;
-    OK(access_put_secret(a, &secret, &err));
-    OK(access_remove_secret(a, owner, name, &err));
-}
-
-static void test_deleted_secrets_push_no_other_change_out_of_the_roster(void **state)
-{
-    (void)state;
-    delete_secret("ann", "leaked");
-    OK(access_put_group(a, "staff", "admin", &err));
-    for (int i = 0; i < 600; i++)
-        delete_secret("bob", arena_printf(arena, "s%d", i));
-    const Meseta__Roster__Roster *last = roster_message(roster);
-    assert_int_equal(last->n_changes, 500);
-    assert_string_equal(last->changes[0]->name, "ann");
-    assert_string_equal(last->changes[1]->name, "staff");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -918,7 +894,6 @@ int main(void)
         TEST(test_advice_quotes_the_name_of_a_domains_user),
         TEST(test_grants_since_a_restore_outlast_a_lost_roster),
         TEST(test_a_grant_yields_to_a_later_removal),
-        TEST(test_deleted_secrets_push_no_other_change_out_of_the_roster),
         TEST(test_a_lost_roster_with_the_restored_version_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

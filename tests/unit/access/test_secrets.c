@@ -112,12 +112,62 @@ static void an_image_gets_only_its_registrys_login(void **state)
     }
 }
 
+static void set_at(struct access *a, const char *name, int64_t time)
+{
+    Meseta__Access__Secret secret = MESETA__ACCESS__SECRET__INIT;
+    secret.owner = secret.updated_by = (char *)"ann";
+    secret.name = (char *)name;
+    secret.updated = time;
+    assert_int_equal(access_put_secret(a, &secret, NULL), 0);
+}
+
+static void a_restore_keeps_no_value_that_was_removed_and_set_again(void **state)
+{
+    (void)state;
+    struct access *lost = found(), *restored = found();
+    const char *const names[] = {"old", "new"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        set_at(lost, names[i], 1);
+        assert_int_equal(access_remove_secret(lost, "ann", names[i], NULL), 0);
+        set_at(lost, names[i], 2);
+        set_at(restored, names[i], 1 + (int64_t)i);
+    }
+    Meseta__Roster__Roster roster = MESETA__ROSTER__ROSTER__INIT;
+    roster.version = 1;
+    roster.changes = access_cluster(lost)->changes;
+    roster.n_changes = access_cluster(lost)->n_changes;
+    access_repeat_removals(restored, &roster, 3, NULL, NULL);
+    assert_null(access_get(restored, ACCESS_SECRETS, "ann/old"));
+    assert_non_null(access_get(restored, ACCESS_SECRETS, "ann/new"));
+    access_free(lost);
+    access_free(restored);
+}
+
+static void deleted_secrets_push_no_other_change_out_of_the_roster(void **state)
+{
+    (void)state;
+    struct access *a = found();
+    access_note_secret(a, "ann", "leaked", true);
+    access_note_group(a, "staff", "none");
+    for (int i = 0; i < 600; i++) {
+        AUTO_FREE char *name = mem_printf("s%d", i);
+        access_note_secret(a, "bob", name, true);
+    }
+    const Meseta__Access__Cluster *cluster = access_cluster(a);
+    assert_int_equal(cluster->n_changes, 500);
+    assert_string_equal(cluster->changes[0]->name, "ann");
+    assert_string_equal(cluster->changes[1]->name, "staff");
+    access_free(a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_owner_can_replace_and_remove),
         cmocka_unit_test(full_owners_leave_room_for_others),
         cmocka_unit_test(bad_names_are_refused),
+        cmocka_unit_test(a_restore_keeps_no_value_that_was_removed_and_set_again),
+        cmocka_unit_test(deleted_secrets_push_no_other_change_out_of_the_roster),
         cmocka_unit_test(an_image_gets_only_its_registrys_login),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
