@@ -7,7 +7,8 @@
 // The master is told of all broken parts from here.
 //
 // In a secure cluster, a MOUNT disk without a closed parent (container/parent_acl.h) is broken too.
-// If it has a volume already, it stays in use, and is reported as *open*.
+// If it has a volume already, it stays in use, and is reported as *open*. An admin may change
+// that parent, so such a disk is checked each second.
 
 #include <dirent.h>
 #include <errno.h>
@@ -126,6 +127,10 @@ static void check_on_thread(struct env_work *work)
         check->is_open = parent_acl_check_mount(check->disk, NULL) < 0;
     else
         check->result = parent_acl_check_mount(check->disk, &check->err);
+    // This restores the ACL's mask, which `chmod 700` clears.
+    AUTO_FREE char *parent = parent_acl_find_of_mount(check->disk);
+    if (parent != NULL)
+        (void)parent_acl_admit(parent, &(struct buf){0}, &(struct error){0});
 }
 
 static void check_free(struct env_work *work)
@@ -185,9 +190,10 @@ static bool take_result(struct agent_daemon *d, const char *disk, const struct e
 // Returns whether it is news that the disk is open, or is not.
 static bool take_openness(struct agent_daemon *d, const struct disk_check *check)
 {
+    if (check->needs_parent)
+        env_timer_set(d->env, &d->disk_recheck, RECHECK_NS);
     if (!check->is_open)
         return map_remove(&d->open_disks, check->disk) != NULL;
-    env_timer_set(d->env, &d->disk_recheck, RECHECK_NS);
     return map_put(&d->open_disks, check->disk, d) == NULL;
 }
 
@@ -241,7 +247,7 @@ static void check_disks(struct agent_daemon *d, enum occasion occasion)
         add_check(d, &checks, main_disk)->is_unmarked = true;
     MAP_FOREACH (&checks, entry) {
         struct disk_check *check = entry->value;
-        bool is_due = occasion != WHILE_BROKEN || map_has(&d->open_disks, check->disk) ||
+        bool is_due = occasion != WHILE_BROKEN || check->needs_parent ||
                       map_has(parts_broken(d->containerizer), check->disk);
         if (!is_due || map_has(&d->disk_checks, check->disk)) {
             check_free(&check->work);

@@ -288,8 +288,12 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
-    if (r == 0 && place.is_mount)
+    if (r == 0 && place.is_mount) {
         (void)removexattr(removal->path, VOLUME_ATTRIBUTE);
+        // The next volume's files must not inherit what this owner has granted.
+        (void)removexattr(removal->path, "system.posix_acl_access");
+        (void)removexattr(removal->path, "system.posix_acl_default");
+    }
     removal->result = r < 0 ? r : path_remove_tree(record, &removal->err);
 }
 

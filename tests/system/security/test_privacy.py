@@ -114,11 +114,12 @@ def test_a_mount_disk_needs_a_closed_parent(secure):
     assert [node.read(UIDS[who], root) for who in ("ann", "bob")] == ["SECRET\n", ""]
 
     (parent / "other").mkdir()
-    node.restart_agent()
     wait_for(lambda: list_problems() == ["agent_disk_open"], 30, "the warning")
     expect_counting(root)
     (parent / "other").rmdir()
     wait_for(lambda: not list_problems(), 30, "the warning's end")
+    parent.chmod(0o700)
+    wait_for(lambda: node.read(UIDS["ann"], root), 30, "ann's right")
 
     secure.mesos("admin", "app", "delete", "ann", "--yes")
     wait_for(lambda: not (root / "count").exists(), 60, "the end of the volume")
