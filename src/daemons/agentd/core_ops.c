@@ -2,6 +2,7 @@
 
 #include "agentd/core_ops.h"
 
+#include "agentd/floor/defence.h"
 #include "agentd/health/gpus.h"
 #include "agentd/uploads/uploads.h"
 #include "base/log.h"
@@ -49,7 +50,9 @@ static int container_launch(void *ctx, struct container_spec *spec, struct error
     spec->is_held = spec->has_latest = true;
     AUTO_FREE char *id = mem_strdup(spec->id);
     agent_sandbox_keep(d, spec->sandbox);
-    int r = agent_contacts_add(d, spec, err);
+    int r = agent_defence_check_launch(d->defence, id, err);
+    if (r == 0)
+        r = agent_contacts_add(d, spec, err);
     if (r == 0)
         r = containerizer_launch(d->containerizer, spec, err);
     else

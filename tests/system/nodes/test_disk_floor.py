@@ -167,7 +167,7 @@ def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
     assert f"by job {filler} (task " in wait_problem(site.master, "agent_stopped_filler")
     assert f"job {filler} " in site.mesos.run("status").stdout.decode()
     assert STOPPED in " ".join(site.mesos(["job", "info", f"{filler}_1"]).split())
-    wait_for(lambda: site.free() > 20 * MB and os.statvfs(site.disk.inside).f_favail > 4000, what="the room")
+    wait_for(lambda: site.free() > 20 * MB and os.statvfs(site.disk.inside).f_favail > 400, what="the room")
     Path(volume, "table").write_bytes(bytes(20 * MB))
     assert site.state(quiet) == "RUNNING"
     site.assert_kept(result, 2)
@@ -185,6 +185,32 @@ def test_a_task_with_a_busy_volume_fills_the_disk_by_short_processes(site):
                          container={"type": "MESOS", "volumes": [mount("own")]})
     assert STOPPED in site.scheduler.wait_end(filler)["message"]
     Path(volume, "table").write_bytes(bytes(20 * MB))
+
+
+def test_an_app_that_was_stopped_waits_for_room(site):
+    home = Path(site.disk.inside, "home")
+    home.mkdir()
+    volume = site.create_volume("db", 25)
+    site.service.change("PUT", "/v2/apps/logger", {
+        "cpus": 0.1, "mem": 32, "cmd": slowly(WRITE + site.disk.path + "/home/$MESOS_TASK_ID.$i")}, 201)
+    wait_for(lambda: "Free that room first" in site.service.get("/v2/apps/logger")["app"].get("lastTaskFailure", {}).get("message", ""),
+             60, "the refusal")
+    assert len({path.stem for path in home.iterdir()}) == 1
+    Path(volume, "table").write_bytes(bytes(20 * MB))
+    for path in home.iterdir():
+        path.unlink()
+    wait_for(lambda: list(home.iterdir()), 60, "the app's return")
+
+
+def test_a_stopped_job_keeps_its_older_files(site):
+    site.create_volume("db", 25)
+    command = "echo 42 >answer; head -c 20M /dev/zero >checkpoint; sleep 1; " + slowly("head -c 500K /dev/zero >>scratch")
+    job = site.mesos(["job", "submit", "--cpus=0.1", "--copy=" + site.cluster.path("project"), "--", "sh", "-c", command]).strip()
+    assert "newest files" in wait_ended(site.service, int(job), 60)[0]["message"]
+    wait_for(lambda: not site.find("project/scratch"), what="the room")
+    target = Path(site.cluster.path("fetched"))
+    site.mesos(["job", "fetch", job, str(target)])
+    assert (target / "answer").read_text() == "42\n" and (target / "checkpoint").stat().st_size == 20 * MB
 
 
 def test_a_filler_is_found_without_fanotify(cluster, master):
@@ -271,7 +297,7 @@ def test_a_volume_keeps_what_it_has_grown_to(cluster, master):
 
 @pytest.mark.parametrize("place", ["data", "{disk}/home"], ids=["volume", "elsewhere"])
 def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
-    """A database can go on, and so can new tasks. The second time shows that the agent has prepared again."""
+    """A database can go on, and so can other work. The second time shows that the agent has prepared again."""
     os.mkdir(site.disk.inside + "/home")
     table, logs = Path(site.create_volume("db", 10), "table"), site.create_volume("logs", 1)
     big = Path(logs if place == "data" else site.disk.inside + "/home", "big")
@@ -291,7 +317,8 @@ def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
             os.kill(site.agent.pid, signal.SIGCONT)
         assert STOPPED in site.scheduler.wait_end(filler)["message"]
         wait_for(lambda: site.free() > 2 * MB, what="room for the database")
-        site.scheduler.wait_end(site.launch("true"))
+        other = {"value": "true", "environment": {"variables": [{"name": "MARATHON_APP_ID", "value": "/other"}]}}
+        site.scheduler.wait_end(site.launch(other))
         with table.open("ab") as file:
             file.write(b"r" * MB)
         assert table.read_bytes() == b"r" * MB * (number + 1) and big.stat().st_size > 40 * MB

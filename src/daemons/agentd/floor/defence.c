@@ -9,14 +9,19 @@
 //   other tasks, or volumes                              results are deleted
 //   anything else                     nothing happens
 //
+// A stopped job loses only its newest files, down to the floor. Work that was stopped cannot start
+// here again until the room is back, or each of its tasks would take a further part.
+//
 // A writer can take the whole floor between two looks, and its files may have to stay. So a disk
 // with volumes also has a *ballast*, a file without a name. It is given up when the disk is
 // exhausted and no task is left to stop, and comes back once there is plenty of room.
 
 #include "agentd/floor/defence.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "agentd/floor/holders.h"
@@ -26,6 +31,7 @@
 #include "base/codes.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 #define LOOK_MIN_NS (100 * NS_PER_MS)
 #define LOOK_MAX_NS NS_PER_S
@@ -46,14 +52,26 @@ struct stop {
     const char *sandbox; // NULL: it stays, since the task's files are elsewhere
     bool is_done;        // the task has ended, and a round has got its sandbox
     int64_t since;       // monotonic
+    enum floor_unit unit;
+    bool is_job;
+    bool has_results;    // it had ended by itself
+    int64_t needed_free; // its work is refused below the floor, until so much is free. 0: no more
     struct trouble trouble;
+};
+
+// What a round needs of a stop.
+struct cleaning {
+    const char *sandbox;
+    enum floor_unit unit;
+    bool is_job, has_results;
 };
 
 struct round {
     struct env_work work;
     struct agent_defence *owner;     // not for the thread
     struct measurement *measurement; // its arena has the paths below
-    struct buf sandboxes;            // const char *: those to empty
+    struct buf cleanings;            // struct cleaning
+    int64_t lack[FLOOR_UNITS];       // what they are to free
     struct results_order results;
     size_t deleted_count;
     struct closed_watch *watch; // NULL at first
@@ -75,18 +93,24 @@ struct agent_defence {
     int64_t lead[FLOOR_UNITS];
     // What all results must hold before some are deleted. 0: none may be.
     int64_t held_min[FLOOR_UNITS];
-    size_t deleted_count;  // tasks whose results were deleted, for the trouble
-    int64_t deleted_until; // monotonic
+    int64_t lack[FLOOR_UNITS]; // what stopped jobs must give back, as of the last look
+    size_t deleted_count;      // tasks whose results were deleted, for the trouble
+    int64_t deleted_until;     // monotonic
 };
 
 // ---- stopping tasks ----
 
 static void stop_task(struct agent_defence *f, const struct executor_files *e, enum floor_unit unit,
-                      struct instant now)
+                      int64_t free, struct instant now)
 {
     struct arena *arena = arena_new(0, 0);
     struct stop *stop = arena_zalloc(arena, sizeof(*stop));
-    *stop = (struct stop){.arena = arena, .since = now.mono};
+    *stop = (struct stop){.arena = arena,
+                          .since = now.mono,
+                          .unit = unit,
+                          .is_job = e->is_job,
+                          .has_results = e->has_results,
+                          .needed_free = e->has_results ? 0 : free + e->excess[unit] / 2 + 1};
     if (2 * (e->now.sandbox[unit] - e->before.sandbox[unit]) >= e->growth[unit])
         stop->sandbox = arena_strdup(arena, e->directory);
     AUTO_FREE char *amount = holders_tell_amount(measure_total(e, unit), unit);
@@ -99,11 +123,43 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
                    arena_strdup(arena, e->path[unit])},
     };
     map_put(&f->stops, e->container_id, stop);
+    const char *fate = e->is_job ? "its newest files are deleted" : "its sandbox is emptied";
     AUTO_FREE char *message =
         mem_printf("Stopped because it was filling the disk of its node: it had %s, and %s", amount,
-                   stop->sandbox != NULL ? "its sandbox is emptied"
-                                         : "its sandbox and persistent volumes are kept");
+                   stop->sandbox != NULL ? fate : "its sandbox and persistent volumes are kept");
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
+}
+
+int agent_defence_check_launch(const struct agent_defence *f, const char *container_id,
+                               struct error *err)
+{
+    if (f == NULL || f->stops.count == 0)
+        return 0;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct agent_executor *e = map_get(&f->daemon->agent->containers, container_id);
+    const char *work, *user;
+    if (e == NULL || !agent_name_work(e, arena, &work, &user))
+        return 0;
+    const char *key = arena_printf(arena, "%s %s", user, work);
+    MAP_FOREACH (&f->stops, entry) {
+        const struct stop *stop = entry->value;
+        if (stop->needed_free > 0 && text_is_equal(stop->trouble.key, key))
+            return error_set(err, -ENOSPC,
+                             "An earlier task was stopped for filling the disk of this node. Free "
+                             "that room first: see `mesos status`");
+    }
+    return 0;
+}
+
+static void note_level(struct agent_defence *f, const struct floor_level *level,
+                       enum floor_unit unit)
+{
+    f->lack[unit] = (unit == FLOOR_FILES ? level->reserve : 0) - level->headroom;
+    MAP_FOREACH (&f->stops, entry) {
+        struct stop *stop = entry->value;
+        if (stop->unit == unit && (level->headroom >= 0 || level->free >= stop->needed_free))
+            stop->needed_free = 0;
+    }
 }
 
 static bool has_ended(const struct agent_defence *f, const char *container_id)
@@ -122,7 +178,7 @@ static int64_t advance_stops(struct agent_defence *f, struct instant now)
             f->is_due = true;
         } else if (!stop->is_done) {
             newest = MAX(newest, stop->since);
-        } else if (now.mono >= stop->since + REPORTED_NS) {
+        } else if (now.mono >= stop->since + REPORTED_NS && stop->needed_free == 0) {
             map_remove(&f->stops, entry->key);
             arena_free(stop->arena);
         }
@@ -161,7 +217,7 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
     }
     count = floor_choose(&level, m->growth[unit], writers, count);
     for (size_t i = 0; i < count; i++)
-        stop_task(f, writers[i].task, unit, now);
+        stop_task(f, writers[i].task, unit, level.free, now);
     // No result pays for what a stopped task has taken.
     for (enum floor_unit one = 0; count > 0 && one < FLOOR_UNITS; one++) {
         f->lead[one] = -m->levels[one].reserve;
@@ -258,14 +314,25 @@ static void set_ballast(struct round *round)
         fd_close_at(&round->ballast_fd);
 }
 
+static void clean(struct round *round, const struct cleaning *c)
+{
+    if (!c->is_job) {
+        results_empty(c->sandbox);
+        return;
+    }
+    int64_t freed = results_trim(c->sandbox, c->unit, round->lack[c->unit], c->has_results);
+    round->lack[c->unit] -= freed;
+    round->deleted_count += c->has_results && freed > 0;
+}
+
 static void run_round(struct env_work *work)
 {
     struct round *round = CONTAINER_OF(work, struct round, work);
-    const char *const *sandboxes = (const void *)round->sandboxes.data;
-    for (size_t i = 0; i < round->sandboxes.size / sizeof(*sandboxes); i++)
-        results_empty(sandboxes[i]);
+    const struct cleaning *all = (const void *)round->cleanings.data;
+    for (size_t i = 0; i < round->cleanings.size / sizeof(*all); i++)
+        clean(round, &all[i]);
     set_ballast(round);
-    round->deleted_count = results_delete(&round->results);
+    round->deleted_count += results_delete(&round->results);
     if (round->watch == NULL)
         round->watch = closed_watch_new(round->measurement->work_dir);
     measurement_run(round->measurement, round->watch);
@@ -275,7 +342,7 @@ static void round_free(struct env_work *work)
 {
     struct round *round = CONTAINER_OF(work, struct round, work);
     measurement_free(round->measurement);
-    buf_free(&round->sandboxes);
+    buf_free(&round->cleanings);
     closed_watch_free(round->watch);
     fd_close_at(&round->ballast_fd);
     mem_free(round);
@@ -325,6 +392,7 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .watch = TAKE_PTR(f->watch),
                             .ballast_fd = TAKE_FD(f->ballast_fd),
                             .ballast_size = ballast_size};
+    memcpy(round->lack, f->lack, sizeof(f->lack));
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
         round->results.count = agent_gc_list_results(d->agent, arena, &round->results.paths);
@@ -335,9 +403,10 @@ static void start_round(struct agent_defence *f, const struct results_order *res
         if (stop->is_done || !has_ended(f, entry->key))
             continue;
         stop->is_done = true;
-        const char *sandbox = arena_strdup(arena, stop->sandbox);
-        if (sandbox != NULL)
-            buf_append(&round->sandboxes, &sandbox, sizeof(sandbox));
+        const struct cleaning one = {arena_strdup(arena, stop->sandbox), stop->unit, stop->is_job,
+                                     stop->has_results};
+        if (one.sandbox != NULL)
+            buf_append(&round->cleanings, &one, sizeof(one));
     }
     f->is_due = false;
     env_work_start(d->env, ENV_POOL_PLACES, &round->work);
@@ -375,6 +444,7 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     struct results_order results = {0};
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         const struct floor_level level = floor_level_of(&room, unit, promised, was_full);
+        note_level(f, &level, unit);
         is_due |= needs_measurement(f, &level, unit, now);
         if (level.is_exhausted && may_delete_results(f, unit))
             results = (struct results_order){unit, MAX(level.reserve, 2 * level.least) - level.free,
@@ -403,9 +473,11 @@ void agent_defence_judge(struct agent_defence *f, struct troubles *set, const ch
                             troubles_is_shown(set, TROUBLE_AGENT_DISK_FULL, host)))
         holders_raise(f->last, set, host, now);
     MAP_FOREACH (&f->stops, entry) {
-        struct trouble trouble = ((const struct stop *)entry->value)->trouble;
+        const struct stop *stop = entry->value;
+        struct trouble trouble = stop->trouble;
         trouble.subject = host;
-        troubles_raise(set, &trouble, now);
+        if (!stop->has_results || stop->sandbox == NULL) // or it counts as deleted results
+            troubles_raise(set, &trouble, now);
     }
     if (now.mono >= f->deleted_until) {
         f->deleted_count = 0;

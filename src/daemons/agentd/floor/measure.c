@@ -61,7 +61,9 @@ struct tally {
     int64_t amount[FLOOR_UNITS];
     int64_t changed[FLOOR_UNITS]; // in the files that have changed since then
     struct measurement *finder;   // gets those as closed files, unless it is NULL
-    struct buf path;              // of the file; only for `finder`
+    measure_visit_fn *visit;      // may be NULL
+    void *ctx;
+    struct buf path; // of the file; only for `finder`
 };
 
 static bool is_on_disk(const struct statx *top, const struct statx *file)
@@ -135,6 +137,8 @@ static void walk(struct tally *t, int at, const char *name, int depth)
         if (t->finder != NULL && S_ISREG(file.stx_mode))
             add_found(t, &file);
     }
+    if (t->visit != NULL && S_ISREG(file.stx_mode))
+        t->visit(t->ctx, at, name, &file);
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
         return;
@@ -158,6 +162,14 @@ int64_t measure_directory(const char *path, enum floor_unit unit, int64_t deadli
     if (statx(AT_FDCWD, path, LOOK_FLAGS | AT_SYMLINK_NOFOLLOW, LOOK_MASK, &top) == 0)
         walk(&t, AT_FDCWD, path, 0);
     return is_late(&t) ? -1 : t.amount[unit];
+}
+
+void measure_each_file(const char *path, measure_visit_fn *visit, void *ctx)
+{
+    struct statx top;
+    struct tally t = {.top = &top, .visit = visit, .ctx = ctx};
+    if (statx(AT_FDCWD, path, LOOK_FLAGS | AT_SYMLINK_NOFOLLOW, LOOK_MASK, &top) == 0)
+        walk(&t, AT_FDCWD, path, 0);
 }
 
 static void note_place(struct measurement *m, struct executor_files *e, const char *path,
@@ -604,8 +616,8 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
         e->is_generated ? arena_strndup(m->arena, e->directory, size) : files->directory;
     holders_name(task, m->arena, files);
     files->has_ended = e->state == EXECUTOR_TERMINATED;
-    files->has_results =
-        (files->has_ended || task_state_is_terminal(task->state)) && agent_job_name_size(e->id) > 0;
+    files->is_job = agent_job_name_size(e->id) > 0;
+    files->has_results = files->is_job && (files->has_ended || task_state_is_terminal(task->state));
     if (!files->has_ended)
         files->allowed = (int64_t)agent_executor_limits(e).disk_bytes;
     map_put(&m->executors, e->container_id, files);

@@ -15,6 +15,7 @@ struct executor_files {
     const char *folder; // `directory`, with the folders around it if they are only its own
     const char *work, *user, *task; // as people name them
     bool has_ended;
+    bool is_job;
     bool has_results;        // it is a job whose task has ended
     bool is_new;             // the baseline lacks it
     size_t volume_count;     // of the measured ones
@@ -86,3 +87,6 @@ int64_t measure_total(const struct executor_files *files, enum floor_unit unit);
 // than 0. It blocks.
 int64_t measure_directory(const char *path, enum floor_unit unit, int64_t deadline);
 int64_t measure_read_clock(void);
+// Visits the regular files below a directory, but not below links or mounts. It blocks.
+typedef void measure_visit_fn(void *ctx, int at, const char *name, const struct statx *file);
+void measure_each_file(const char *path, measure_visit_fn *visit, void *ctx);

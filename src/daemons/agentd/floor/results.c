@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "model/results.h"
 #include "model/upload.h"
 
@@ -42,10 +43,15 @@ static void write_note(int sandbox)
         log_debug("A sandbox has no room for the text of its note");
 }
 
+static bool is_log(const char *name)
+{
+    return strcmp(name, "stdout") == 0 || strcmp(name, "stderr") == 0;
+}
+
 static bool stays(int sandbox, const char *name)
 {
     struct stat file;
-    if (strcmp(name, "stdout") == 0 || strcmp(name, "stderr") == 0)
+    if (is_log(name))
         return fstatat(sandbox, name, &file, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(file.st_mode) &&
                file.st_blocks * S_BLKSIZE <= LOG_SIZE_MAX;
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
@@ -67,6 +73,90 @@ void results_empty(const char *sandbox)
     }
     write_note(dirfd(stream));
     closedir(stream);
+}
+
+// ---- the newest files of a sandbox ----
+
+struct aged_file {
+    int64_t changed; // wall clock
+    int64_t amount;
+};
+
+struct trimming {
+    enum floor_unit unit;
+    struct buf files;      // struct aged_file
+    struct aged_file last; // to be deleted
+    int64_t freed;
+    bool has_lost_log;
+};
+
+// Newer files come first, and then larger ones.
+static int compare_ages(const void *left, const void *right)
+{
+    const struct aged_file *a = left, *b = right;
+    if (a->changed != b->changed)
+        return a->changed > b->changed ? -1 : 1;
+    return (a->amount < b->amount) - (a->amount > b->amount);
+}
+
+// Its amount is 0 if the file stays.
+static struct aged_file describe(const struct trimming *t, const char *name,
+                                 const struct statx *file)
+{
+    int64_t bytes = (int64_t)file->stx_blocks * S_BLKSIZE;
+    bool is_kept = bytes <= LOG_SIZE_MAX && (t->unit == FLOOR_BYTES || is_log(name));
+    int64_t amount = t->unit == FLOOR_BYTES ? bytes : 1;
+    return (struct aged_file){
+        time_add(time_from_s(file->stx_ctime.tv_sec), file->stx_ctime.tv_nsec),
+        is_kept ? 0 : amount};
+}
+
+static void list_file(void *ctx, int, const char *name, const struct statx *file)
+{
+    struct trimming *t = ctx;
+    struct aged_file one = describe(t, name, file);
+    if (one.amount > 0)
+        buf_append(&t->files, &one, sizeof(one));
+}
+
+static void delete_if_new(void *ctx, int at, const char *name, const struct statx *file)
+{
+    struct trimming *t = ctx;
+    struct aged_file one = describe(t, name, file);
+    if (one.amount == 0 || compare_ages(&one, &t->last) > 0 || unlinkat(at, name, 0) < 0)
+        return;
+    t->freed += one.amount;
+    t->has_lost_log |= is_log(name);
+}
+
+// The second walk deletes by descriptors, since the owner could put a link into a listed path.
+int64_t results_trim(const char *sandbox, enum floor_unit unit, int64_t wanted, bool is_result)
+{
+    if (wanted <= 0)
+        return 0;
+    const int64_t held = measure_directory(sandbox, unit, 0);
+    struct trimming t = {.unit = unit};
+    measure_each_file(sandbox, list_file, &t);
+    struct aged_file *files = (void *)t.files.data;
+    const size_t count = t.files.size / sizeof(*files);
+    if (count > 0)
+        qsort(files, count, sizeof(*files), compare_ages);
+    int64_t chosen = 0;
+    for (size_t i = 0; i < count && chosen < wanted; i++) {
+        t.last = files[i];
+        chosen += files[i].amount;
+    }
+    buf_free(&t.files);
+    if (chosen < wanted && 2 * chosen < held) { // short files or directories take the room
+        results_empty(sandbox);
+        return held;
+    }
+    log_warning("Deleting the newest files in the sandbox '%s' for lack of room", sandbox);
+    measure_each_file(sandbox, delete_if_new, &t);
+    AUTO_CLOSE int fd = open(sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (is_result || t.has_lost_log)
+        write_note(fd);
+    return t.freed;
 }
 
 // ---- fetched results ----
