@@ -53,7 +53,8 @@ def test_placeholders_keep_units_types_and_fixed_values():
 
 
 def test_steps():
-    assert [step.name for step in files.parse_steps("[s]\n# A comment.\nann do a\n    b\nbob exit c\n")] == ["s: ann do a b", "s: bob exit c"]
+    text = "[s]\n# A comment.\nann do a\n    b\nbob exit c\n"
+    assert [step.name for step in files.parse_steps(text)] == ["s: ann do a b", "s: bob exit c"]
 
 
 def test_the_transcript_has_the_present_steps():

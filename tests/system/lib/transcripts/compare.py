@@ -31,6 +31,8 @@ def compare_object_lists(old: list[dict], new: list[dict], path: str) -> list[st
     def locate(item):
         return "%s[%s]" % (path, next((item[key] for key in NAMING_KEYS if isinstance(item.get(key), (str, int))), ""))
 
+    if len(old) == len(new) and not any(map(compare_values, old, new)):
+        return []
     removed, added, lines = dict(enumerate(old)), dict(enumerate(new)), []
     pairs = {(i, j): compare_values(old[i], new[j], locate(old[i])) for i in removed for j in added}
     for i, j in sorted(pairs, key=lambda pair: (len(pairs[pair]), -len(str(old[pair[0]])))):
