@@ -34,6 +34,10 @@ def compare_object_lists(old: list[dict], new: list[dict], path: str) -> list[st
     if len(old) == len(new) and not any(map(compare_values, old, new)):
         return []
     removed, added, lines = dict(enumerate(old)), dict(enumerate(new)), []
+    equal = {json.dumps(item): j for j, item in added.items()}  # Long lists are mostly equal, and comparing all pairs is slow.
+    for i, item in enumerate(old):
+        if (j := equal.pop(json.dumps(item), None)) is not None:
+            del removed[i], added[j]
     pairs = {(i, j): compare_values(old[i], new[j], locate(old[i])) for i in removed for j in added}
     for i, j in sorted(pairs, key=lambda pair: (len(pairs[pair]), -len(str(old[pair[0]])))):
         if i in removed and j in added:
