@@ -60,7 +60,8 @@ static int run_in_sandbox(const char *path, step_fn *step, int fd, struct error 
                                            "--gc_delay, or because its disk was full")
                                : error_errno(err, -errno, "Failed to enter the job's sandbox");
     struct stat note;
-    if (lstat(RESULTS_DELETED_FILE, &note) == 0)
+    if (lstat(RESULTS_DELETED_FILE, &note) == 0 ||
+        (step == job_pack_copy && lstat(RESULTS_TRIMMED_FILE, &note) == 0))
         return error_set(err, -ENOENT, RESULTS_DELETED_TEXT);
     AUTO_FREE char *name = mem_printf("%u", (unsigned)sandbox.st_uid);
     const struct volume_owner owner = {.user = name, .uid = sandbox.st_uid, .gid = sandbox.st_gid};

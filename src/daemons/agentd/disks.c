@@ -129,7 +129,7 @@ static void check_on_thread(struct env_work *work)
         check->result = parent_acl_check_mount(check->disk, &check->err);
     // This restores the ACL's mask, which `chmod 700` clears.
     AUTO_FREE char *parent = parent_acl_find_of_mount(check->disk);
-    if (parent != NULL)
+    if (parent != NULL && check->result == 0 && !check->is_open)
         (void)parent_acl_admit(parent, &(struct buf){0}, &(struct error){0});
 }
 

@@ -288,8 +288,9 @@ static void move_on_thread(struct env_work *work)
     } else if (r < 0) {
         error_errno(&removal->err, r, "Failed to move '%s' away", removal->path);
     }
-    if (r == 0 && place.is_mount) {
+    if (r == 0 && place.is_mount)
         (void)removexattr(removal->path, VOLUME_ATTRIBUTE);
+    if (r == 0 && place.is_mount && close_mount(removal->path, &(struct error){0}) == 0) {
         // The next volume's files must not inherit what this owner has granted.
         (void)removexattr(removal->path, "system.posix_acl_access");
         (void)removexattr(removal->path, "system.posix_acl_default");

@@ -161,10 +161,12 @@ bool cli_sandbox_explain_absence(struct cli_sandbox *sandbox, struct error *err)
 {
     struct cli_answer answer;
     struct error ignored;
-    if (cli_sandbox_get(sandbox, "browse", RESULTS_DELETED_FILE, "", NULL, NULL, &answer,
-                        &ignored) == 0) {
-        error_set(err, CLI_ERROR_NOT_FOUND, RESULTS_DELETED_TEXT);
-        return true;
+    static const char *const notes[] = {RESULTS_DELETED_FILE, RESULTS_TRIMMED_FILE};
+    for (size_t i = 0; i < ARRAY_COUNT(notes); i++) {
+        if (cli_sandbox_get(sandbox, "browse", notes[i], "", NULL, NULL, &answer, &ignored) == 0) {
+            error_set(err, CLI_ERROR_NOT_FOUND, RESULTS_DELETED_TEXT);
+            return true;
+        }
     }
     if (cli_sandbox_get(sandbox, "browse", "", "", NULL, NULL, &answer, &ignored) !=
         CLI_ERROR_NOT_FOUND)

@@ -202,15 +202,21 @@ def test_an_app_that_was_stopped_waits_for_room(site):
     wait_for(lambda: list(home.iterdir()), 60, "the app's return")
 
 
-def test_a_stopped_job_keeps_its_older_files(site):
-    site.create_volume("db", 25)
-    command = "echo 42 >answer; head -c 20M /dev/zero >checkpoint; sleep 1; " + slowly("head -c 500K /dev/zero >>scratch")
+@pytest.mark.parametrize("step", ["head -c 500K /dev/zero >>scratch; seq 1000", "head -c 500K /dev/zero | split -b 32K - scratch$i",
+                                  "head -c 500K /dev/zero"], ids=["one-file", "short-files", "log"])
+def test_a_stopped_job_keeps_its_older_files(site, step):
+    volume = site.create_volume("db", 25)
+    command = "echo 42 >answer; head -c 20M /dev/zero >checkpoint; sleep 1; " + slowly(step)
     job = site.mesos(["job", "submit", "--cpus=0.1", "--copy=" + site.cluster.path("project"), "--", "sh", "-c", command]).strip()
     assert "newest files" in wait_ended(site.service, int(job), 60)[0]["message"]
-    wait_for(lambda: not site.find("project/scratch"), what="the room")
+    wait_for(lambda: site.find("mesos-trimmed.txt") and site.free() > 28 * MB, what="the room")
     target = Path(site.cluster.path("fetched"))
     site.mesos(["job", "fetch", job, str(target)])
     assert (target / "answer").read_text() == "42\n" and (target / "checkpoint").stat().st_size == 20 * MB
+    second = submit(site.service, slowly("head -c 500K /dev/zero >>scratch"))
+    assert STOPPED in wait_ended(site.service, second, 60)[0]["message"]
+    wait_for(lambda: site.free() > 25 * MB, what="the room of the volume")
+    Path(volume, "table").write_bytes(bytes(20 * MB))
 
 
 def test_a_filler_is_found_without_fanotify(cluster, master):

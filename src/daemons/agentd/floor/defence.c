@@ -208,8 +208,8 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
         const struct executor_files *e = entry->value;
         const struct stop *stop = map_get(&f->stops, entry->key);
         if (stop != NULL) // this is about to be free
-            level.headroom +=
-                e->now.transient[unit] + (stop->sandbox != NULL ? e->now.sandbox[unit] : 0);
+            level.headroom += e->now.transient[unit] +
+                              (stop->sandbox != NULL && !stop->is_done ? e->now.sandbox[unit] : 0);
         else if (may_be_stopped(e, &level, unit))
             writers[count++] =
                 (struct floor_writer){e->growth[unit], e->excess[unit],

@@ -7,6 +7,7 @@
 #include <fts.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -33,12 +34,11 @@ struct result {
 
 // ---- one sandbox ----
 
-static void write_note(int sandbox)
+static void write_note(int sandbox, const char *name)
 {
     static const char text[] = RESULTS_DELETED_TEXT ".\n";
-    (void)unlinkat(sandbox, RESULTS_DELETED_FILE, 0);
-    AUTO_CLOSE int fd =
-        openat(sandbox, RESULTS_DELETED_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    (void)unlinkat(sandbox, name, 0);
+    AUTO_CLOSE int fd = openat(sandbox, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd >= 0 && write(fd, text, sizeof(text) - 1) < 0)
         log_debug("A sandbox has no room for the text of its note");
 }
@@ -65,13 +65,13 @@ void results_empty(const char *sandbox)
     if (stream == NULL)
         return;
     log_warning("Emptying the sandbox '%s' for lack of room", sandbox);
-    write_note(dirfd(stream));
+    write_note(dirfd(stream), RESULTS_DELETED_FILE);
     for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
         AUTO_FREE char *path = mem_printf("%s/%s", sandbox, entry->d_name);
         if (!stays(dirfd(stream), entry->d_name) && path_remove_tree(path, NULL) < 0)
             log_warning("Failed to delete a file in '%s'", sandbox);
     }
-    write_note(dirfd(stream));
+    write_note(dirfd(stream), RESULTS_DELETED_FILE);
     closedir(stream);
 }
 
@@ -84,10 +84,11 @@ struct aged_file {
 
 struct trimming {
     enum floor_unit unit;
+    int64_t wanted;
     struct buf files;      // struct aged_file
     struct aged_file last; // to be deleted
+    const char *note;      // its name
     int64_t freed;
-    bool has_lost_log;
 };
 
 // Newer files come first, and then larger ones.
@@ -99,16 +100,18 @@ static int compare_ages(const void *left, const void *right)
     return (a->amount < b->amount) - (a->amount > b->amount);
 }
 
-// Its amount is 0 if the file stays.
+// A log goes last, unless it has all that is wanted. A short one gets the amount 0, and stays.
 static struct aged_file describe(const struct trimming *t, const char *name,
                                  const struct statx *file)
 {
     int64_t bytes = (int64_t)file->stx_blocks * S_BLKSIZE;
-    bool is_kept = bytes <= LOG_SIZE_MAX && (t->unit == FLOOR_BYTES || is_log(name));
-    int64_t amount = t->unit == FLOOR_BYTES ? bytes : 1;
-    return (struct aged_file){
-        time_add(time_from_s(file->stx_ctime.tv_sec), file->stx_ctime.tv_nsec),
-        is_kept ? 0 : amount};
+    struct aged_file one = {time_add(time_from_s(file->stx_ctime.tv_sec), file->stx_ctime.tv_nsec),
+                            t->unit == FLOOR_BYTES ? MAX(bytes, 1) : 1};
+    if (is_log(name) && one.amount < t->wanted)
+        one.changed = 0;
+    if (is_log(name) && bytes <= LOG_SIZE_MAX)
+        one.amount = 0;
+    return one;
 }
 
 static void list_file(void *ctx, int, const char *name, const struct statx *file)
@@ -123,10 +126,10 @@ static void delete_if_new(void *ctx, int at, const char *name, const struct stat
 {
     struct trimming *t = ctx;
     struct aged_file one = describe(t, name, file);
-    if (one.amount == 0 || compare_ages(&one, &t->last) > 0 || unlinkat(at, name, 0) < 0)
+    if (one.amount == 0 || strcmp(name, t->note) == 0 || compare_ages(&one, &t->last) > 0 ||
+        unlinkat(at, name, 0) < 0)
         return;
     t->freed += one.amount;
-    t->has_lost_log |= is_log(name);
 }
 
 // The second walk deletes by descriptors, since the owner could put a link into a listed path.
@@ -135,7 +138,7 @@ int64_t results_trim(const char *sandbox, enum floor_unit unit, int64_t wanted, 
     if (wanted <= 0)
         return 0;
     const int64_t held = measure_directory(sandbox, unit, 0);
-    struct trimming t = {.unit = unit};
+    struct trimming t = {.unit = unit, .wanted = wanted};
     measure_each_file(sandbox, list_file, &t);
     struct aged_file *files = (void *)t.files.data;
     const size_t count = t.files.size / sizeof(*files);
@@ -147,15 +150,16 @@ int64_t results_trim(const char *sandbox, enum floor_unit unit, int64_t wanted, 
         chosen += files[i].amount;
     }
     buf_free(&t.files);
-    if (chosen < wanted && 2 * chosen < held) { // short files or directories take the room
+    if (chosen < wanted && 2 * chosen < held) { // directories take the room
         results_empty(sandbox);
         return held;
     }
     log_warning("Deleting the newest files in the sandbox '%s' for lack of room", sandbox);
-    measure_each_file(sandbox, delete_if_new, &t);
     AUTO_CLOSE int fd = open(sandbox, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (is_result || t.has_lost_log)
-        write_note(fd);
+    t.note = is_result ? RESULTS_DELETED_FILE : RESULTS_TRIMMED_FILE;
+    write_note(fd, t.note);
+    measure_each_file(sandbox, delete_if_new, &t);
+    write_note(fd, t.note);
     return t.freed;
 }
 
@@ -173,10 +177,10 @@ void results_delete_fetched(const char *work_dir, enum floor_unit unit, int64_t 
         AUTO_CLOSE int sandbox = open(link->fts_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (amount <= remains[unit] || sandbox < 0)
             continue;
-        write_note(sandbox);
+        write_note(sandbox, RESULTS_DELETED_FILE);
         if (path_remove_tree(copy, NULL) < 0)
             log_warning("Failed to delete '%s'", copy);
-        write_note(sandbox);
+        write_note(sandbox, RESULTS_DELETED_FILE);
         (void)unlink(link->fts_path);
         wanted -= amount;
     }

@@ -8,9 +8,9 @@
 
 // Deletes all in a sandbox except short logs, and leaves the note of model/results.h.
 void results_empty(const char *sandbox);
-// Deletes a sandbox's newest files until that amount is free, and returns what it has freed. For
-// bytes, short files stay. It leaves the note if a log goes, or if the rest could pass for the
-// results of a job that has ended by itself.
+// Deletes a sandbox's newest files until that amount is free, and returns what it has freed. Short
+// logs stay. If the job has ended by itself, the rest could pass for its results, so the note is
+// that of an emptied sandbox.
 int64_t results_trim(const char *sandbox, enum floor_unit unit, int64_t wanted, bool is_result);
 // Deletes jobs' fetched directories until that amount is free. Their logs and other files stay,
 // since a fetch leaves those out.
