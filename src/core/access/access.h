@@ -21,8 +21,6 @@
 
 #define ACCESS_KEY_PREFIX "access/" // in the registry
 #define ACCESS_TOKEN_PREFIX ACCESS_KEY_PREFIX "tokens/"
-// The refusal of a renewal begins with this text only if the key's revocation is durable.
-// mesos-door takes the text as proof that its node was removed.
 
 enum {
     ACCESS_DAY_S = 24 * 3600,

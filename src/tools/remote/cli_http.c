@@ -429,12 +429,13 @@ static bool lags_behind_authority(const struct cli_answer *answer)
 // Asks the server of `first` for its release, with the same login.
 static unsigned ask_protocol(struct cli *cli, const struct cli_request *first)
 {
+    enum { WAIT_MS = 2000 }; // a standby passes the question on, and its leader may be dead
     struct cli_request request = {.method = "GET",
                                   .address = first->address,
                                   .target = PROTOCOL_DAEMON_PATH,
                                   .principal = first->principal,
                                   .secret = first->secret,
-                                  .timeout_ms = CONNECT_MS};
+                                  .timeout_ms = WAIT_MS};
     struct cli_answer answer;
     struct error ignored; // a server that does not tell is used as it is
     if (text_starts_with(first->target, "/v1/") || text_starts_with(first->target, "/v2/"))

@@ -182,7 +182,7 @@ static int take_hello(struct slurm_link *link, const struct slurm_frame *frame)
     if (frame->type != SLURM_HELLO || frame->size != SLURM_HELLO_SIZE)
         return -EACCES;
     if (memcmp(frame->data, TLS_MARK, sizeof(TLS_MARK) - 1) != 0)
-        return error_set(&link->cause, -EACCES, "the other side lacks TLS. Upgrade it");
+        return error_set(&link->cause, -EACCES, "the other side lacks TLS. Submit the job again");
     return begin_tls(link);
 }
 

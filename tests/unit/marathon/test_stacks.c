@@ -265,7 +265,7 @@ static void test_the_first_deploy_after_an_upgrade_restarts_nothing(void **state
     open_world(w, 1, state);
     w->agents[0].attributes = OCI_ATTRIBUTE ":true";
     world_crash(w); // it reads the list of nodes again
-    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':0}]," BOX);
+    deploy_web(w, CHECK_WITH "'gracePeriodSeconds':300}]," BOX);
     world_pass(w, 10);
     deploy_web(w, CHECK_WITH "'gracePeriodSeconds':0}],'autoVolume':true,'restartWith':['db'],"
                              "'restartPolicy':{'condition':'never'},'upgradeStrategy':{"

@@ -6,6 +6,8 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/digests.h"
 
+enum { FORMER_GRACE_SECONDS = 300 }; // the least that the `mesos` of 0.5.0 gave to a service
+
 // A restart and a rollback copy the app's current number, which lacks the exited instances.
 static void revive_exited(const struct app *app, struct change *change)
 {
@@ -43,6 +45,11 @@ bool service_change_keeps_tasks(const struct app *app, const struct change *chan
     next->auto_volume = now->auto_volume;
     WIRE_SHARE(next, dependencies, now, dependencies);
     WIRE_SHARE(next, restart_with, now, restart_with);
+    // Ignore that 0.5.0 gave a longer grace period. The running tasks are past it anyway.
+    if (now->n_health_checks == 1 && next->n_health_checks == 1 &&
+        now->health_checks[0]->grace_period_seconds == FORMER_GRACE_SECONDS &&
+        next->health_checks[0]->grace_period_seconds < FORMER_GRACE_SECONDS)
+        next->health_checks[0]->grace_period_seconds = FORMER_GRACE_SECONDS;
     return plan_is_scaling_only(now, next);
 }
 
