@@ -37,7 +37,7 @@ net_lib = static_library('meseta-net', files(
     'link.c',
     'member_relay.c',
     'pki.c',
-    'protocol.c',
+    'protocol.c', 'protocol_query.c',
     'request.c',
     'known_head.c', 'request_read.c',
     'response.c',
