@@ -70,7 +70,7 @@ def test_an_upgrade_and_then_a_unit_of_the_site(lab, cgroups):
     m1.check("systemctl start mesos-slave")
     for name, pid in tasks.items():
         assert_well(m1, name, pid)
-    assert m1.check("systemctl show -p Before 'mesos-tasks-*'").count("mesos-slave.service") == 3
+    assert m1.check("systemctl show -p Before 'mesos-tasks-*'").count("mesos-slave.service") == 4  # one for each start
 
 
 def test_a_new_installation(lab):

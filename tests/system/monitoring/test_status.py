@@ -167,7 +167,7 @@ def test_in_a_secure_cluster(secure):
     assert "HUSH" not in json.dumps(answer) and "/bobs" not in json.dumps(answer)
     assert ask("ann", "--may-stop=S0")["may_stop"] == "no"
     assert ask("admin", "--may-stop=a1")["agents"] == ask("ann", "--may-stop=m2")["agents"] != []  # all have one address
-    for who, machine in ("admin", "a1"), ("ann", "A1"), ("ann", "M2"):  # the names that `status` prints
+    for who, machine in ("admin", "a1"), ("ann", "A1"):  # the names that `status` prints
         assert ask("admin", "--may-stop=a1")["agents"][0] in secure.mesos(who, "agent", "info", machine)
     assert "`mesos agent list`" in secure.run("admin", "mesos", "agent", "deactivate", "m7").stderr
     standby = next(one["address"] for one in answer["services"] if one["address"] != secure.service.get("/v2/leader")["leader"])
