@@ -43,6 +43,11 @@ struct floor_level floor_level_of(const struct disk_room *room, enum floor_unit 
     return l;
 }
 
+int64_t floor_find_allowance(const struct floor_level *level)
+{
+    return MAX(level->least, MIN(level->free, MAX(-level->headroom, level->reserve)));
+}
+
 static int compare_growths(const void *left, const void *right)
 {
     const struct floor_writer *a = left, *b = right;
@@ -71,8 +76,7 @@ size_t floor_choose(const struct floor_level *level, int64_t growth, struct floo
     }
     if (2 * taken < MAX(growth, level->step))
         return 0; // something else has taken the room
-    // If other files have broken the floor already, tasks may still use half of what is left.
-    if (held < MAX(level->least, MIN(level->free, MAX(lack, level->reserve))))
+    if (held < floor_find_allowance(level))
         return 0;
     qsort(writers, candidates, sizeof(*writers), compare_candidates);
     size_t chosen = 0;

@@ -32,6 +32,10 @@ struct floor_level {
 struct floor_level floor_level_of(const struct disk_room *room, enum floor_unit unit,
                                   int64_t promised, bool was_full);
 
+// What tasks must hold before they are stopped. If other files have broken the floor already, that
+// is half of what was left.
+int64_t floor_find_allowance(const struct floor_level *level);
+
 // A task that could be stopped. Both amounts leave out what its resources allow.
 struct floor_writer {
     int64_t growth;    // since the former measurement

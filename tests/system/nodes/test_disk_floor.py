@@ -219,6 +219,18 @@ def test_a_stopped_job_keeps_its_older_files(site, step):
     Path(volume, "table").write_bytes(bytes(20 * MB))
 
 
+@pytest.mark.parametrize("prefix", [[], NO_FANOTIFY], ids=["watched", "searched"])
+def test_short_jobs_that_fill_the_disk_together(cluster, master, prefix):
+    site = Site(cluster, master, prefix=prefix)
+    os.mkdir(site.disk.inside + "/home")
+    volume = site.create_volume("db", 25)
+    job = submit(site.service, f"head -c 500K /dev/zero >{site.disk.path}/home/$MESOS_TASK_ID; sleep 0.1", {"cpus": 4}, array="1-110")
+    wait_for(lambda: time.sleep(0.3) or "Free that room first" in str(elements(site.service, job)), 60, "the refusal")
+    Path(volume, "table").write_bytes(bytes(20 * MB))
+    assert len(os.listdir(site.disk.inside + "/home")) > 50
+    assert "/home" in site.mesos.run("status").stdout.decode()
+
+
 def test_a_filler_is_found_without_fanotify(cluster, master):
     site = Site(cluster, master, prefix=NO_FANOTIFY)
     os.mkdir(site.disk.inside + "/home")

@@ -11,6 +11,8 @@
 //
 // A stopped job loses only its newest files, down to the floor. Work that was stopped cannot start
 // here again until the room is back, or each of its tasks would take a further part.
+// Short jobs end before they have taken much. So what they leave outside their sandboxes is added
+// up for each user, and then all her jobs are refused.
 //
 // A writer can take the whole floor between two looks, and its files may have to stay. So a disk
 // with volumes also has a *ballast*, a file without a name. It is given up when the disk is
@@ -54,6 +56,7 @@ struct stop {
     int64_t since;       // monotonic
     enum floor_unit unit;
     bool is_job;
+    bool is_of_user;     // it stands for all jobs of its user
     bool has_results;    // it had ended by itself
     int64_t needed_free; // its work is refused below the floor, until so much is free. 0: no more
     struct trouble trouble;
@@ -93,6 +96,7 @@ struct agent_defence {
     int64_t lead[FLOOR_UNITS];
     // What all results must hold before some are deleted. 0: none may be.
     int64_t held_min[FLOOR_UNITS];
+    struct map left; // user -> int64_t: bytes that her ended jobs have left near the floor
     int64_t lack[FLOOR_UNITS]; // what stopped jobs must give back, as of the last look
     size_t deleted_count;      // tasks whose results were deleted, for the trouble
     int64_t deleted_until;     // monotonic
@@ -100,8 +104,8 @@ struct agent_defence {
 
 // ---- stopping tasks ----
 
-static void stop_task(struct agent_defence *f, const struct executor_files *e, enum floor_unit unit,
-                      int64_t free, struct instant now)
+static struct stop *stop_task(struct agent_defence *f, const struct executor_files *e,
+                              enum floor_unit unit, int64_t free, struct instant now)
 {
     struct arena *arena = arena_new(0, 0);
     struct stop *stop = arena_zalloc(arena, sizeof(*stop));
@@ -128,6 +132,7 @@ static void stop_task(struct agent_defence *f, const struct executor_files *e, e
         mem_printf("Stopped because it was filling the disk of its node: it had %s, and %s", amount,
                    stop->sandbox != NULL ? fate : "its sandbox and persistent volumes are kept");
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
+    return stop;
 }
 
 int agent_defence_check_launch(const struct agent_defence *f, const char *container_id,
@@ -143,10 +148,13 @@ int agent_defence_check_launch(const struct agent_defence *f, const char *contai
     const char *key = arena_printf(arena, "%s %s", user, work);
     MAP_FOREACH (&f->stops, entry) {
         const struct stop *stop = entry->value;
-        if (stop->needed_free > 0 && text_is_equal(stop->trouble.key, key))
+        bool is_meant = stop->is_of_user ? agent_job_name_size(e->id) > 0 &&
+                                               text_is_equal(stop->trouble.user, user)
+                                         : text_is_equal(stop->trouble.key, key);
+        if (stop->needed_free > 0 && is_meant)
             return error_set(err, -ENOSPC,
-                             "An earlier task was stopped for filling the disk of this node. Free "
-                             "that room first: see `mesos status`");
+                             "Earlier tasks were filling the disk of this node. Free that room "
+                             "first: see `mesos status`");
     }
     return 0;
 }
@@ -226,6 +234,48 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
     return count > 0;
 }
 
+static void forget_left(struct agent_defence *f)
+{
+    MAP_FOREACH (&f->left, entry)
+        mem_free(entry->value);
+    map_free(&f->left);
+}
+
+// Adds up what ended jobs have left, and refuses the jobs of a user who has had her allowance.
+static void judge_ended_jobs(struct agent_defence *f, const struct measurement *m,
+                             struct instant now)
+{
+    const struct floor_level *level = &m->levels[FLOOR_BYTES];
+    if (!m->is_near_floor || m->growth[FLOOR_BYTES] <= -level->step) {
+        forget_left(f);
+        return;
+    }
+    [[gnu::cleanup(map_free)]] struct map counted = MAP_INIT; // users
+    MAP_FOREACH (&m->executors, entry) {
+        struct executor_files e = *(const struct executor_files *)entry->value;
+        if (!e.has_just_ended || map_has(&f->stops, entry->key))
+            continue;
+        if (!map_has(&f->left, e.user))
+            map_put(&f->left, e.user, mem_zalloc(sizeof(int64_t)));
+        int64_t *left = map_get(&f->left, e.user);
+        *left += e.before.closed;
+        if (map_put(&counted, e.user, f) == NULL)
+            *left += MIN(e.left_by_user, MAX(m->growth[FLOOR_BYTES], 0));
+        if (level->headroom >= 0 || *left < floor_find_allowance(level) ||
+            (e.left_by_user == 0 && e.before.closed == 0))
+            continue;
+        if (e.left_by_user == 0) // only the baseline knows where its files are
+            memcpy(e.path,
+                   ((struct executor_files *)map_get(&f->baseline->executors, entry->key))->path,
+                   sizeof(e.path));
+        e.has_results = false;
+        e.before = e.now; // so that its sandbox stays
+        e.outside = e.growth[FLOOR_BYTES] = e.excess[FLOOR_BYTES] = *left;
+        stop_task(f, &e, FLOOR_BYTES, level->free, now)->is_of_user = true;
+        *left = 0;
+    }
+}
+
 // What sandboxes have gained, except those of stopped tasks. The core forgets all but the last
 // tasks that have ended, so these stand for the others.
 static int64_t growth_of_sandboxes(const struct agent_defence *f, const struct measurement *m,
@@ -295,6 +345,8 @@ static bool judge(struct agent_defence *f, const struct measurement *m, struct i
         is_baseline = true;
         judge_results(f, m, unit);
         has_stopped = stop_fillers(f, m, unit, now);
+        if (unit == FLOOR_BYTES)
+            judge_ended_jobs(f, m, now);
         // What a task wrote during the walk shows only in the next measurement.
         f->is_due |= m->levels[unit].headroom < 0;
     }
@@ -508,6 +560,7 @@ void agent_defence_free(struct agent_defence *f)
     MAP_FOREACH (&f->stops, entry)
         arena_free(((struct stop *)entry->value)->arena);
     map_free(&f->stops);
+    forget_left(f);
     closed_watch_free(f->watch);
     fd_close_at(&f->ballast_fd);
     mem_free(f);

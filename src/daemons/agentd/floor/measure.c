@@ -382,6 +382,10 @@ static void book_closed(struct search *s, int64_t elsewhere)
     struct stat sandbox;
     if (!s->is_followed && !e->has_changed_volume && stat(e->directory, &sandbox) == 0)
         add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+    if (e->has_just_ended && s->closed > 0) {
+        e->left_by_user = s->closed;
+        note_place(s->m, e, s->folder, (int64_t[]){s->closed, 0});
+    }
     s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
     e->now.closed = MAX(e->before.closed + s->closed, 0);
     e->outside += e->now.closed;
@@ -429,7 +433,8 @@ static void book_outside(struct search *s)
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
     int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s->created, 0);
     const char *const *volumes = (const void *)e->engine_volumes.data;
-    if (level->headroom < 0 && 2 * elsewhere >= level->step) {
+    if ((level->headroom < 0 && 2 * elsewhere >= level->step) ||
+        (m->is_near_floor && e->has_just_ended)) {
         for (size_t i = 0; i < e->engine_volumes.size / sizeof(*volumes); i++)
             search_engine_volume(s, volumes[i]);
         if (m->watch != NULL && !closed_is_watching(m->watch) && !e->has_changed_volume)
@@ -505,9 +510,9 @@ static void make_room(struct measurement *m)
 static void read_closed(struct measurement *m, struct closed_watch *watch)
 {
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
-    if (m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve)
-        m->watch = watch;
-    if (m->watch != NULL)
+    m->is_near_floor = m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve;
+    m->watch = m->is_near_floor ? watch : NULL;
+    if (m->is_near_floor)
         closed_collect(watch, m->work_dir, m->baseline_time - TICK_NS, m->growth[FLOOR_BYTES],
                        m->arena, &m->closed);
     else
@@ -617,6 +622,8 @@ static void add_executor(struct measurement *m, const struct agent_executor *e,
     holders_name(task, m->arena, files);
     files->has_ended = e->state == EXECUTOR_TERMINATED;
     files->is_job = agent_job_name_size(e->id) > 0;
+    files->has_just_ended = files->is_job && files->has_ended && baseline != NULL &&
+                            (former == NULL || !former->has_ended);
     files->has_results = files->is_job && (files->has_ended || task_state_is_terminal(task->state));
     if (!files->has_ended)
         files->allowed = (int64_t)agent_executor_limits(e).disk_bytes;

@@ -16,6 +16,8 @@ struct executor_files {
     const char *work, *user, *task; // as people name them
     bool has_ended;
     bool is_job;
+    bool has_just_ended;     // it is a job, and has ended since the baseline
+    int64_t left_by_user;    // then, bytes that its user's ended processes have added elsewhere
     bool has_results;        // it is a job whose task has ended
     bool is_new;             // the baseline lacks it
     size_t volume_count;     // of the measured ones
@@ -56,7 +58,8 @@ struct measurement {
     uint64_t ended_count; // executors, since the agent's start
     // The thread fills in the following members.
     bool has_failed;
-    struct statvfs fs; // after the walk
+    bool is_near_floor; // closed files count
+    struct statvfs fs;  // after the walk
     int64_t promised; // the volumes' unused sizes, less what live exports may take for their copies
     struct floor_level levels[FLOOR_UNITS];
     int64_t growth[FLOOR_UNITS];         // of the disk
