@@ -108,7 +108,7 @@ void compose_upload_path(struct compose *c, struct json_tree *volume, const char
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct packer p = {.arena = arena, .disk = c->input->disk, .top = path};
-    struct bundle_entry entry = {.data = ""};
+    struct bundle_entry entry = {.kind = BUNDLE_FILE, .data = ""};
     struct compose_file file;
     int r = p.disk->stat(arena, path, &file, &p.err);
     if (r == 0)

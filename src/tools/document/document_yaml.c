@@ -300,7 +300,7 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
 {
     struct document_node *key = NULL, *value = NULL;
     int code = read_value(r, depth + 1, &key);
-    if (code < 0)
+    if (code != 0)
         return code;
     const char *name = key->tree.text;
     if (name == NULL)
@@ -319,7 +319,7 @@ static int read_member(struct reader *r, unsigned depth, struct members *m)
     code = next_event(r);
     if (code == 0)
         code = read_value(r, depth + 1, &value);
-    if (code < 0)
+    if (code != 0)
         return code;
     bool is_glued = !m->is_block && key->is_bare && strchr(name, ':') != NULL;
     if (is_glued && value->is_bare && value->tree.text[0] == '\0')
@@ -419,7 +419,7 @@ static int read_stream(struct reader *r, struct json_tree **ret_root)
         code = next_event(r);
         if (code == 0)
             code = read_value(r, 0, &node);
-        if (code < 0)
+        if (code != 0)
             return code;
         if (is_empty_document(node))
             continue;

@@ -125,6 +125,7 @@ int slurm_options_parse(struct slurm_options *o, const char *const *args, struct
         const struct slurm_option *found = next(o, NULL);
         for (int n = GOT_LONG; found != NULL && got != n && got != found->letter; n++)
             found = next(o, found);
+        CHECK(got == GOT_WORD || found != NULL);
         if (got == GOT_WORD)
             words_add(&o->words, optarg);
         else

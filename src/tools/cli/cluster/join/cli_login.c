@@ -43,7 +43,8 @@ static int find_folder(struct cli *cli, const char **ret_folder, struct error *e
     if (named == NULL && (home == NULL || home[0] == '\0'))
         return error_set(err, CLI_ERROR_USAGE,
                          "Set HOME, or name a directory in " MEMBERSHIP_VARIABLE);
-    const char *folder = named != NULL ? named : path_in(cli, home, MEMBERSHIP_IN_HOME);
+    const char *folder =
+        named != NULL ? arena_strdup(cli->arena, named) : path_in(cli, home, MEMBERSHIP_IN_HOME);
     if (has_file(cli, folder, TLS_KIND_AGENT))
         return error_set(err, CLI_ERROR_USAGE,
                          "%s belongs to a machine of the cluster, whose users need no login. "
