@@ -87,6 +87,7 @@ struct agent_defence {
     struct round *running;
     struct closed_watch *watch;          // NULL while a round has it
     int ballast_fd;                      // -1: there is none, or the round has it
+    bool has_ordered_ballast;            // in the last round, which may have failed to make it
     struct measurement *last, *baseline; // they may be the same
     bool is_due;                         // whatever the next look shows
     int64_t pause_until, repeat_at;      // monotonic
@@ -444,6 +445,7 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .watch = TAKE_PTR(f->watch),
                             .ballast_fd = TAKE_FD(f->ballast_fd),
                             .ballast_size = ballast_size};
+    f->has_ordered_ballast = ballast_size > 0;
     memcpy(round->lack, f->lack, sizeof(f->lack));
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
@@ -512,7 +514,7 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     bool wants_ballast = sizes > 0 && (has_ballast || bytes.free >= BALLAST_ROOM * bytes.reserve);
     if (is_quiet && has_ballast && bytes.is_exhausted)
         start_round(f, &(struct results_order){0}, 0);
-    else if (is_due || (is_quiet && results.wanted > 0))
+    else if (is_due || results.wanted > 0 || (wants_ballast && !f->has_ordered_ballast))
         start_round(f, is_quiet ? &results : &(struct results_order){0},
                     wants_ballast ? MIN(bytes.reserve, BALLAST_MAX) : 0);
     return delay;
