@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The settings that no daemon has any more, since what they switched on now always holds. A record
+// of settings may still have them, for the members that run the previous release. Today's daemons
+// pass over a stored one, and nobody can store one anew.
+
+#pragma once
+
+#include "rollout/stored.h"
+
+struct retired_setting {
+    enum settings_daemon daemon;
+    const char *name;  // of the former flag
+    const char *holds; // what always holds now, as a clause
+};
+
+extern const struct retired_setting retired_settings[];
+extern const size_t retired_setting_count;
+
+const struct retired_setting *settings_find_retired(enum settings_daemon daemon, const char *name);
