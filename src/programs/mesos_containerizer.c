@@ -296,6 +296,9 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         plan->has_parents_mounts = true;
         show_processes(plan); // the parent's /proc may not show this process
         return true;
+    case ORDER_SAME_MOUNTS:
+        (void)unshare(CLONE_NEWNS);
+        return true;
     case ORDER_MOUNT_BASE:
         plan->mount.base = record->data;
         return true;

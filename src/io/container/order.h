@@ -117,6 +117,9 @@ enum order_tag : uint32_t {
     // Three texts, with NULs between: a lease file (lease.h), the file that freezes the container,
     // and the word to write there. It comes after ORDER_SUPERVISE.
     ORDER_LEASE,
+    // Number, ignored: make a mount namespace that shares whatever mounts the current one shares.
+    // It only lets the agent tell which files are this container's. A refusal is no error.
+    ORDER_SAME_MOUNTS,
 };
 _Static_assert(ORDER_TASK_STDERR == 55 && ORDER_OCI_VOLUME == 61, "new tags go at the end");
 

@@ -30,11 +30,12 @@ MB = 1 << 20
 STOPPED = "filling the disk of its node"
 DELETED = "has deleted the files of this task"
 WRITE = "dd status=none if=/dev/zero bs=500K count=1 of="  # a redirected file would be closed by the shell, which goes on
+OWN_SHM = {"private_job_shm": "true"}
 NO_FANOTIFY = ["setpriv", "--bounding-set=-sys_admin"]
 
 
-def slowly(step):
-    return f"for i in $(seq 70); do {step}; sleep 0.05; done; sleep 1000"
+def slowly(step, count=70):
+    return f"for i in $(seq {count}); do {step}; sleep 0.05; done; sleep 1000"
 
 
 class Site:
@@ -44,7 +45,7 @@ class Site:
         self.cluster, self.master, self.disk = cluster, master, Disk(cluster, "64m,nr_inodes=5000")
         self.agent = cluster.start_agent(master, prefix=[*self.disk.prefix, *prefix], work_dir=self.disk.path + "/work",
                                          resources="cpus:8;mem:4096;disk:1000", **flags)
-        self.service, self.mesos = Marathon(cluster, master).start(), Cli(cluster, master)
+        self.service, self.mesos = Marathon(cluster, master, mesos_role="store").start(), Cli(cluster, master)
         self.scheduler = None
         os.mkdir(cluster.path("project"))
         Path(cluster.path("project/input")).touch()
@@ -73,6 +74,18 @@ class Site:
         self.scheduler.launch(self.scheduler.take_offer(), [task], refuse_seconds=1000)
         self.scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
         return task["task_id"]["value"]
+
+    def start_with_volume(self, command, kind):
+        """Starts work with the volume `data`. Returns a function that gives the message of its failure, if any."""
+        if kind == "mounted":
+            self.create_volume("own", 10)
+            task = self.launch(command, container={"type": "MESOS", "volumes": [mount("own")]})
+            return lambda: list_problems(self.master, "agent_stopped_filler") and self.scheduler.wait_end(task)["message"]
+        self.service.change("PUT", "/v2/apps/own", {
+            "cpus": 0.1, "mem": 32, "cmd": command, "backoffSeconds": 1000, "role": "store",
+            "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}, 201)
+        wait_for(lambda: any(path.is_symlink() for path in self.find("data")), what="the link to the volume")
+        return lambda: self.service.get("/v2/apps/own")["app"].get("lastTaskFailure", {}).get("message")
 
     def find(self, name):
         return list(Path(self.disk.inside).glob("work/slaves/*/frameworks/*/executors/*/runs/????????-*/" + name))
@@ -177,14 +190,39 @@ def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
         site.mesos.fails(["job", "logs", f"{filler}_1"], NOT_FOUND, DELETED)
 
 
-def test_a_task_with_a_busy_volume_fills_the_disk_by_short_processes(site):
+@pytest.mark.parametrize("kind, prefix", [("mounted", []), ("linked", []), ("linked", NO_FANOTIFY)], ids=["mounted", "linked", "searched"])
+def test_a_task_with_a_busy_volume_fills_the_disk_by_short_processes(cluster, master, kind, prefix):
     """As a database does that archives its log with cp."""
+    site = Site(cluster, master, prefix=prefix)
     os.mkdir(site.disk.inside + "/home")
-    volume, _ = site.create_volume("db", 25), site.create_volume("own", 1)
-    filler = site.launch(slowly(f"date >>data/log; {WRITE}{site.disk.path}/home/$i"),
-                         container={"type": "MESOS", "volumes": [mount("own")]})
-    assert STOPPED in site.scheduler.wait_end(filler)["message"]
+    volume = site.create_volume("db", 25)
+    read_failure = site.start_with_volume(slowly(f"date >>data/log; {WRITE}{site.disk.path}/home/$i"), kind)
+    assert STOPPED in wait_for(read_failure, 30, "the stop")
     Path(volume, "table").write_bytes(bytes(20 * MB))
+
+
+@pytest.mark.parametrize("prefix, deep, wrapper", [(NO_FANOTIFY, "/d" * 300, ""), ([], "/d", "unshare --mount")],
+                         ids=["beyond-the-search", "short-containers"])
+def test_a_filler_that_leaves_no_trace_is_stopped_within_the_reserve(cluster, master, prefix, deep, wrapper):
+    site = Site(cluster, master, prefix=prefix, **OWN_SHM)
+    subprocess.run(["mkdir", "-p", site.disk.inside + deep], check=True)
+    quiet, volume = site.start_quiet_job(30), site.create_volume("db", 2)
+    filler = submit(site.service, slowly(f"{wrapper} {WRITE.replace('500K', '200K')}{site.disk.path}{deep}/$i 2>&-", 200))
+    assert STOPPED in wait_ended(site.service, filler, 60)[0]["message"]
+    wait_for(lambda: site.free() > MB, what="room for the database")
+    Path(volume, "table").write_bytes(bytes(MB // 2))
+    assert site.state(quiet) == "RUNNING"
+
+
+def test_a_busy_job_stays_while_another_of_its_user_fills_the_disk(cluster, master):
+    site = Site(cluster, master, **OWN_SHM)
+    os.mkdir(site.disk.inside + "/home")
+    site.create_volume("db", 25)
+    busy = submit(site.service, "while :; do head -c 1M /dev/zero >checkpoint; sleep 0.02; done")
+    wait_for(lambda: site.find("checkpoint"), what="the checkpoint")
+    filler = submit(site.service, slowly(f"{WRITE}{site.disk.path}/home/$i; sleep 0.05", 90))
+    assert STOPPED in wait_ended(site.service, filler, 60)[0]["message"]
+    assert site.state(busy) == "RUNNING" and len(list_problems(master, "agent_stopped_filler")) == 1
 
 
 def test_an_app_that_was_stopped_waits_for_room(site):
@@ -241,14 +279,12 @@ def test_a_filler_is_found_without_fanotify(cluster, master):
     assert site.state(quiet) == "RUNNING" and "fanotify: Operation not permitted" in site.agent.read_log()
 
 
-@pytest.mark.parametrize("table", ["data/table", "table"])
-def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table):
-    volume = Path(site.create_volume("db", 10))
-    database = site.launch(f"touch data/table; while :; do head -c 2M /dev/zero >{table}; sleep 0.05; done 2>&-",
-                           container={"type": "MESOS", "volumes": [mount("db")]})
-    wait_for((volume / "table").exists, what="the database")
+@pytest.mark.parametrize("table, kind", [("data/table", "mounted"), ("table", "mounted"), ("data/table", "linked")])
+def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table, kind):
+    read_failure = site.start_with_volume(f"touch ready; while :; do head -c 2M /dev/zero >{table}; sleep 0.05; done 2>&-", kind)
+    wait_for(lambda: site.find("ready"), what="the database")
     subprocess.run(f"for i in $(seq 110); do {WRITE}{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
-    assert site.scheduler.states_of(database)[-1] == "TASK_RUNNING" and not list_problems(site.master, "agent_stopped_filler")
+    assert not read_failure() and not list_problems(site.master, "agent_stopped_filler")
 
 
 @pytest.mark.parametrize("prefix, uid", [([], 0), (NO_FANOTIFY, 1)], ids=["watched", "searched"])

@@ -33,6 +33,7 @@ enum {
 // A mount namespace has its own copy of each mount. So a watch on those hears only its processes.
 struct followed {
     long id;
+    pid_t pid; // of its first process
     int fd;
     bool is_wanted; // since the last collection
 };
@@ -41,6 +42,7 @@ struct closed_watch {
     int fd;              // -1: the kernel has refused
     struct map sizes;    // path -> int64_t: its bytes
     struct map followed; // key of a namespace -> struct followed
+    struct followed own; // the agent's
 };
 
 struct collecting {
@@ -60,10 +62,34 @@ static int open_queue(void)
     return fanotify_init(FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
 }
 
+// Watches each mount of the disk that the process has.
+static void mark_mounts(int fd, long pid, const struct statx *disk)
+{
+    AUTO_FREE char *path = mem_printf("/proc/%ld/mountinfo", pid);
+    AUTO_FREE char *device = mem_printf("%u:%u", disk->stx_dev_major, disk->stx_dev_minor);
+    AUTO_FREE char *text = NULL;
+    if (file_read(path, MOUNTINFO_SIZE_MAX, &text, NULL, NULL) < 0)
+        return;
+    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        char *fields[5]; // id, parent, device, root, mount point
+        for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
+            fields[i] = strsep(&line, " ");
+        if (fields[4] == NULL || strcmp(fields[2], device) != 0)
+            continue;
+        mountinfo_unescape(fields[4]);
+        AUTO_FREE char *point = mem_printf("/proc/%ld/root%s", pid, fields[4]);
+        (void)fanotify_mark(fd, FAN_MARK_ADD | FAN_MARK_MOUNT, FAN_CLOSE_WRITE, AT_FDCWD, point);
+    }
+}
+
 struct closed_watch *closed_watch_new(const char *work_dir)
 {
     struct closed_watch *w = mem_zalloc(sizeof(*w));
     w->fd = open_queue();
+    w->own.fd = open_queue();
+    struct statx disk;
+    if (statx(AT_FDCWD, work_dir, 0, 0, &disk) == 0)
+        mark_mounts(w->own.fd, getpid(), &disk);
     if (w->fd < 0 || fanotify_mark(w->fd, FAN_MARK_ADD | FAN_MARK_FILESYSTEM, FAN_CLOSE_WRITE,
                                    AT_FDCWD, work_dir) < 0) {
         log_info("The agent must search for tasks' files outside its work directory. fanotify: %s",
@@ -104,6 +130,7 @@ void closed_watch_free(struct closed_watch *w)
     if (w == NULL)
         return;
     fd_close_at(&w->fd);
+    fd_close_at(&w->own.fd);
     forget_sizes(w);
     drop_followed(w, true);
     map_free(&w->followed);
@@ -128,26 +155,6 @@ static const char *write_key(enum closed_by by, long id, char key[KEY_SIZE])
     return key;
 }
 
-// Watches each mount of the disk that the process has.
-static void mark_mounts(int fd, long pid, const struct statx *disk)
-{
-    AUTO_FREE char *path = mem_printf("/proc/%ld/mountinfo", pid);
-    AUTO_FREE char *device = mem_printf("%u:%u", disk->stx_dev_major, disk->stx_dev_minor);
-    AUTO_FREE char *text = NULL;
-    if (file_read(path, MOUNTINFO_SIZE_MAX, &text, NULL, NULL) < 0)
-        return;
-    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
-        char *fields[5]; // id, parent, device, root, mount point
-        for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
-            fields[i] = strsep(&line, " ");
-        if (fields[4] == NULL || strcmp(fields[2], device) != 0)
-            continue;
-        mountinfo_unescape(fields[4]);
-        AUTO_FREE char *point = mem_printf("/proc/%ld/root%s", pid, fields[4]);
-        (void)fanotify_mark(fd, FAN_MARK_ADD | FAN_MARK_MOUNT, FAN_CLOSE_WRITE, AT_FDCWD, point);
-    }
-}
-
 long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
 {
     AUTO_FREE char *path = mem_printf("/proc/%ld/ns/mnt", pid);
@@ -168,6 +175,7 @@ long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
     if (one->is_wanted)
         return 0;
     one->is_wanted = true;
+    one->pid = (pid_t)pid;
     mark_mounts(one->fd, pid, disk); // each time, since it may have new ones
     return id;
 }
@@ -204,10 +212,10 @@ static void take_event(struct closed_watch *w, struct collecting *c,
     if (text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/')
         return;
     const struct followed *space = map_get(&c->spaces, write_key(CLOSED_BY_PID, event->pid, key));
-    if (space != NULL)
+    if (space != NULL && space != &w->own && kill(space->pid, 0) == 0)
         write_key(CLOSED_BY_NAMESPACE, space->id, key);
     else if (event->pid <= 0 || kill(event->pid, 0) < 0)
-        write_key(CLOSED_BY_UID, (long)file.stx_uid, key);
+        write_key(space == &w->own ? CLOSED_BY_UID : CLOSED_BY_UID_APART, (long)file.stx_uid, key);
     add(&c->sums, c->arena, key, (struct closed_files){gain, dirname(path)});
 }
 
@@ -248,6 +256,7 @@ void closed_skip(struct closed_watch *watch)
 {
     forget_sizes(watch);
     drop_followed(watch, true);
+    read_events(watch, &watch->own, NULL);
     read_events(watch, NULL, NULL);
 }
 
@@ -260,6 +269,7 @@ void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t si
         .work_dir = work_dir, .disk_fd = disk_fd, .since = since, .arena = scratch};
     MAP_FOREACH (&watch->followed, entry)
         read_events(watch, entry->value, &c);
+    read_events(watch, &watch->own, &c);
     read_events(watch, NULL, &c);
     map_free(&c.spaces);
     drop_followed(watch, false);
@@ -278,6 +288,14 @@ void closed_copy(const struct map *from, struct arena *arena, struct map *sums)
 {
     MAP_FOREACH (from, entry)
         add(sums, arena, entry->key, *(const struct closed_files *)entry->value);
+}
+
+int64_t closed_total(const struct map *sums)
+{
+    int64_t total = 0;
+    MAP_FOREACH (sums, entry)
+        total += ((const struct closed_files *)entry->value)->bytes;
+    return total;
 }
 
 const struct closed_files *closed_find(const struct map *sums, enum closed_by by, long id)

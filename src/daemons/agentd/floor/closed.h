@@ -4,8 +4,9 @@
 // nobody has to search for them. That needs root, and a file system that fanotify can watch.
 //
 // What a file has gained is booked to the first of these that is known: its writer's mount
-// namespace, if that is *followed*; its writer's pid, while that runs; its owner's uid.
-// The last size of each path is kept, so a file that is only rewritten gains nothing.
+// namespace, while that is *followed* and in use; its writer's pid, while that runs; its owner's
+// uid. The last is kept apart if the writer had a mount namespace other than the agent's. The last
+// size of each path is kept, so a file that is only rewritten gains nothing.
 
 #pragma once
 
@@ -16,7 +17,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 
-enum closed_by { CLOSED_BY_NAMESPACE, CLOSED_BY_PID, CLOSED_BY_UID };
+enum closed_by { CLOSED_BY_NAMESPACE, CLOSED_BY_PID, CLOSED_BY_UID, CLOSED_BY_UID_APART };
 
 struct closed_files {
     int64_t bytes;
@@ -43,5 +44,6 @@ void closed_add_found(struct closed_watch *watch, const char *path, const struct
                       int64_t since, struct arena *arena, struct map *sums);
 void closed_skip(struct closed_watch *watch); // forgets all files so far
 void closed_copy(const struct map *from, struct arena *arena, struct map *sums);
+int64_t closed_total(const struct map *sums);
 // Returns NULL if it has closed none.
 const struct closed_files *closed_find(const struct map *sums, enum closed_by by, long id);

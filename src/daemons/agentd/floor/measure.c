@@ -3,6 +3,15 @@
 // An executor's sandbox, layers and deleted files are its own for certain, and their growth is the
 // difference between two measurements. Other files can have other writers. So they count as growth
 // only if they have changed, and only up to what its processes have written meanwhile.
+//
+// A file that is open names its writer. A closed one counts by what is known of it (closed.h):
+//
+//   its writer's mount namespace or pid   for that executor
+//   only its owner                        for each of her executors that is not followed
+//
+// An executor is followed if it has a volume or writes much, since the second row could wrong it.
+// Once less than the reserve is free, the *last resort* adds what else an executor may have
+// written: its owner's files from namespaces that nobody followed, and what no search has found.
 
 #include "agentd/floor/measure.h"
 
@@ -58,6 +67,7 @@ struct tally {
     const struct statx *top; // only its file system counts, and it is left out itself
     int64_t since;           // wall clock
     int64_t deadline;        // monotonic; 0: none
+    bool is_too_deep;        // some directories were left out
     int64_t amount[FLOOR_UNITS];
     int64_t changed[FLOOR_UNITS]; // in the files that have changed since then
     struct measurement *finder;   // gets those as closed files, unless it is NULL
@@ -139,6 +149,7 @@ static void walk(struct tally *t, int at, const char *name, int depth)
     }
     if (t->visit != NULL && S_ISREG(file.stx_mode))
         t->visit(t->ctx, at, name, &file);
+    t->is_too_deep |= S_ISDIR(file.stx_mode) && depth == DEPTH_MAX;
     DIR *stream = S_ISDIR(file.stx_mode) && depth < DEPTH_MAX ? open_directory(at, name) : NULL;
     if (stream == NULL)
         return;
@@ -184,12 +195,10 @@ static void note_place(struct measurement *m, struct executor_files *e, const ch
 }
 
 // Adds its files to `now`. Without a baseline, it adds those that are not recent to `before`.
-// Returns whether one is recent, or has changed since the baseline.
-static bool add_directory(struct measurement *m, struct executor_files *e, const char *path,
+static void add_directory(struct measurement *m, struct executor_files *e, const char *path,
                           int64_t now[FLOOR_UNITS], int64_t before[FLOOR_UNITS])
 {
-    struct tally t = {.top = &m->top,
-                      .since = m->baseline_time - (m->has_baseline ? TICK_NS : RECENT_NS)};
+    struct tally t = {.top = &m->top, .since = m->baseline_time - RECENT_NS};
     walk(&t, AT_FDCWD, path, 0);
     for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
         now[unit] += t.amount[unit];
@@ -197,7 +206,6 @@ static bool add_directory(struct measurement *m, struct executor_files *e, const
     }
     if (e != NULL)
         note_place(m, e, path, t.amount);
-    return t.changed[FLOOR_FILES] > 0;
 }
 
 // ---- processes ----
@@ -209,8 +217,7 @@ struct search {
     int64_t created, changed; // bytes in its open files: the growth of new ones; changed ones
     int64_t closed;           // bytes in files that it has closed
     const char *folder;       // of one of those
-    struct map directories;   // as keys: its current ones, if closed files need a search
-    bool is_followed;         // by its mount namespace
+    struct buf pids;          // long: all of its processes
 };
 
 // A process with mounts of its own, as in an image, has other names for the sandbox's files.
@@ -275,31 +282,6 @@ static int64_t read_written(const struct measurement *m, long pid)
     return line != NULL ? strtoll(line + strlen(key), NULL, 10) : 0;
 }
 
-static bool has_volume(const struct executor_files *e)
-{
-    return e->volume_count > 0 || e->has_changed_volume;
-}
-
-// Adds what the process has closed, or notes where to search for that.
-static void add_closed_of(struct search *s, long pid)
-{
-    struct measurement *m = s->m;
-    add_closed(s, CLOSED_BY_PID, pid);
-    if (m->watch == NULL)
-        return;
-    if (closed_is_watching(m->watch)) {
-        long id = has_volume(s->e) ? closed_follow(m->watch, pid, &m->top) : 0;
-        s->is_followed |= id != 0;
-        if (!s->e->is_new) // or the id may have been another task's
-            add_closed(s, CLOSED_BY_NAMESPACE, id);
-        return;
-    }
-    AUTO_FREE char *link = mem_printf("/proc/%ld/cwd", pid);
-    char path[PATH_MAX] = "";
-    if (readlink(link, path, sizeof(path) - 1) > 1) // "/" would take all the time
-        map_put(&s->directories, path, s);
-}
-
 static void add_process(struct search *s, long pid, int depth)
 {
     AUTO_FREE char *fds = mem_printf("/proc/%ld/fd", pid);
@@ -311,7 +293,8 @@ static void add_process(struct search *s, long pid, int depth)
             add_open_file(s, dirfd(stream), entry->d_name);
     closedir(stream);
     s->e->now.written += read_written(s->m, pid);
-    add_closed_of(s, pid);
+    add_closed(s, CLOSED_BY_PID, pid);
+    buf_append(&s->pids, &pid, sizeof(pid));
     AUTO_FREE char *pattern = mem_printf("/proc/%ld/task/*/children", pid);
     glob_t threads;
     if (depth >= DEPTH_MAX || glob(pattern, GLOB_NOSORT, NULL, &threads) != 0)
@@ -339,11 +322,12 @@ static void search_engine_volume(struct search *s, const char *path)
     note_place(s->m, s->e, path, (int64_t[]){t.amount[FLOOR_BYTES], 0});
 }
 
-static void search_directory(struct measurement *m, const char *path)
+// Returns whether it has left something out.
+static bool search_directory(struct measurement *m, const char *path)
 {
     struct statx top;
     if (statx(AT_FDCWD, path, LOOK_FLAGS, LOOK_MASK, &top) < 0 || !is_outside(m, path, &top))
-        return;
+        return false;
     struct tally t = {.top = &m->top,
                       .since = m->baseline_time - TICK_NS,
                       .deadline = m->search_until,
@@ -351,6 +335,7 @@ static void search_directory(struct measurement *m, const char *path)
     buf_puts(&t.path, strcmp(path, "/") != 0 ? path : "");
     walk(&t, AT_FDCWD, path, 0);
     buf_free(&t.path);
+    return t.is_too_deep || is_late(&t);
 }
 
 // Finds closed files without fanotify. The likely places come first, since the time is limited.
@@ -359,8 +344,15 @@ static void search_closed(struct search *s)
     struct measurement *m = s->m;
     const bool is_first = m->search_until == 0;
     m->search_until = measure_read_clock() + (is_first ? SEARCH_NS : SEARCH_NS / 20);
-    MAP_FOREACH (&s->directories, entry)
-        search_directory(m, entry->key);
+    [[gnu::cleanup(map_free)]] struct map searched = MAP_INIT; // current directories
+    const long *pids = (const void *)s->pids.data;
+    for (size_t i = 0; i < s->pids.size / sizeof(*pids); i++) {
+        AUTO_FREE char *link = mem_printf("/proc/%ld/cwd", pids[i]);
+        char path[PATH_MAX] = "";
+        // "/" would take all the time.
+        if (readlink(link, path, sizeof(path) - 1) > 1 && map_put(&searched, path, s) == NULL)
+            search_directory(m, path);
+    }
     if (!is_first)
         return;
     search_directory(m, "/tmp");
@@ -370,21 +362,45 @@ static void search_closed(struct search *s)
     while ((top.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 && strcmp(path, "/") != 0 &&
            statx(AT_FDCWD, dirname(path), LOOK_FLAGS, LOOK_MASK, &top) == 0)
         continue;
-    search_directory(m, path);
+    if (search_directory(m, path))
+        m->unsearched = arena_strdup(m->arena, path);
 }
 
-// Books the files that it has closed, up to what it has written to unknown places. Its user's ended
-// processes count as its own, unless it is followed, or all those bytes may have gone to its
-// volume.
+// Adds what was closed in its mount namespaces, and has them followed until the next measurement.
+static void follow(struct search *s)
+{
+    const long *pids = (const void *)s->pids.data;
+    for (size_t i = 0; i < s->pids.size / sizeof(*pids); i++) {
+        long id = closed_follow(s->m->watch, pids[i], &s->m->top);
+        s->e->now.is_followed |= id != 0;
+        if (!s->e->is_new) // or the id may have been another task's
+            add_closed(s, CLOSED_BY_NAMESPACE, id);
+    }
+}
+
+// Books the files that it has closed, up to what it has written to unknown places. While its
+// following begins, only an executor with a volume has the benefit of the doubt.
 static void book_closed(struct search *s, int64_t elsewhere)
 {
+    const struct measurement *m = s->m;
+    const struct floor_level *level = &m->levels[FLOOR_BYTES];
     struct executor_files *e = s->e;
     struct stat sandbox;
-    if (!s->is_followed && !e->has_changed_volume && stat(e->directory, &sandbox) == 0)
-        add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+    const bool is_known = e->now.is_followed && (e->before.is_followed || e->has_volume);
+    const bool is_last_resort = level->free < level->reserve;
+    if (stat(e->directory, &sandbox) == 0) {
+        if (!is_known)
+            add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+        if (!is_known || is_last_resort)
+            add_closed(s, CLOSED_BY_UID_APART, sandbox.st_uid);
+    }
     if (e->has_just_ended && s->closed > 0) {
         e->left_by_user = s->closed;
         note_place(s->m, e, s->folder, (int64_t[]){s->closed, 0});
+    }
+    if (is_last_resort && m->unsearched != NULL) {
+        s->closed += MAX(m->strange_growth - closed_total(&m->closed), 0);
+        s->folder = s->folder != NULL ? s->folder : m->unsearched;
     }
     s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
     e->now.closed = MAX(e->before.closed + s->closed, 0);
@@ -420,6 +436,9 @@ static struct search measure_executor(struct measurement *m, struct executor_fil
     const pid_t *pids = (const void *)e->pids.data;
     for (size_t i = 0; i < e->pids.size / sizeof(*pids); i++)
         add_process(&s, pids[i], 0);
+    s.created = MAX(e->now.created - e->before.created, 0);
+    m->strange_growth -=
+        own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES) + s.created + s.changed;
     return s;
 }
 
@@ -428,19 +447,20 @@ static void book_outside(struct search *s)
 {
     struct measurement *m = s->m;
     struct executor_files *e = s->e;
-    s->created = MAX(e->now.created - e->before.created, 0);
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
     int64_t own_growth = own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES);
     int64_t elsewhere = MAX(written_by(e) - MAX(own_growth, 0) - s->created, 0);
     const char *const *volumes = (const void *)e->engine_volumes.data;
-    if ((level->headroom < 0 && 2 * elsewhere >= level->step) ||
-        (m->is_near_floor && e->has_just_ended)) {
+    const bool writes_much = 2 * elsewhere >= level->step;
+    if ((level->headroom < 0 && writes_much) || (m->is_near_floor && e->has_just_ended)) {
         for (size_t i = 0; i < e->engine_volumes.size / sizeof(*volumes); i++)
             search_engine_volume(s, volumes[i]);
-        if (m->watch != NULL && !closed_is_watching(m->watch) && !e->has_changed_volume)
+        if (m->watch != NULL && !closed_is_watching(m->watch))
             search_closed(s);
     }
-    map_free(&s->directories);
+    if (m->watch != NULL && (e->has_volume || writes_much || e->before.is_followed))
+        follow(s);
+    buf_free(&s->pids);
     book_closed(s, elsewhere);
     e->outside_growth = m->has_baseline ? s->created + MIN(s->changed, elsewhere) + s->closed : 0;
 }
@@ -529,10 +549,8 @@ void measurement_run(struct measurement *m, struct closed_watch *watch)
     m->is_in_memory = kind.f_type == TMPFS_MAGIC;
     MAP_FOREACH (&m->volumes, entry) {
         struct volume_files *v = entry->value;
-        bool has_changed = add_directory(m, NULL, entry->key, v->now, v->before);
-        struct executor_files *const *users = (const void *)v->users.data;
-        for (size_t i = 0; i < v->users.size / sizeof(*users); i++)
-            users[i]->has_changed_volume |= has_changed;
+        add_directory(m, NULL, entry->key, v->now, v->before);
+        m->strange_growth -= v->now[FLOOR_BYTES] - v->before[FLOOR_BYTES];
         if (v->now[FLOOR_FILES] > 0) // or else it is on another disk
             m->promised += MAX(v->size - v->now[FLOOR_BYTES], 0);
         m->promised -= v->is_exported ? v->now[FLOOR_BYTES] : 0;
@@ -540,6 +558,7 @@ void measurement_run(struct measurement *m, struct closed_watch *watch)
     m->promised = MAX(m->promised, 0);
     read_levels(m);
     make_room(m);
+    m->strange_growth += m->growth[FLOOR_BYTES];
     read_closed(m, watch);
     AUTO_FREE struct search *searches = mem_calloc(m->executors.count + 1, sizeof(*searches));
     size_t count = 0;
@@ -573,12 +592,6 @@ int64_t measure_volume_sizes(const struct agent *agent)
     return sum;
 }
 
-static void add_user(struct volume_files *v, struct executor_files *user)
-{
-    buf_append(&v->users, &user, sizeof(user));
-    user->volume_count++;
-}
-
 static void add_volume(struct measurement *m, const struct agent *agent,
                        const struct agent_volume *volume, const struct measurement *baseline)
 {
@@ -596,7 +609,7 @@ static void add_volume(struct measurement *m, const struct agent *agent,
         const struct agent_executor *e = entry->value;
         struct executor_files *user = map_get(&m->executors, entry->key);
         if (user != NULL && map_has(&e->named_volumes, volume->id))
-            add_user(v, user);
+            buf_append(&v->users, &user, sizeof(user));
     }
 }
 
@@ -660,9 +673,9 @@ static void add_container(struct measurement *m, const struct agent_daemon *d, c
     for (size_t i = 0; i < count; i++) {
         struct volume_files *v = map_get(&m->volumes, volumes[i].source);
         if (v != NULL)
-            add_user(v, files);
+            buf_append(&v->users, &files, sizeof(files));
     }
-    files->has_changed_volume |= e != NULL && files->volume_count < count + e->named_volumes.count;
+    files->has_volume |= e != NULL && count + e->named_volumes.count > 0;
 }
 
 // Returns NULL unless the transfer is a live export of a measured volume.

@@ -16,13 +16,12 @@ struct executor_files {
     const char *work, *user, *task; // as people name them
     bool has_ended;
     bool is_job;
-    bool has_just_ended;     // it is a job, and has ended since the baseline
-    int64_t left_by_user;    // then, bytes that its user's ended processes have added elsewhere
-    bool has_results;        // it is a job whose task has ended
-    bool is_new;             // the baseline lacks it
-    size_t volume_count;     // of the measured ones
-    bool has_changed_volume; // since the baseline; one that is not measured counts so
-    int64_t allowed;         // its resource `disk`, in bytes
+    bool has_just_ended;  // it is a job, and has ended since the baseline
+    int64_t left_by_user; // then, bytes that its user's ended processes have added elsewhere
+    bool has_results;     // it is a job whose task has ended
+    bool is_new;          // the baseline lacks it
+    bool has_volume;
+    int64_t allowed;   // its resource `disk`, in bytes
     struct buf layers; // const char *: its containers' writable layers, and the Docker engine's log
     struct buf engine_volumes; // const char *: the Docker engine's own, which it mounts
     struct buf pids;           // pid_t: its containers' first processes
@@ -32,6 +31,7 @@ struct executor_files {
         int64_t written;                // bytes, by its processes to any file
         int64_t created;                // bytes in open files elsewhere, born since `created_since`
         int64_t closed;                 // bytes in files elsewhere that it closed near the floor
+        bool is_followed;               // by its mount namespace
     } now, before;
     int64_t created_since;           // wall clock: the last baseline at which it had no such file
     int64_t outside, outside_growth; // bytes in other places, such as /tmp
@@ -69,6 +69,8 @@ struct measurement {
     bool is_in_memory;
     struct closed_watch *watch; // NULL far above the floor
     int64_t search_until;       // monotonic; 0: no search has begun
+    const char *unsearched;     // the top of the disk, if the search has not seen all of it
+    int64_t strange_growth;     // bytes, other than in volumes, sandboxes and open files
     struct map seen;            // the inodes of open files that have been counted
     struct map closed;          // sums of closed.h, since the baseline
 };

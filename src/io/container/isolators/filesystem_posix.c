@@ -16,6 +16,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "container/isolators/isolator.h"
+#include "container/order_write.h"
 
 static int check(const struct container_volume *volume, struct error *err)
 {
@@ -98,8 +99,19 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
     return code;
 }
 
+// Gives work with a linked volume a mount namespace, by which the agent knows its files
+// (src/daemons/agentd/floor/closed.h).
+static int enter(struct container *container, struct buf *order, struct error *)
+{
+    const struct container *root = container_find_root(container->owner, container->spec->id);
+    if (!container->has_mounts && root != NULL && root->spec->volume_count > 0)
+        order_put_number(order, ORDER_SAME_MOUNTS, 0);
+    return 0;
+}
+
 const struct isolator isolator_filesystem_posix = {
     .name = "filesystem/posix",
     .is_given = true,
     .prepare = prepare,
+    .enter = enter,
 };
