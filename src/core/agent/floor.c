@@ -57,8 +57,7 @@ static int compare_growths(const void *left, const void *right)
 static int compare_candidates(const void *left, const void *right)
 {
     const struct floor_writer *a = left, *b = right;
-    return a->is_in_volume != b->is_in_volume ? a->is_in_volume - b->is_in_volume
-                                              : compare_growths(a, b);
+    return a->goes_last != b->goes_last ? a->goes_last - b->goes_last : compare_growths(a, b);
 }
 
 size_t floor_choose(const struct floor_level *level, int64_t growth, struct floor_writer *writers,

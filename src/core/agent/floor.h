@@ -38,10 +38,11 @@ int64_t floor_find_allowance(const struct floor_level *level);
 
 // A task that could be stopped. Both amounts leave out what its resources allow.
 struct floor_writer {
-    int64_t growth;    // since the former measurement
-    int64_t excess;    // in all
-    bool is_in_volume; // most of its growth is, so its end would free little
-    void *task;        // the caller's
+    int64_t growth; // since the former measurement
+    int64_t excess; // in all
+    bool goes_last; // most of its growth is in a volume, so its end would free little, or is in
+                    // doubt
+    void *task;     // the caller's
 };
 
 // Moves the writers that must be stopped to the front, and returns their number. `growth` is that

@@ -135,6 +135,7 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     spec->limits = agent_executor_limits(executor);
     spec->outlives_agent = agent_framework_is_durable(executor->framework);
     spec->is_command_task = executor->is_generated;
+    spec->is_job = agent_job_name_size(executor->id) > 0;
     spec->is_pod = executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
     spec->has_grace_at_oom =
         executor->is_generated && task_has_grace_at_oom(executor->info->command);

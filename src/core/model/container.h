@@ -84,6 +84,7 @@ struct container_spec {
     // The process is the executor of one command task. The terminal and the limits apply to that
     // task.
     bool is_command_task;
+    bool is_job;           // of the queue, of cron, or of mesos-mpirun
     bool is_pod;           // the process is the default executor, whose tasks are nested
     bool has_checks;       // that task has a check or a health check of its own
     bool has_grace_at_oom; // see task_start.h

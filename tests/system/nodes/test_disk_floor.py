@@ -169,9 +169,10 @@ def test_results_of_a_former_agent_wait_for_their_delay(cluster, master):
     (slowly(WRITE + "{disk}/home/$i"), 1),
     ("exec 5>{disk}/home/open; " + slowly("head -c 500K /dev/zero >&5"), 1),
     ("exec 5>{disk}/home/open; " + slowly("fallocate -l $((i * 500))K {disk}/home/open"), 1),
+    ("for n in $(seq 14); do for i in $(seq 8); do head -c 320K /dev/zero; sleep 0.05; done >{disk}/home/$n; done; sleep 1000", 1),
     ("while :; do head -c 200K /dev/zero >>scratch; sleep 0.05; done 2>&-", 4),
 ], ids=["append", "stdout", "fallocate", "inodes", "deleted", "current-directory", "closed-elsewhere", "closed-by-one-process",
-        "closed-by-ended-processes", "open-elsewhere", "allocated-elsewhere", "several"])
+        "closed-by-ended-processes", "open-elsewhere", "allocated-elsewhere", "large-files-in-turn", "several"])
 def test_the_job_that_fills_the_disk_is_stopped(site, command, count):
     os.mkdir(site.disk.inside + "/home")
     result, quiet, volume = site.produce(2), site.start_quiet_job(8), site.create_volume("db", 25)
@@ -218,11 +219,27 @@ def test_a_busy_job_stays_while_another_of_its_user_fills_the_disk(cluster, mast
     site = Site(cluster, master, **OWN_SHM)
     os.mkdir(site.disk.inside + "/home")
     site.create_volume("db", 25)
-    busy = submit(site.service, "while :; do head -c 1M /dev/zero >checkpoint; sleep 0.02; done")
+    busy = submit(site.service, "while :; do head -c 1M /dev/zero 1<>checkpoint; sleep 0.02; done")
     wait_for(lambda: site.find("checkpoint"), what="the checkpoint")
     filler = submit(site.service, slowly(f"{WRITE}{site.disk.path}/home/$i; sleep 0.05", 90))
     assert STOPPED in wait_ended(site.service, filler, 60)[0]["message"]
     assert site.state(busy) == "RUNNING" and len(list_problems(master, "agent_stopped_filler")) == 1
+
+
+def test_a_job_that_takes_the_inodes_elsewhere_is_stopped(site):
+    os.mkdir(site.disk.inside + "/home")
+    filler = submit(site.service, slowly(f"(cd {site.disk.path}/home; seq -f $i.%g 25 | xargs touch)", 200))
+    assert STOPPED in wait_ended(site.service, filler, 60)[0]["message"]
+    assert " files. " in wait_problem(site.master, "agent_stopped_filler") and "/home" in site.mesos.run("status").stdout.decode()
+
+
+def test_jobs_do_not_answer_for_their_users_shell(site):
+    site.create_volume("db", 25)
+    site.wait_ballast()
+    job = submit(site.service, "sleep 0.1", {"cpus": 4}, array="1-80")
+    subprocess.run(f"for i in $(seq 100); do {WRITE}{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
+    assert {one["state"] for one in wait_ended(site.service, job, 60)} == {"COMPLETED"}
+    assert not list_problems(site.master, "agent_stopped_filler")
 
 
 def test_an_app_that_was_stopped_waits_for_room(site):
@@ -287,13 +304,15 @@ def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table, kind):
     assert not read_failure() and not list_problems(site.master, "agent_stopped_filler")
 
 
-@pytest.mark.parametrize("prefix, uid", [([], 0), (NO_FANOTIFY, 1)], ids=["watched", "searched"])
-def test_a_job_that_rewrites_its_checkpoint_stays(cluster, master, prefix, uid):
+@pytest.mark.parametrize("prefix, uid, step", [
+    ([], 0, "mv {0}.new {0}"), (NO_FANOTIFY, 1, "mv {0}.new {0}"), ([], 0, "i=$((i + 1)); mv {0}.new {0}$i; rm -f {0}$((i - 1)); touch {0}"),
+], ids=["watched", "searched", "numbered"])
+def test_a_job_that_rewrites_its_checkpoint_stays(cluster, master, prefix, uid, step):
     """`uid` owns the files that fill the disk. A search knows no more of their writer."""
     site = Site(cluster, master, prefix=prefix)
     site.create_volume("db", 25)
     path = site.disk.path + "/checkpoint"
-    job = submit(site.service, f"while :; do head -c 400K /dev/zero >{path}.new; mv {path}.new {path}; sleep 0.01; done")
+    job = submit(site.service, f"while :; do head -c 400K /dev/zero >{path}.new; {step.format(path)}; sleep 0.01; done")
     wait_for(lambda: os.path.exists(site.disk.inside + "/checkpoint"), what="the checkpoint")
     for number in range(90):
         with Path(site.disk.inside, str(number)).open("wb") as file:

@@ -24,6 +24,7 @@ enum {
     BLOCK_SIZE = 512,
     KEY_SIZE = 32,
     SIZES_MAX = 100000,
+    LARGE_SIZE = 64 << 10, // from so many bytes on, a file's deletion is noticed
     BUFFER_SIZE = 64 << 10,
     READS_MAX = 64, // enough for the kernel's whole queue, though writers go on filling it
     MOUNTINFO_SIZE_MAX = 16 << 20,
@@ -38,9 +39,15 @@ struct followed {
     bool is_wanted; // since the last collection
 };
 
+struct known_file {
+    int64_t bytes;
+    struct file_handle *handle; // NULL unless it is large, and booked
+    char key[KEY_SIZE];         // of the sum that has it
+};
+
 struct closed_watch {
     int fd;              // -1: the kernel has refused
-    struct map sizes;    // path -> int64_t: its bytes
+    struct map sizes;    // inode, or path without fanotify -> struct known_file
     struct map followed; // key of a namespace -> struct followed
     struct followed own; // the agent's
 };
@@ -51,8 +58,8 @@ struct collecting {
     int64_t since;
     struct arena *arena;
     struct map sums;
-    struct map spaces; // key of a pid -> struct followed: where it has closed a file
-    int64_t total;     // also of the files in the work directory
+    struct map spaces;          // key of a pid -> struct followed: where it has closed a file
+    int64_t total[FLOOR_UNITS]; // also of the files in the work directory
     bool has_overflowed;
 };
 
@@ -118,10 +125,17 @@ static void drop_followed(struct closed_watch *w, bool drops_all)
     }
 }
 
+static void known_file_free(struct known_file *known)
+{
+    if (known != NULL)
+        mem_free(known->handle);
+    mem_free(known);
+}
+
 static void forget_sizes(struct closed_watch *w)
 {
     MAP_FOREACH (&w->sizes, entry)
-        mem_free(entry->value);
+        known_file_free(entry->value);
     map_free(&w->sizes);
 }
 
@@ -144,8 +158,9 @@ static void add(struct map *sums, struct arena *arena, const char *key, struct c
         sum = arena_zalloc(arena, sizeof(*sum));
         map_put(sums, key, sum);
     }
-    sum->bytes += more.bytes;
-    if (!text_is_equal(sum->folder, more.folder))
+    for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++)
+        sum->amount[unit] += more.amount[unit];
+    if (more.folder != NULL && !text_is_equal(sum->folder, more.folder))
         sum->folder = arena_strdup(arena, more.folder);
 }
 
@@ -155,15 +170,27 @@ static const char *write_key(enum closed_by by, long id, char key[KEY_SIZE])
     return key;
 }
 
-long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
+// Returns 0 for the agent's own namespace.
+static long find_namespace(long pid)
 {
     AUTO_FREE char *path = mem_printf("/proc/%ld/ns/mnt", pid);
     struct stat space, own;
-    if (w->fd < 0 || stat(path, &space) < 0 || stat("/proc/self/ns/mnt", &own) < 0 ||
-        space.st_ino == own.st_ino)
+    if (stat(path, &space) < 0 || stat("/proc/self/ns/mnt", &own) < 0)
+        return -1;
+    return space.st_ino == own.st_ino ? 0 : (long)space.st_ino;
+}
+
+bool closed_is_at_home(long pid)
+{
+    return find_namespace(pid) == 0;
+}
+
+long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
+{
+    const long id = w->fd >= 0 ? find_namespace(pid) : 0;
+    if (id <= 0)
         return 0;
     char key[KEY_SIZE];
-    const long id = (long)space.st_ino;
     struct followed *one = map_get(&w->followed, write_key(CLOSED_BY_NAMESPACE, id, key));
     if (one == NULL) {
         int fd = w->followed.count < FOLLOWED_MAX ? open_queue() : -1;
@@ -180,16 +207,60 @@ long closed_follow(struct closed_watch *w, long pid, const struct statx *disk)
     return id;
 }
 
-// Returns what the file has gained since its path was last seen.
-static int64_t note_size(struct closed_watch *w, const char *path, const struct statx *file,
-                         int64_t since)
+static struct file_handle *read_handle(const char *path)
 {
-    int64_t bytes = (int64_t)file->stx_blocks * BLOCK_SIZE;
+    AUTO_FREE struct file_handle *handle = mem_alloc(sizeof(*handle) + MAX_HANDLE_SZ);
+    handle->handle_bytes = MAX_HANDLE_SZ;
+    int mount_id;
+    return name_to_handle_at(AT_FDCWD, path, handle, &mount_id, 0) == 0 ? TAKE_PTR(handle) : NULL;
+}
+
+// Returns what the file has gained since it was last seen. `key` is NULL if no sum gets that.
+static struct closed_files note_size(struct closed_watch *w, const char *path,
+                                     const struct statx *file, int64_t since, const char *key)
+{
+    struct known_file *known = mem_zalloc(sizeof(*known));
+    known->bytes = (int64_t)file->stx_blocks * BLOCK_SIZE;
+    if (w->fd >= 0 && key != NULL && known->bytes >= LARGE_SIZE) {
+        known->handle = read_handle(path);
+        text_format(known->key, KEY_SIZE, "%s", key);
+    }
+    char inode[TEXT_U64_SIZE + 1] = "";
+    text_write_u64(inode, file->stx_ino);
+    struct known_file *former = map_put(&w->sizes, w->fd >= 0 ? inode : path, known);
     struct statx_timestamp made =
         (file->stx_mask & STATX_BTIME) != 0 ? file->stx_btime : file->stx_ctime;
-    bool is_new = time_add(time_from_s(made.tv_sec), made.tv_nsec) >= since;
-    AUTO_FREE int64_t *former = map_put(&w->sizes, path, mem_dup(&bytes, sizeof(bytes)));
-    return former != NULL ? bytes - *former : is_new ? bytes : 0;
+    struct closed_files gain = {};
+    if (former != NULL)
+        gain.amount[FLOOR_BYTES] = known->bytes - former->bytes;
+    else if (time_add(time_from_s(made.tv_sec), made.tv_nsec) >= since)
+        gain = (struct closed_files){.amount = {known->bytes, 1}};
+    known_file_free(former);
+    return gain;
+}
+
+void closed_add_open(struct closed_watch *w, const char *path, const struct statx *file, long pid,
+                     int64_t since, struct arena *arena, struct map *sums)
+{
+    char key[KEY_SIZE];
+    struct closed_files gain = note_size(w, path, file, since, write_key(CLOSED_BY_PID, pid, key));
+    add(sums, arena, write_key(CLOSED_BY_OPENER, pid, key), gain);
+}
+
+static void subtract_deleted(struct closed_watch *w, int disk_fd, struct arena *arena,
+                             struct map *sums)
+{
+    MAP_FOREACH (&w->sizes, entry) {
+        struct known_file *known = entry->value;
+        if (known->handle == NULL)
+            continue;
+        AUTO_CLOSE int fd = open_by_handle_at(disk_fd, known->handle, O_PATH | O_CLOEXEC);
+        struct stat file;
+        if (fd >= 0 && fstat(fd, &file) == 0 && file.st_nlink > 0)
+            continue;
+        add(sums, arena, known->key, (struct closed_files){.amount = {-known->bytes, -1}});
+        known_file_free(map_remove(&w->sizes, entry->key));
+    }
 }
 
 static void take_event(struct closed_watch *w, struct collecting *c,
@@ -207,16 +278,19 @@ static void take_event(struct closed_watch *w, struct collecting *c,
     if (statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &file) < 0 ||
         file.stx_nlink == 0 || readlink(link, path, sizeof(path) - 1) < 0)
         return;
-    int64_t gain = note_size(w, path, &file, c->since);
-    c->total += gain;
-    if (text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/')
-        return;
     const struct followed *space = map_get(&c->spaces, write_key(CLOSED_BY_PID, event->pid, key));
     if (space != NULL && space != &w->own && kill(space->pid, 0) == 0)
         write_key(CLOSED_BY_NAMESPACE, space->id, key);
     else if (event->pid <= 0 || kill(event->pid, 0) < 0)
-        write_key(space == &w->own ? CLOSED_BY_UID : CLOSED_BY_UID_APART, (long)file.stx_uid, key);
-    add(&c->sums, c->arena, key, (struct closed_files){gain, dirname(path)});
+        write_key(space == &w->own ? CLOSED_BY_UID_AT_HOME : CLOSED_BY_UID, (long)file.stx_uid,
+                  key);
+    bool is_inside = text_starts_with(path, c->work_dir) && path[strlen(c->work_dir)] == '/';
+    struct closed_files gain = note_size(w, path, &file, c->since, is_inside ? NULL : key);
+    for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++)
+        c->total[unit] += gain.amount[unit];
+    gain.folder = dirname(path);
+    if (!is_inside)
+        add(&c->sums, c->arena, key, gain);
 }
 
 void closed_add_found(struct closed_watch *w, const char *path, const struct statx *file,
@@ -224,8 +298,9 @@ void closed_add_found(struct closed_watch *w, const char *path, const struct sta
 {
     char key[KEY_SIZE];
     AUTO_FREE char *folder = mem_strdup(path);
-    add(sums, arena, write_key(CLOSED_BY_UID, (long)file->stx_uid, key),
-        (struct closed_files){note_size(w, path, file, since), dirname(folder)});
+    struct closed_files gain = note_size(w, path, file, since, NULL);
+    gain.folder = dirname(folder);
+    add(sums, arena, write_key(CLOSED_BY_UID, (long)file->stx_uid, key), gain);
 }
 
 // Empties the queue of that namespace, or else of the disk. `c` is NULL if the events are of no
@@ -260,24 +335,27 @@ void closed_skip(struct closed_watch *watch)
     read_events(watch, NULL, NULL);
 }
 
-void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since, int64_t growth,
-                    struct arena *arena, struct map *sums)
+void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since,
+                    const int64_t growth[FLOOR_UNITS], struct arena *arena, struct map *sums)
 {
     AUTO_CLOSE int disk_fd = open(work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     AUTO_ARENA struct arena *scratch = arena_new(0, 0);
     struct collecting c = {
         .work_dir = work_dir, .disk_fd = disk_fd, .since = since, .arena = scratch};
+    subtract_deleted(watch, disk_fd, arena, sums); // first, since a new file may have the inode
     MAP_FOREACH (&watch->followed, entry)
         read_events(watch, entry->value, &c);
     read_events(watch, &watch->own, &c);
     read_events(watch, NULL, &c);
     map_free(&c.spaces);
     drop_followed(watch, false);
-    double scale = c.has_overflowed && c.total > 0 ? MAX((double)growth / (double)c.total, 1) : 1;
     MAP_FOREACH (&c.sums, entry) {
-        const struct closed_files *sum = entry->value;
-        add(sums, arena, entry->key,
-            (struct closed_files){(int64_t)((double)sum->bytes * scale), sum->folder});
+        struct closed_files *sum = entry->value;
+        for (enum floor_unit unit = 0; c.has_overflowed && unit < FLOOR_UNITS; unit++)
+            if (c.total[unit] > 0 && growth[unit] > c.total[unit])
+                sum->amount[unit] = (int64_t)((double)sum->amount[unit] * (double)growth[unit] /
+                                              (double)c.total[unit]);
+        add(sums, arena, entry->key, *sum);
     }
     map_free(&c.sums);
     if (watch->sizes.count > SIZES_MAX)
@@ -294,7 +372,7 @@ int64_t closed_total(const struct map *sums)
 {
     int64_t total = 0;
     MAP_FOREACH (sums, entry)
-        total += ((const struct closed_files *)entry->value)->bytes;
+        total += ((const struct closed_files *)entry->value)->amount[FLOOR_BYTES];
     return total;
 }
 

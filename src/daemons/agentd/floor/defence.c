@@ -7,7 +7,7 @@
 //   who took most of the room         below the floor    on an exhausted disk, also
 //   tasks beyond their resources      they are stopped
 //   other tasks, or volumes                              results are deleted
-//   anything else                     nothing happens
+//   anything else                     nothing happens, but see measure.c for doubt
 //
 // A stopped job loses only its newest files, down to the floor. Work that was stopped cannot start
 // here again until the room is back, or each of its tasks would take a further part.
@@ -55,6 +55,7 @@ struct stop {
     bool is_done;        // the task has ended, and a round has got its sandbox
     int64_t since;       // monotonic
     enum floor_unit unit;
+    int64_t loss_max; // of a job's files: it does not pay for what others took before it
     bool is_job;
     bool is_of_user;     // it stands for all jobs of its user
     bool has_results;    // it had ended by itself
@@ -67,6 +68,7 @@ struct cleaning {
     const char *sandbox;
     enum floor_unit unit;
     bool is_job, has_results;
+    int64_t loss_max;
 };
 
 struct round {
@@ -106,16 +108,19 @@ struct agent_defence {
 // ---- stopping tasks ----
 
 static struct stop *stop_task(struct agent_defence *f, const struct executor_files *e,
-                              enum floor_unit unit, int64_t free, struct instant now)
+                              enum floor_unit unit, const struct floor_level *level,
+                              struct instant now)
 {
     struct arena *arena = arena_new(0, 0);
     struct stop *stop = arena_zalloc(arena, sizeof(*stop));
-    *stop = (struct stop){.arena = arena,
-                          .since = now.mono,
-                          .unit = unit,
-                          .is_job = e->is_job,
-                          .has_results = e->has_results,
-                          .needed_free = e->has_results ? 0 : free + e->excess[unit] / 2 + 1};
+    *stop =
+        (struct stop){.arena = arena,
+                      .since = now.mono,
+                      .unit = unit,
+                      .loss_max = 2 * (e->growth[unit] + level->reserve),
+                      .is_job = e->is_job,
+                      .has_results = e->has_results,
+                      .needed_free = e->has_results ? 0 : level->free + e->excess[unit] / 2 + 1};
     if (2 * (e->now.sandbox[unit] - e->before.sandbox[unit]) >= e->growth[unit])
         stop->sandbox = arena_strdup(arena, e->directory);
     AUTO_FREE char *amount = holders_tell_amount(measure_total(e, unit), unit);
@@ -220,13 +225,13 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
             level.headroom += e->now.transient[unit] +
                               (stop->sandbox != NULL && !stop->is_done ? e->now.sandbox[unit] : 0);
         else if (may_be_stopped(e, &level, unit))
-            writers[count++] =
-                (struct floor_writer){e->growth[unit], e->excess[unit],
-                                      2 * e->volume_growth[unit] > e->growth[unit], entry->value};
+            writers[count++] = (struct floor_writer){
+                e->growth[unit], e->excess[unit],
+                2 * e->volume_growth[unit] > e->growth[unit] || e->is_in_doubt, entry->value};
     }
     count = floor_choose(&level, m->growth[unit], writers, count);
     for (size_t i = 0; i < count; i++)
-        stop_task(f, writers[i].task, unit, level.free, now);
+        stop_task(f, writers[i].task, unit, &level, now);
     // No result pays for what a stopped task has taken.
     for (enum floor_unit one = 0; count > 0 && one < FLOOR_UNITS; one++) {
         f->lead[one] = -m->levels[one].reserve;
@@ -259,11 +264,11 @@ static void judge_ended_jobs(struct agent_defence *f, const struct measurement *
         if (!map_has(&f->left, e.user))
             map_put(&f->left, e.user, mem_zalloc(sizeof(int64_t)));
         int64_t *left = map_get(&f->left, e.user);
-        *left += e.before.closed;
+        *left += e.before.closed[FLOOR_BYTES];
         if (map_put(&counted, e.user, f) == NULL)
             *left += MIN(e.left_by_user, MAX(m->growth[FLOOR_BYTES], 0));
         if (level->headroom >= 0 || *left < floor_find_allowance(level) ||
-            (e.left_by_user == 0 && e.before.closed == 0))
+            (e.left_by_user == 0 && e.before.closed[FLOOR_BYTES] == 0))
             continue;
         if (e.left_by_user == 0) // only the baseline knows where its files are
             memcpy(e.path,
@@ -271,8 +276,8 @@ static void judge_ended_jobs(struct agent_defence *f, const struct measurement *
                    sizeof(e.path));
         e.has_results = false;
         e.before = e.now; // so that its sandbox stays
-        e.outside = e.growth[FLOOR_BYTES] = e.excess[FLOOR_BYTES] = *left;
-        stop_task(f, &e, FLOOR_BYTES, level->free, now)->is_of_user = true;
+        e.outside[FLOOR_BYTES] = e.growth[FLOOR_BYTES] = e.excess[FLOOR_BYTES] = *left;
+        stop_task(f, &e, FLOOR_BYTES, level, now)->is_of_user = true;
         *left = 0;
     }
 }
@@ -373,7 +378,8 @@ static void clean(struct round *round, const struct cleaning *c)
         results_empty(c->sandbox);
         return;
     }
-    int64_t freed = results_trim(c->sandbox, c->unit, round->lack[c->unit], c->has_results);
+    int64_t freed =
+        results_trim(c->sandbox, c->unit, MIN(round->lack[c->unit], c->loss_max), c->has_results);
     round->lack[c->unit] -= freed;
     round->deleted_count += c->has_results && freed > 0;
 }
@@ -458,7 +464,7 @@ static void start_round(struct agent_defence *f, const struct results_order *res
             continue;
         stop->is_done = true;
         const struct cleaning one = {arena_strdup(arena, stop->sandbox), stop->unit, stop->is_job,
-                                     stop->has_results};
+                                     stop->has_results, stop->loss_max};
         if (one.sandbox != NULL)
             buf_append(&round->cleanings, &one, sizeof(one));
     }

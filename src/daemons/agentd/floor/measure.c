@@ -7,11 +7,13 @@
 // A file that is open names its writer. A closed one counts by what is known of it (closed.h):
 //
 //   its writer's mount namespace or pid   for that executor
-//   only its owner                        for each of her executors that is not followed
+//   only its owner                        for each of her executors that is not followed, and
+//                                         that has the writer's kind of namespace; only in bytes
 //
 // An executor is followed if it has a volume or writes much, since the second row could wrong it.
 // Once less than the reserve is free, the *last resort* adds what else an executor may have
 // written: its owner's files from namespaces that nobody followed, and what no search has found.
+// That is growth only when it has taken a third of the reserve, so surer rules act first.
 
 #include "agentd/floor/measure.h"
 
@@ -214,10 +216,13 @@ static void add_directory(struct measurement *m, struct executor_files *e, const
 struct search {
     struct measurement *m;
     struct executor_files *e;
-    int64_t created, changed; // bytes in its open files: the growth of new ones; changed ones
-    int64_t closed;           // bytes in files that it has closed
-    const char *folder;       // of one of those
-    struct buf pids;          // long: all of its processes
+    int64_t created, changed;    // bytes in its open files: the growth of new ones; changed ones
+    int64_t closed[FLOOR_UNITS]; // in files that it has closed
+    const char *folder;          // of one of those
+    int64_t doubted;             // bytes of that, by the last resort
+    long first_pid;              // stands for the executor
+    struct buf pids;             // long: all of its processes
+    bool is_at_home; // one of them, other than a container's first, has the agent's mounts
 };
 
 // A process with mounts of its own, as in an image, has other names for the sandbox's files.
@@ -254,11 +259,15 @@ static void add_open_file(struct search *s, int fds, const char *name)
         s->e->now.transient[FLOOR_FILES]++;
         return;
     }
-    s->e->outside += bytes;
-    if ((file.stx_mask & STATX_BTIME) != 0 && is_since(file.stx_btime, s->e->created_since))
-        s->e->now.created += bytes;
-    else if (is_since(file.stx_ctime, m->baseline_time))
-        s->changed += bytes;
+    s->e->outside[FLOOR_BYTES] += bytes;
+    if ((file.stx_mask & STATX_BTIME) == 0 || !is_since(file.stx_btime, s->e->created_since)) {
+        s->changed += is_since(file.stx_ctime, m->baseline_time) ? bytes : 0;
+        return;
+    }
+    s->e->now.created += bytes;
+    if (m->watch != NULL)
+        closed_add_open(m->watch, path, &file, s->first_pid, m->baseline_time, m->arena,
+                        &m->closed);
 }
 
 static void add_closed(struct search *s, enum closed_by by, long id)
@@ -266,8 +275,11 @@ static void add_closed(struct search *s, enum closed_by by, long id)
     const struct closed_files *files = closed_find(&s->m->closed, by, id);
     if (files == NULL)
         return;
-    s->closed += files->bytes;
-    s->folder = files->folder;
+    s->closed[FLOOR_BYTES] += files->amount[FLOOR_BYTES];
+    if (by == CLOSED_BY_NAMESPACE || by == CLOSED_BY_PID)
+        s->closed[FLOOR_FILES] += files->amount[FLOOR_FILES];
+    if (files->folder != NULL)
+        s->folder = files->folder;
 }
 
 // Includes the children that it has reaped. `wchar` also counts pipes, but tmpfs has nothing else.
@@ -295,6 +307,7 @@ static void add_process(struct search *s, long pid, int depth)
     s->e->now.written += read_written(s->m, pid);
     add_closed(s, CLOSED_BY_PID, pid);
     buf_append(&s->pids, &pid, sizeof(pid));
+    s->is_at_home = s->is_at_home || (depth > 0 && closed_is_at_home(pid));
     AUTO_FREE char *pattern = mem_printf("/proc/%ld/task/*/children", pid);
     glob_t threads;
     if (depth >= DEPTH_MAX || glob(pattern, GLOB_NOSORT, NULL, &threads) != 0)
@@ -318,7 +331,7 @@ static void search_engine_volume(struct search *s, const char *path)
     if (t.changed[FLOOR_BYTES] <= s->changed + s->created)
         return;
     s->changed = t.changed[FLOOR_BYTES] - s->created;
-    s->e->outside = MAX(s->e->outside, t.amount[FLOOR_BYTES]);
+    s->e->outside[FLOOR_BYTES] = MAX(s->e->outside[FLOOR_BYTES], t.amount[FLOOR_BYTES]);
     note_place(s->m, s->e, path, (int64_t[]){t.amount[FLOOR_BYTES], 0});
 }
 
@@ -378,35 +391,58 @@ static void follow(struct search *s)
     }
 }
 
-// Books the files that it has closed, up to what it has written to unknown places. While its
-// following begins, only an executor with a volume has the benefit of the doubt.
-static void book_closed(struct search *s, int64_t elsewhere)
+// Adds the bytes that it may have written, though their writer is unknown. While its following
+// begins, only an executor with a volume has the benefit of the doubt.
+static void add_unknown(struct search *s)
 {
     const struct measurement *m = s->m;
-    const struct floor_level *level = &m->levels[FLOOR_BYTES];
     struct executor_files *e = s->e;
     struct stat sandbox;
+    if (stat(e->directory, &sandbox) < 0)
+        return;
     const bool is_known = e->now.is_followed && (e->before.is_followed || e->has_volume);
-    const bool is_last_resort = level->free < level->reserve;
-    if (stat(e->directory, &sandbox) == 0) {
-        if (!is_known)
-            add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
-        if (!is_known || is_last_resort)
-            add_closed(s, CLOSED_BY_UID_APART, sandbox.st_uid);
-    }
-    if (e->has_just_ended && s->closed > 0) {
-        e->left_by_user = s->closed;
-        note_place(s->m, e, s->folder, (int64_t[]){s->closed, 0});
-    }
-    if (is_last_resort && m->unsearched != NULL) {
-        s->closed += MAX(m->strange_growth - closed_total(&m->closed), 0);
+    if (!is_known && s->is_at_home)
+        add_closed(s, CLOSED_BY_UID_AT_HOME, sandbox.st_uid);
+    if (!is_known)
+        add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+    if (m->levels[FLOOR_BYTES].free >= m->levels[FLOOR_BYTES].reserve)
+        return;
+    const int64_t certain = s->closed[FLOOR_BYTES];
+    if (is_known)
+        add_closed(s, CLOSED_BY_UID, sandbox.st_uid);
+    if (m->unsearched != NULL) {
+        s->closed[FLOOR_BYTES] += MAX(m->strange_growth - closed_total(&m->closed), 0);
         s->folder = s->folder != NULL ? s->folder : m->unsearched;
     }
-    s->closed = MIN(s->closed, MAX(elsewhere - s->changed, 0));
-    e->now.closed = MAX(e->before.closed + s->closed, 0);
-    e->outside += e->now.closed;
-    if (s->closed > 0)
-        note_place(s->m, e, s->folder, (int64_t[]){e->now.closed, 0});
+    s->doubted = s->closed[FLOOR_BYTES] - certain;
+    e->now.doubted = e->before.doubted;
+}
+
+// Books the files that it has closed, up to what it has written to unknown places. Those that it
+// has created and not yet closed join the sum now, since their closing will add only the rest.
+static void book_closed(struct search *s, int64_t elsewhere)
+{
+    struct executor_files *e = s->e;
+    int64_t *bytes = &s->closed[FLOOR_BYTES];
+    if (e->has_just_ended && *bytes > 0) {
+        e->left_by_user = *bytes;
+        note_place(s->m, e, s->folder, (int64_t[]){*bytes, 0});
+    }
+    *bytes = MIN(*bytes, MAX(elsewhere - s->changed, 0));
+    s->doubted = MAX(MIN(s->doubted, *bytes), 0);
+    e->now.doubted += s->doubted;
+    e->is_in_doubt = s->doubted > 0 && 2 * s->doubted > *bytes;
+    e->now.closed[FLOOR_BYTES] = s->m->is_near_floor ? s->created : 0;
+    for (enum floor_unit unit = 0; unit < FLOOR_UNITS; unit++) {
+        int64_t *sum = &e->now.closed[unit];
+        *sum = MAX(*sum + e->before.closed[unit] + s->closed[unit], 0);
+        e->outside[unit] = MAX(e->outside[unit], *sum);
+        e->outside_growth[unit] = s->closed[unit];
+    }
+    if (3 * e->now.doubted < s->m->levels[FLOOR_BYTES].reserve)
+        e->outside_growth[FLOOR_BYTES] -= s->doubted;
+    if (s->folder != NULL)
+        note_place(s->m, e, s->folder, e->now.closed);
 }
 
 // ---- on the thread ----
@@ -423,7 +459,7 @@ static int64_t written_by(const struct executor_files *e)
 
 int64_t measure_total(const struct executor_files *e, enum floor_unit unit)
 {
-    return own_of(&e->now, unit) + e->volumes[unit] + (unit == FLOOR_BYTES ? e->outside : 0);
+    return own_of(&e->now, unit) + e->volumes[unit] + e->outside[unit];
 }
 
 static struct search measure_executor(struct measurement *m, struct executor_files *e)
@@ -434,9 +470,12 @@ static struct search measure_executor(struct measurement *m, struct executor_fil
         add_directory(m, e, layers[i], e->now.transient, e->before.transient);
     struct search s = {.m = m, .e = e};
     const pid_t *pids = (const void *)e->pids.data;
+    s.first_pid = e->pids.size > 0 ? pids[0] : 0;
     for (size_t i = 0; i < e->pids.size / sizeof(*pids); i++)
         add_process(&s, pids[i], 0);
+    const struct closed_files *open = closed_find(&m->closed, CLOSED_BY_OPENER, s.first_pid);
     s.created = MAX(e->now.created - e->before.created, 0);
+    s.created = MAX(s.created, open != NULL ? open->amount[FLOOR_BYTES] : 0);
     m->strange_growth -=
         own_of(&e->now, FLOOR_BYTES) - own_of(&e->before, FLOOR_BYTES) + s.created + s.changed;
     return s;
@@ -458,11 +497,14 @@ static void book_outside(struct search *s)
         if (m->watch != NULL && !closed_is_watching(m->watch))
             search_closed(s);
     }
-    if (m->watch != NULL && (e->has_volume || writes_much || e->before.is_followed))
+    const bool lacks_files = m->levels[FLOOR_FILES].headroom < m->levels[FLOOR_FILES].reserve;
+    if (m->watch != NULL && (e->has_volume || writes_much || lacks_files || e->before.is_followed))
         follow(s);
     buf_free(&s->pids);
+    add_unknown(s);
     book_closed(s, elsewhere);
-    e->outside_growth = m->has_baseline ? s->created + MIN(s->changed, elsewhere) + s->closed : 0;
+    if (m->has_baseline)
+        e->outside_growth[FLOOR_BYTES] += s->created + MIN(s->changed, elsewhere);
 }
 
 // Books a volume to the executor that has written most. A size limits no inodes. What a volume has
@@ -496,10 +538,10 @@ static void book_executor(const struct measurement *m, struct executor_files *e,
                           enum floor_unit unit)
 {
     int64_t own = own_of(&e->now, unit), growth = own - own_of(&e->before, unit);
-    if (unit == FLOOR_BYTES) {
-        own += e->outside - (m->levels[unit].is_exhausted && m->has_baseline ? 0 : e->allowed);
-        growth += e->outside_growth;
-    }
+    own += e->outside[unit];
+    growth += e->outside_growth[unit];
+    if (unit == FLOOR_BYTES && !(m->levels[unit].is_exhausted && m->has_baseline))
+        own -= e->allowed;
     e->excess[unit] += MAX(own, 0);
     e->growth[unit] = MAX(MIN(growth, own), 0) + e->volume_growth[unit];
 }
@@ -529,12 +571,12 @@ static void make_room(struct measurement *m)
 // Far above the floor, nobody is judged, so closed files are not looked at.
 static void read_closed(struct measurement *m, struct closed_watch *watch)
 {
-    const struct floor_level *level = &m->levels[FLOOR_BYTES];
-    m->is_near_floor = m->has_baseline && level->headroom < CLOSED_RESERVES * level->reserve;
+    for (enum floor_unit unit = 0; unit < FLOOR_UNITS && m->has_baseline; unit++)
+        m->is_near_floor |= m->levels[unit].headroom < CLOSED_RESERVES * m->levels[unit].reserve;
     m->watch = m->is_near_floor ? watch : NULL;
     if (m->is_near_floor)
-        closed_collect(watch, m->work_dir, m->baseline_time - TICK_NS, m->growth[FLOOR_BYTES],
-                       m->arena, &m->closed);
+        closed_collect(watch, m->work_dir, m->baseline_time - TICK_NS, m->growth, m->arena,
+                       &m->closed);
     else
         closed_skip(watch);
 }

@@ -30,15 +30,17 @@ struct executor_files {
         int64_t transient[FLOOR_UNITS]; // layers, and deleted files that are open
         int64_t written;                // bytes, by its processes to any file
         int64_t created;                // bytes in open files elsewhere, born since `created_since`
-        int64_t closed;                 // bytes in files elsewhere that it closed near the floor
+        int64_t closed[FLOOR_UNITS];    // what it has added elsewhere near the floor
+        int64_t doubted;                // bytes of that which the last resort has added
         bool is_followed;               // by its mount namespace
     } now, before;
-    int64_t created_since;           // wall clock: the last baseline at which it had no such file
-    int64_t outside, outside_growth; // bytes in other places, such as /tmp
-    int64_t volumes[FLOOR_UNITS];    // of which it is the main writer
+    int64_t created_since; // wall clock: the last baseline at which it had no such file
+    int64_t outside[FLOOR_UNITS], outside_growth[FLOOR_UNITS]; // in other places, such as /tmp
+    int64_t volumes[FLOOR_UNITS];                              // of which it is the main writer
     // Both leave out what `allowed` and the volumes' sizes cover.
     int64_t growth[FLOOR_UNITS], excess[FLOOR_UNITS];
     int64_t volume_growth[FLOOR_UNITS]; // a part of `growth`
+    bool is_in_doubt;                   // most of `growth` is by the last resort
     int64_t largest[FLOOR_UNITS];       // of one of its places
     const char *path[FLOOR_UNITS];      // of that place
 };

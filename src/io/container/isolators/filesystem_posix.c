@@ -99,12 +99,13 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
     return code;
 }
 
-// Gives work with a linked volume a mount namespace, by which the agent knows its files
+// Gives a job, and work with a linked volume, a mount namespace, by which the agent knows its files
 // (src/daemons/agentd/floor/closed.h).
 static int enter(struct container *container, struct buf *order, struct error *)
 {
     const struct container *root = container_find_root(container->owner, container->spec->id);
-    if (!container->has_mounts && root != NULL && root->spec->volume_count > 0)
+    if (!container->has_mounts && root != NULL &&
+        (root->spec->is_job || root->spec->volume_count > 0))
         order_put_number(order, ORDER_SAME_MOUNTS, 0);
     return 0;
 }
