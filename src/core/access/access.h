@@ -155,8 +155,8 @@ int access_remove_forgotten_master(struct access *a, const char *key,
                                    struct error *err);
 // For a restore after the loss of all masters. Removes all masters, also those that only `roster`
 // lists, treats the CA as above, and admits the newcomer as the only master. It also removes
-// all laptops, since a roster shows a laptop's removal only briefly. After an error, the state is
-// unusable.
+// all laptops, since a roster shows a laptop's removal only briefly, and holds the other logins.
+// After an error, the state is unusable.
 int access_replace_masters(struct access *a, const struct access_newcomer *newcomer,
                            const Meseta__Roster__Roster *roster,
                            const Meseta__Access__Authority *next, int64_t now, struct error *err);
@@ -205,7 +205,10 @@ enum access_removal {
     ACCESS_GONE_MACHINE, // it was removed, and its agents were gone before
     ACCESS_LOWERED_GROUP,
     ACCESS_REMOVED_SECRET,
+    ACCESS_REMOVED_PROJECT,
 };
+// Returns words such as "the removal of the account", which the name follows.
+const char *access_removal_text(enum access_removal what);
 // Records that the machine of this revoked key has no agent left.
 void access_note_gone(struct access *a, const char *key);
 typedef void access_removal_fn(void *ctx, enum access_removal what, const char *name);
@@ -216,6 +219,15 @@ size_t access_repeat_removals(struct access *a, const Meseta__Roster__Roster *la
 // Returns whether the roster is from before access_replace_masters, and newer than the backup and
 // than all that were taken since. The caller then repeats its removals.
 bool access_take_lost_roster(struct access *a, const Meseta__Roster__Roster *lost);
+
+// ---- the hold on logins after a restore (hold.c) ----
+
+bool access_is_held(const struct access *a, const Meseta__Roster__Roster__Account *account);
+// Whether the hold needs a lost roster, even one without any change since the backup.
+bool access_wants_roster(const struct access *a);
+// Ends the hold if the cluster knows enough, and returns whether it has. The keys of `returned` are
+// the machines with a registered agent.
+bool access_review_hold(struct access *a, const struct map *returned);
 
 // ---- projects (projects.c) ----
 

@@ -5,6 +5,7 @@
 #include "access/internal.h"
 #include "access/sessions.h"
 #include "auth/guest.h"
+#include "auth/hold.h"
 #include "model/project.h"
 
 // A certificate's name has 64 bytes, and may need room for PRINCIPAL_MEMBER_SUFFIX.
@@ -304,6 +305,8 @@ int access_grant_pass(struct access *a, const struct access_pass_wish *wish,
     r = access_find_person(a, wish->user, &account, err);
     if (r < 0)
         return r;
+    if (access_is_held(a, account))
+        return error_set(err, -EACCES, HOLD_REFUSAL);
     if (is_guest(account))
         return error_set(err, -EACCES,
                          "The cluster's user '%s' was invited without a Unix account. If that is "

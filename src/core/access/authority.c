@@ -80,6 +80,8 @@ int access_change_settings(struct access *a, const Meseta__Access__Settings *set
         cluster.has_was_open = cluster.was_open = true;
     }
     cluster.has_is_closing = cluster.is_closing = settings->is_closing && cluster.is_locking;
+    if (settings->ends_hold)
+        cluster.hold = NULL;
     if (settings->has_lifetime_seconds)
         cluster.lifetime_seconds = settings->lifetime_seconds;
     int r = access_check_lifetime(cluster.lifetime_seconds, err);

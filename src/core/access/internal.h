@@ -71,9 +71,16 @@ int access_check_new_key(const struct access *a, const char *key, struct error *
 // of accounts, projects, machines, groups or secrets. The message's `base` need not be set.
 void access_note_grant(struct access *a, enum access_table table, const char *name,
                        Meseta__Access__Grant grant);
+bool access_has_grant(const struct access *a, const char *account);
 // These list a change in the roster.
 void access_note_group(struct access *a, const char *name, const char *role);
 void access_note_secret(struct access *a, const char *owner, const char *name, bool is_deleted);
+
+// hold.c
+void access_begin_hold(struct access *a);
+// Marks the secrets of held accounts in the roster. The copies are in the arena.
+void access_show_hold(const struct access *a, struct arena *arena, Meseta__Roster__Roster *roster);
+void access_note_roster(struct access *a); // a node has shown one that is no older than the backup
 
 // groups.c
 // Gives a group that role, and its users what follows from that. The role "none" removes it.

@@ -549,6 +549,7 @@ int access_replace_masters(struct access *a, const struct access_newcomer *newco
                          holder->name);
     drop_hosts_of_others(a, machine);
     access_put(a, ACCESS_MACHINES, machine->name, &machine->base);
+    access_begin_hold(a);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 
 #include "access/internal.h"
 #include "access/secrets.h"
+#include "auth/hold.h"
 #include "model/stack_label.h"
 #include "wire/shape.h"
 
@@ -62,6 +63,12 @@ void access_note_grant(struct access *a, enum access_table table, const char *na
         next.accounts[next.n_accounts++] = entry->value;
     map_free(&accounts);
     access_put(a, ACCESS_GRANTS, key, &next.base);
+}
+
+bool access_has_grant(const struct access *a, const char *account)
+{
+    AUTO_FREE char *key = mem_printf("accounts/%s", account); // a reader must not fill the scratch
+    return access_get(a, ACCESS_GRANTS, key) != NULL;
 }
 
 // Prefers the owner's own, so that she pushes out nobody else's. The newest change always stays.
@@ -168,6 +175,22 @@ static bool is_of_lost_masters(const struct access *a, const Meseta__Roster__Ros
     return true;
 }
 
+const char *access_removal_text(enum access_removal what)
+{
+    static const char *const texts[] = {
+        [ACCESS_REMOVED_ACCOUNT] = "the removal of the account",
+        [ACCESS_LOWERED_ACCOUNT] = "a loss of rights, of a laptop or of the secret of the account",
+        [ACCESS_LOWERED_PROJECT] = "a loss of accounts or of node access of the project",
+        [ACCESS_REMOVED_MACHINE] = "the removal of the node",
+        [ACCESS_LOWERED_MACHINE] = "the end of the login node",
+        [ACCESS_GONE_MACHINE] = "the removal of the node",
+        [ACCESS_LOWERED_GROUP] = "the removal, or a lower role, of the group",
+        [ACCESS_REMOVED_SECRET] = "the removal of the secret",
+        [ACCESS_REMOVED_PROJECT] = "the removal of the project",
+    };
+    return texts[what];
+}
+
 static void note(struct repeat *r, enum access_removal what, const char *name)
 {
     r->count++;
@@ -205,8 +228,11 @@ static void lower_account(struct repeat *r, const Meseta__Roster__Roster__Accoun
     Meseta__Roster__Roster__Account next = *own;
     if (rank < rank_from_role(own->role) && !WIRE_GET(grant, role))
         next.role = later->role;
+    const char *hash = later->secret_hash;
+    if (hash != NULL && text_starts_with(hash, HOLD_HASH_PREFIX))
+        hash += strlen(HOLD_HASH_PREFIX);
     // The login stays, since its apps start only while it exists.
-    if (!text_is_equal(own->secret_hash, later->secret_hash) && grant == NULL)
+    if (!text_is_equal(own->secret_hash, hash) && grant == NULL)
         next.secret_hash = (char *)NO_SECRET_HASH;
     next.node_access = own->node_access && (later->node_access || WIRE_GET(grant, node_access));
     if (wire_is_equal(&next.base, &own->base))
@@ -226,9 +252,16 @@ static void lower_project(struct repeat *r, const Meseta__Roster__Roster__Projec
 {
     const Meseta__Roster__Roster__Project *own =
         access_get(r->access, ACCESS_PROJECTS, later->name);
+    if (own == NULL && later->is_deleted) // data on the nodes may still have its name
+        access_put(r->access, ACCESS_PROJECTS, later->name, &later->base);
     if (own == NULL || own->is_deleted)
         return;
     const Meseta__Access__Grant *grant = find_grant(r, ACCESS_PROJECTS, later->name);
+    if (later->is_deleted && grant == NULL) {
+        CHECK(access_delete_project(r->access, later->name, NULL) == 0);
+        note(r, ACCESS_REMOVED_PROJECT, later->name);
+        return;
+    }
     struct map staying = MAP_INIT;
     WIRE_FOREACH (grant, accounts, name)
         map_put(&staying, name, name);
@@ -298,8 +331,9 @@ static void revoke_key(struct repeat *r, const Meseta__Roster__Roster__Revoked *
 size_t access_repeat_removals(struct access *a, const Meseta__Roster__Roster *later, int64_t now,
                               access_removal_fn *visit, void *ctx)
 {
-    struct repeat r = {
-        .access = a, .visit = visit, .ctx = ctx, .is_lost = is_of_lost_masters(a, later)};
+    bool is_lost =
+        later->version <= access_cluster(a)->lost_version && is_of_lost_masters(a, later);
+    struct repeat r = {.access = a, .visit = visit, .ctx = ctx, .is_lost = is_lost};
     // Before a lock in place, a removed account is not listed.
     if (access_cluster(a)->is_locking)
         return 0;
@@ -323,11 +357,13 @@ size_t access_repeat_removals(struct access *a, const Meseta__Roster__Roster *la
 
 bool access_take_lost_roster(struct access *a, const Meseta__Roster__Roster *lost)
 {
-    Meseta__Access__Cluster cluster = *access_cluster(a);
-    if (!cluster.has_lost_version || lost->version <= cluster.lost_version)
-        return false;
     // A roster since the restore could undo what an admin has granted again.
-    if (!is_of_lost_masters(a, lost))
+    if (!access_cluster(a)->has_lost_version || lost->version < access_cluster(a)->lost_version ||
+        !is_of_lost_masters(a, lost))
+        return false;
+    access_note_roster(a);
+    Meseta__Access__Cluster cluster = *access_cluster(a);
+    if (lost->version == cluster.lost_version)
         return false;
     cluster.lost_version = lost->version;
     // The restored rosters pass it, whatever the clocks say: an equal version means equal content.

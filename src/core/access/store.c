@@ -318,6 +318,7 @@ Meseta__Roster__Roster access_make_roster(const struct access *a, struct arena *
     roster.accounts = list_table(arena, &a->tables[ACCESS_ACCOUNTS], &roster.n_accounts);
     roster.projects = list_table(arena, &a->tables[ACCESS_PROJECTS], &roster.n_projects);
     roster.revoked = list_table(arena, &a->tables[ACCESS_REVOKED], &roster.n_revoked);
+    access_show_hold(a, arena, &roster);
     return roster;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "api/login.h"
+#include "auth/hold.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -268,6 +269,17 @@ const struct principal *identities_by_master(struct identities *all, const struc
     else if (is_of_file)
         r = identity_check_file_login(all->roster, name, err);
     return r < 0 ? NULL : get(all, PROOF_MASTER, peer->key, name);
+}
+
+bool identity_is_held(const struct roster *roster, const struct credential *given)
+{
+    char hash[PKI_FINGERPRINT_SIZE];
+    const Meseta__Roster__Roster__Account *account = roster_find_account(roster, given->principal);
+    const char *known = account != NULL ? account->secret_hash : NULL;
+    if (known == NULL || !text_starts_with(known, HOLD_HASH_PREFIX))
+        return false;
+    pki_hash_secret(given->secret, hash);
+    return credential_is_secret(known + strlen(HOLD_HASH_PREFIX), hash);
 }
 
 const struct principal *identities_by_login(struct identities *all, const struct credential *given)

@@ -42,3 +42,5 @@ const struct principal *identities_by_master(struct identities *all, const struc
                                              const char *value, struct error *err);
 // NULL: there is no such named login, or it has another secret.
 const struct principal *identities_by_login(struct identities *all, const struct credential *given);
+// Whether the login is right, but held after a restore (auth/hold.h).
+bool identity_is_held(const struct roster *roster, const struct credential *given);

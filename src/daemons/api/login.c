@@ -18,6 +18,7 @@
 #include "api/audit.h"
 #include "api/identity.h"
 #include "auth/credentials.h"
+#include "auth/hold.h"
 #include "base/check.h"
 #include "base/codes.h"
 #include "base/list.h"
@@ -562,6 +563,11 @@ static bool check_password(struct login *login, struct http_request *r, enum api
                            const struct credential *given, const struct principal **ret_principal)
 {
     const struct principal *named = identities_by_login(login->identities, given);
+    if (named == NULL && identity_is_held(membership_roster(), given)) {
+        note_refusal(login, r, NULL, HOLD_REFUSAL);
+        http_respond_text(r, 503, HOLD_REFUSAL); // after 401, a framework would give up
+        return false;
+    }
     if (named == NULL)
         return check_file_login(login, r, realm, given, ret_principal);
     if (login->takes_only_viewers &&

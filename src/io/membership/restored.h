@@ -12,7 +12,7 @@
 //
 // Before that, the door GETs the machine's own roster from the same path, and POSTs it to its
 // leader at RESTORED_REMOVALS_PATH. So the removals since the backup are repeated before the
-// machine returns, and loses that roster.
+// machine returns, and loses that roster. A machine that joins brings its former rosters there too.
 
 #pragma once
 

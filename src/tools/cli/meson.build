@@ -23,7 +23,7 @@ command_lib = static_library('meseta-command', files(
   'auth/cli_auth.c',
   'cluster/cli_authority.c', 'cluster/cli_settings.c', 'cluster/cli_tokens.c', 'cluster/test_alert.c',
   'cluster/backup/local_settings.c', 'cluster/backup/recover.c', 'cluster/backup/restore.c', 'cluster/backup/save.c',
-  'cluster/backup/schedule.c', 'cluster/backup/successor.c',
+  'cluster/backup/schedule.c', 'cluster/backup/successor.c', 'cluster/backup/traces.c',
   'cluster/group/cli_backup.c', 'cluster/group/cli_group.c', 'cluster/group/cli_loss.c', 'cluster/group/cli_restore.c',
   'cluster/join/cli_adopt.c', 'cluster/join/cli_in_place.c', 'cluster/join/cli_join.c', 'cluster/join/cli_join_again.c',
   'cluster/join/cli_join_alone.c', 'cluster/join/cli_join_ask.c', 'cluster/join/cli_join_folder.c', 'cluster/join/cli_join_services.c',

@@ -213,7 +213,7 @@ def test_a_restore_revives_nobody_and_believes_no_forged_removal(secure):
     roster = secure.masters.ask("GET", "/meseta/roster").json()
     assert read_roles(roster) == {"ada": "admin", "ann": "member", "bob": "none", "vic": "viewer", "kept": "member", "ci": "none",
                                   "renewed": "member"}
-    assert try_logins() == [200, 401, 401]
+    wait_for(lambda: try_logins() == [200, 401, 401], 30, "the end of the hold")
     assert roster["projects"][0]["accounts"] == ["ada"]
     assert sorted(secure.mesos("admin", "machine", "list", "-q").split()) == ["a1", "a2", "r1"]
 

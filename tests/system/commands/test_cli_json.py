@@ -92,7 +92,7 @@ ROWS = [
     ("group remove", "127.0.0.9:1", "is not a member"),
     ("group replace", "127.0.0.9:1 {master}", {}),
     ("group recover", "{master} --yes", "has a leader"),
-    ("user add", "ann", {}), ("user token", "ann", {}),
+    ("user add", "ann", {}), ("user token", "ann", {}), ("user confirm", "", {"done": "unchanged"}),
     ("user invite", "carla --url=https://cluster.example.com", {"name": "carla", "is_guest": True}),
     ("logins add", "ci --role=viewer", {}), ("logins add", "ci --role=member", {}),
     ("project create", "shop", {"done": "created"}), ("project add", "shop ci", {"project": "shop"}), ("project remove", "shop ci", {}),

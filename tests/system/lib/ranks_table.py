@@ -57,7 +57,7 @@ MASTER = {
     **rows(KEYS, "/meseta/roster /meseta/whoami"),
     "/meseta/logout": KEYS,  # it removes only the laptop whose key the client shows
     "/portal": ALL,  # it asks for a session: tests/web/test_invitation.py
-    "/meseta/sessions": ADMIN, "/meseta/removals": ADMIN,
+    "/meseta/sessions": ADMIN, "/meseta/removals": ADMIN | {"agent"},
     "/meseta/secrets": MEMBERS, "/meseta/secrets/value": set(),  # a value is for a master's key
     "/meseta/link": {"agent"},
     **rows(set(), "/troubles/own /troubles/report"),  # for a master's key at a standby, and for a service's stream
@@ -160,6 +160,7 @@ COMMANDS = {
     "project create": (ADMIN, "shop"), "project list": (PEOPLE, ""), "project add": (ADMIN, "shop eve", "no account"),
     "project allow": (ADMIN, "shop"), "project deny": (ADMIN, "shop"),
     "project remove": (ADMIN, "shop eve", "not in the project"), "project delete": (ADMIN, "shop --force"),
+    "user confirm": (ADMIN, "--yes"),
     "user invite": (ADMIN, "carla --url=https://cluster.example.com"),
     "logins list": (ADMIN, ""), "logins add": (ADMIN, "ci --role=viewer"), "logins remove": (ADMIN, "ci"),
     "secret list": (MEMBERS, ""), "secret set": (MEMBERS, "key --file=/dev/null"), "secret remove": (MEMBERS, "none", "has no secret"),

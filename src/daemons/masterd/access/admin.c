@@ -333,6 +333,8 @@ static void put_account(struct master_access *s, struct json_writer *w, const vo
     json_key_string(w, "role", account->role);
     json_key_string(w, "user", account->user != NULL ? account->user : account->name);
     json_key_bool(w, "is_login", account->secret_hash != NULL);
+    if (access_is_held(s->core, account))
+        json_key_bool(w, "is_held", true);
     const struct id_range *range =
         master_ids_find(s->server->core, account->user != NULL ? account->user : account->name);
     if (range != NULL) {
@@ -514,6 +516,8 @@ static void serve_accounts(void *ctx, struct http_request *r)
         put_table(s, open_answer(&answer), "accounts", ACCESS_ACCOUNTS, put_account);
         put_table(s, &answer.w, "groups", ACCESS_GROUPS, put_group);
         put_table(s, &answer.w, "laptops", ACCESS_LAPTOPS, put_laptop);
+        if (access_cluster(s->core)->hold != NULL)
+            json_key_bool(&answer.w, "has_hold", true);
         send_answer(s, r, &answer);
     }
 }

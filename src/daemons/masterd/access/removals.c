@@ -30,17 +30,8 @@ void access_put_signed_roster(struct master_access *s, struct buf *out)
 static void log_removal(void *ctx, enum access_removal what, const char *name)
 {
     (void)ctx;
-    static const char *const texts[] = {
-        [ACCESS_REMOVED_ACCOUNT] = "the removal of the account",
-        [ACCESS_LOWERED_ACCOUNT] = "a loss of rights, of a laptop or of the secret of the account",
-        [ACCESS_LOWERED_PROJECT] = "a loss of accounts or of node access of the project",
-        [ACCESS_REMOVED_MACHINE] = "the removal of the node",
-        [ACCESS_LOWERED_MACHINE] = "the end of the login node",
-        [ACCESS_GONE_MACHINE] = "the removal of the node",
-        [ACCESS_LOWERED_GROUP] = "the removal, or a lower role, of the group",
-        [ACCESS_REMOVED_SECRET] = "the removal of the secret",
-    };
-    log_warning("The restored state lacked %s '%s', which is now repeated", texts[what], name);
+    log_warning("The restored state lacked %s '%s', which is now repeated",
+                access_removal_text(what), name);
 }
 
 void access_repeat_own_removals(struct master_access *s)
@@ -69,6 +60,31 @@ static void on_removal(void *ctx, enum access_removal what, const char *name)
         master_machine_revoke(server->core, name, env_now(server->env), ignore_agent, NULL);
 }
 
+void access_give_up_removed_agents(struct master_access *s)
+{
+    struct master *m = s->server->core;
+    if (!access_cluster(s->core)->has_lost_version)
+        return;
+    MAP_FOREACH (&m->agent_owners, owner)
+        if (map_has(&m->recovered, owner->key) &&
+            master_access_lacks_machine(s->server, owner->value))
+            master_machine_revoke(m, owner->value, env_now(s->server->env), ignore_agent, NULL);
+}
+
+void access_tend_hold(struct master_access *s)
+{
+    struct master *m = s->server->core;
+    struct map returned = MAP_INIT;
+    if (access_cluster(s->core)->hold == NULL)
+        return;
+    MAP_FOREACH (&m->agent_owners, owner)
+        if (map_has(&m->agents, owner->key))
+            map_put(&returned, owner->value, m);
+    if (access_review_hold(s->core, &returned))
+        log_info("All agents of the backup are back or removed, so the restored logins count");
+    map_free(&returned);
+}
+
 static bool is_signed(struct master_access *s, struct arena *arena,
                       const Meseta__Roster__Roster *roster)
 {
@@ -84,7 +100,9 @@ static void serve_removals(void *ctx, struct http_request *r)
     struct error err;
     size_t size;
     const char *body = http_body(r, &size);
-    if (!access_require_leader(s, r))
+    bool is_agent =
+        roster_find_standing(membership_roster(), api_principal(r)->name).rank == RANK_AGENT;
+    if ((!is_agent && !master_require_admin(r)) || !access_require_leader(s, r))
         return;
     if (roster_parse(size > 0 ? body : "", size, &roster, &err) < 0) {
         http_respond_text(r, 400, "Cannot read the roster: %s", err.text);
@@ -96,8 +114,9 @@ static void serve_removals(void *ctx, struct http_request *r)
         if (access_take_lost_roster(s->core, lost) &&
             access_repeat_removals(s->core, lost, access_now(s), on_removal, s->server) > 0)
             api_audit(r, "repeat the removals since the backup", NULL);
-        buf_printf(&answer, "{\"version\":%llu}",
-                   (unsigned long long)access_cluster(s->core)->lost_version);
+        // The door asks the other nodes only for newer rosters.
+        uint64_t seen = access_wants_roster(s->core) ? 0 : access_cluster(s->core)->lost_version;
+        buf_printf(&answer, "{\"version\":%llu}", (unsigned long long)seen);
         access_respond(s, r, &answer);
     } else {
         http_respond_text(r, 400, "No master of this cluster has signed the roster");
@@ -106,7 +125,7 @@ static void serve_removals(void *ctx, struct http_request *r)
 }
 
 const struct api_route access_removal_routes[] = {
-    {RESTORED_REMOVALS_PATH, ACTION_ADMINISTER, "POST", serve_removals,
+    {RESTORED_REMOVALS_PATH, ACTION_ANY_RANK, "POST", serve_removals,
      "After a restore, repeats the removals that a roster of the lost masters shows."},
     {0},
 };

@@ -79,6 +79,9 @@ void master_access_judge(const struct master_server *server, struct instant now)
     };
     if (signer->is_exposed || signer->expires - now.wall / NS_PER_S <= WARNING_S)
         troubles_raise(server->core->troubles, &trouble, now);
+    if (access_cluster(s->core)->hold != NULL)
+        troubles_raise(server->core->troubles,
+                       &(struct trouble){.kind = TROUBLE_LOGINS_HELD, .subject = "cluster"}, now);
     access_settings_judge(s, now);
     if (membership_roster() != NULL) // before the lock, agents register without their keys
         master_judge_joined(server->core, access_table(s->core, ACCESS_MACHINES), now);
@@ -360,6 +363,7 @@ static void do_chores(struct timer *timer, struct instant now)
         return;
     access_tidy(s->core, access_now(s), watch_clock(s, now));
     access_tend_groups(s);
+    access_tend_hold(s);
     access_tend_seats(s);
     access_tend_authority(s);
     access_settings_tend(s);
@@ -428,6 +432,7 @@ void master_access_begin(struct master_server *server)
         access_confine_projects(s->core);
         access_commit(s);
     }
+    access_give_up_removed_agents(s);
     access_settings_load(s);
     s->founding = NULL;
     s->founding_arena = arena_free(s->founding_arena);

@@ -58,7 +58,7 @@ static void add_laptops(struct cli_table *table, const struct json_tree *laptops
     cli_table_add(table, text.size > 0 ? text.data : "-");
 }
 
-// Returns "member", or "member by @students".
+// Returns "member", "member by @students" or "member (held)".
 static const char *tell_role(struct cli *cli, const struct json_tree *person)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -67,6 +67,8 @@ static const char *tell_role(struct cli *cli, const struct json_tree *person)
     JSON_TREE_FOREACH (groups, group)
         buf_printf(&text, "%s@%s", group == groups->first ? " by " : ", ",
                    group->text != NULL ? group->text : "");
+    if (json_tree_is_true(person, "is_held"))
+        buf_puts(&text, " (held)");
     return arena_strdup(cli->arena, text.size > 0 ? text.data : "");
 }
 
@@ -123,7 +125,7 @@ static int run_logins_list(struct cli *cli, struct error *err)
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (logins, login) {
         cli_table_add(table, json_tree_text(login, "name"));
-        cli_table_add(table, json_tree_text(login, "role"));
+        cli_table_add(table, tell_role(cli, login));
         cli_table_add(table, json_tree_text(login, "user"));
     }
     cli_table_print_or(table, "There are no service accounts.");
@@ -356,6 +358,37 @@ static int run_logins_remove(struct cli *cli, struct error *err)
     return 0;
 }
 
+// ---- after a restore ----
+
+static int run_user_confirm(struct cli *cli, struct error *err)
+{
+    Meseta__Access__Settings wish = MESETA__ACCESS__SETTINGS__INIT;
+    AUTO_BUF struct buf names = BUF_INIT;
+    struct json_tree *json;
+    int r = cli_access_ask(cli, "GET", path, NULL, &json, err);
+    if (r != 0)
+        return r;
+    if (!json_tree_is_true(json, "has_hold")) {
+        cli_done(cli, "name", "", "unchanged", "No login is held.");
+        return 0;
+    }
+    JSON_TREE_FOREACH (json_tree_get(json, "groups"), group)
+        buf_printf(&names, "%s%s", names.size > 0 ? ", " : "", json_tree_text(group, "name"));
+    JSON_TREE_FOREACH (json_tree_get(json, "accounts"), account)
+        if (json_tree_is_true(account, "is_held"))
+            buf_printf(&names, "%s%s", names.size > 0 ? ", " : "", json_tree_text(account, "name"));
+    if (names.size > 0)
+        fprintf(stderr, "Held since the restore: %s\n", cli_clean(cli->arena, names.data));
+    wish.has_ends_hold = wish.ends_hold = true;
+    r = cli_confirm(cli, err, "Do they all still belong, with their roles and secrets of then?");
+    if (r != 0 ||
+        (r = cli_access_ask(cli, "POST", "/meseta/settings", &wish.base, &json, err)) != 0)
+        return r;
+    cli_access_await_roster(cli);
+    cli_done(cli, "name", names.size > 0 ? names.data : "", "confirmed", "They can log in again.");
+    return 0;
+}
+
 // ---- the commands ----
 
 #define ROLE                                                                                       \
@@ -405,6 +438,14 @@ const struct cli_command cli_user_commands[] = {
      .has_output = true,
      .has_ids = true,
      .run = run_user_add},
+    {.name = "user confirm",
+     .summary = "After a restore, let the backup's users and service accounts log in.",
+     .help = "It lists them, and asks. First remove those who have left since the backup. `mesos "
+             "user add` admits a single user.",
+     .flags = {YES},
+     .examples = {{"user confirm", "when the nodes of the backup do not return"}},
+     .has_output = true,
+     .run = run_user_confirm},
     {.name = "user invite",
      .summary = "Create a link with which a user signs in to the dashboard.",
      .help = "The link works once, and replaces her earlier link. A new NAME becomes a user "

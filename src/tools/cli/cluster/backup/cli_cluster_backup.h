@@ -32,6 +32,12 @@ int save_check_room(struct cli *cli, const char *path, uint64_t size, struct err
 
 int schedule_run(struct cli *cli, struct error *err); // returns only after an error
 
+// ---- traces.c ----
+
+// Repeats in `c->access` the removals since the backup at `path` that this machine's files show,
+// and prints each. It adds the removed nodes whose agents were gone to `gone`, as keys.
+void traces_repeat(struct cli *cli, const char *path, struct contents *c, struct map *gone);
+
 // ---- successor.c: the backup's registry, with this machine in place of all its masters ----
 
 struct successor {
@@ -39,9 +45,12 @@ struct successor {
     const char *roster; // as JSON
     const char *certificates[MEMBER_KIND_COUNT];
 };
-// It changes `c->access`, and no file. The result is in the arena.
-int successor_make(struct arena *arena, struct contents *c, const struct join_request *request,
-                   int64_t now, struct successor *ret_successor, struct error *err);
+// It changes `c->access`, and no file. The result is in the arena. `gone` is that of traces_repeat.
+int successor_make(struct arena *arena, struct contents *c, const struct map *gone,
+                   const struct join_request *request, int64_t now, struct successor *ret_successor,
+                   struct error *err);
+// The secret that a cluster keeps through all changes of its CA (masterd/access/permits.h).
+char *successor_find_permit_key(struct arena *arena, const struct access *a);
 // Appends the lines of RESTORED_NODES. Call it before successor_make.
 void successor_list_nodes(struct arena *arena, const struct contents *c, int64_t now,
                           struct buf *out);

@@ -42,6 +42,7 @@ enum { WAIT_S = 120, NAMES_SIZE_MAX = 400 };
 struct restore {
     struct cli *cli;
     struct contents contents;
+    struct map gone; // see traces_repeat
     struct join_plan plan;
     bool starts;
     int64_t wait_ns;
@@ -70,6 +71,20 @@ static void tell_fact(struct cli *cli, const char *title, const char *key, const
     cli_story_note(key, text != NULL ? text : "");
 }
 
+// Returns the names of the groups and accounts, or NULL without any.
+static const char *list_users(const struct restore *a)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    MAP_FOREACH (access_table(a->contents.access, ACCESS_GROUPS), entry)
+        add_name(&names, arena_printf(a->cli->arena, ACCESS_GROUP_PREFIX "%s", entry->key));
+    MAP_FOREACH (access_table(a->contents.access, ACCESS_ACCOUNTS), entry) {
+        const Meseta__Roster__Roster__Account *account = entry->value;
+        if (rank_from_role(account->role) != RANK_NONE)
+            add_name(&names, account->name);
+    }
+    return names.size > 0 ? arena_strdup(a->cli->arena, names.data) : NULL;
+}
+
 static void describe(const struct restore *a)
 {
     struct cli *cli = a->cli;
@@ -93,6 +108,7 @@ static void describe(const struct restore *a)
                                              : "not known");
     tell_fact(cli, "Masters", "masters", masters.data);
     tell_fact(cli, "Other nodes", "nodes", nodes.data);
+    tell_fact(cli, "Users", "users", list_users(a));
     tell_fact(cli, "State", "state", cli_backup_tell_parts(cli, &c->registry));
     tell_fact(cli, "Work", "work", c->has_service ? cli_backup_tell_parts(cli, &c->service) : NULL);
     tell_fact(cli, "Keys", "keys", arena_printf(cli->arena, "the CA's, and %s's", c->master));
@@ -331,10 +347,11 @@ static int become_master(struct restore *a, struct error *err)
     if (r != 0 || (r = make_keys(a, err)) != 0)
         return r;
     successor_list_nodes(cli->arena, &a->contents, now, &nodes);
-    if (successor_make(cli->arena, &a->contents, &a->plan.request, now, &s, err) != 0)
+    if (successor_make(cli->arena, &a->contents, &a->gone, &a->plan.request, now, &s, err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "Nothing was changed");
-    cli_say(cli, "The masters of the backup are removed, with their tasks and volumes. The other "
-                 "nodes come here. All changes since the backup are forgotten.");
+    cli_say(cli,
+            "The masters of the backup are removed, with their tasks and volumes. The other "
+            "nodes come here. Changes since the backup are forgotten, except for known removals.");
     r = cli_confirm(cli, err, "Bring the cluster back, with %s at %s as its only master?", m->name,
                     m->address);
     if (r != 0)
@@ -444,6 +461,24 @@ static int start(const struct restore *a, struct error *err)
     return 0;
 }
 
+static void tell_hold(const struct restore *a)
+{
+    struct json_tree *json;
+    struct error ignored;
+    bool has_ended =
+        a->starts &&
+        cli_access_ask(a->cli, "GET", "/meseta/accounts", NULL, &json, &ignored) == 0 &&
+        !json_tree_is_true(json, "has_hold");
+    if (list_users(a) == NULL)
+        return;
+    if (!has_ended)
+        cli_say(a->cli,
+                "The users above cannot log in yet, since some may have been removed after the "
+                "backup. Once all other nodes have returned, the cluster knows. If there are none, "
+                "or some stay away, remove those who have left, and run: sudo mesos user confirm");
+    cli_say(a->cli, "Laptops must log in again.");
+}
+
 static int tell_next_steps(const struct restore *a, struct error *err)
 {
     struct cli *cli = a->cli;
@@ -456,8 +491,7 @@ static int tell_next_steps(const struct restore *a, struct error *err)
                 "and mesos-agent with --membership=%s and your former flags. Start mesos-marathon "
                 "once `mesos node list` shows no node as awaited.",
                 m->name, m->address, a->plan.folder);
-    cli_say(cli, "The first node that returns brings the removals since the backup. If none does, "
-                 "repeat them. Laptops must log in again.");
+    tell_hold(a);
     if (access_signer(a->contents.access)->is_of_site) {
         cli_say(cli,
                 "The lost masters know the key of your CA. Nobody can join until you run: mesos "
@@ -481,6 +515,7 @@ static int restore(struct restore *a, struct error *err)
     if ((r = contents_read(cli->words[0], cli->arena, &a->contents, err)) != 0)
         return cli_wrap(err, r == -EACCES ? CLI_ERROR_DENIED : CLI_ERROR_FAILED, "%s is refused",
                         cli->words[0]);
+    traces_repeat(cli, cli->words[0], &a->contents, &a->gone);
     describe(a);
     if (cli_has_flag(cli, "check")) {
         cli_story_note("done", "checked");
@@ -517,5 +552,6 @@ int cli_cluster_restore(struct cli *cli, struct error *err)
     env_free(env);
     r = restore(&a, err);
     contents_free(&a.contents);
+    map_free(&a.gone);
     return r;
 }

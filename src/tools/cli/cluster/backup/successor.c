@@ -98,7 +98,8 @@ static void set_entry(void *ctx, const char *key, const void *value, size_t size
     map_put(&all->by_key, key, arena_dup(all->arena, &item, sizeof(item)));
 }
 
-static void mark_masters_agents_gone(struct entries *all, const struct contents *c, int64_t now)
+static void mark_agents_gone(struct entries *all, const struct contents *c, const struct map *gone,
+                             int64_t now)
 {
     Mesos__V1__TimeInfo since = MESOS__V1__TIME_INFO__INIT;
     since.nanoseconds = now * NS_PER_S;
@@ -107,7 +108,7 @@ static void mark_masters_agents_gone(struct entries *all, const struct contents 
         const char *owner = find_owner(all->arena, item);
         const Meseta__Access__Machine *machine =
             owner != NULL ? map_get(access_table(c->access, ACCESS_MACHINES), owner) : NULL;
-        if (machine == NULL || machine->master == NULL)
+        if (machine != NULL ? machine->master == NULL : owner == NULL || !map_has(gone, owner))
             continue;
         const char *id = strchr(item->key, '/') + 1;
         const void *value;
@@ -120,8 +121,16 @@ static void mark_masters_agents_gone(struct entries *all, const struct contents 
 
 // ---- the members ----
 
-static int replace_masters(struct contents *c, const struct join_request *request, int64_t now,
-                           struct error *err)
+char *successor_find_permit_key(struct arena *arena, const struct access *a)
+{
+    const Meseta__Access__Authority *signer = access_signer(a);
+    char hash[PKI_FINGERPRINT_SIZE];
+    pki_hash_secret(signer->key, hash);
+    return arena_strdup(arena, signer->permit_key != NULL ? signer->permit_key : hash);
+}
+
+static int replace_masters(struct arena *arena, struct contents *c,
+                           const struct join_request *request, int64_t now, struct error *err)
 {
     char master[PKI_FINGERPRINT_SIZE], agent[PKI_FINGERPRINT_SIZE];
     const struct access_newcomer self = {
@@ -142,12 +151,7 @@ static int replace_masters(struct contents *c, const struct join_request *reques
     next.key = made.key;
     next.fingerprint = made.fingerprint;
     next.expires = made.expires;
-    // The tasks that still run keep their permits (masterd/access/permits.h).
-    const Meseta__Access__Authority *former = access_signer(c->access);
-    char hash[PKI_FINGERPRINT_SIZE];
-    pki_hash_secret(former->key, hash);
-    AUTO_FREE char *permit_key = mem_strdup(former->permit_key != NULL ? former->permit_key : hash);
-    next.permit_key = permit_key;
+    next.permit_key = successor_find_permit_key(arena, c->access); // running tasks keep theirs
     r = access_replace_masters(c->access, &self, roster_message(c->roster), &next, now, err);
     pki_authority_free(&made);
     return r;
@@ -174,8 +178,9 @@ static int certify(struct arena *arena, const struct access *a, const struct joi
     return r;
 }
 
-int successor_make(struct arena *arena, struct contents *c, const struct join_request *request,
-                   int64_t now, struct successor *ret_successor, struct error *err)
+int successor_make(struct arena *arena, struct contents *c, const struct map *gone,
+                   const struct join_request *request, int64_t now, struct successor *ret_successor,
+                   struct error *err)
 {
     AUTO_BUF struct buf roster = BUF_INIT;
     struct successor s = {.registry = c->registry};
@@ -183,8 +188,8 @@ int successor_make(struct arena *arena, struct contents *c, const struct join_re
     struct entries all = {.arena = arena};
     for (size_t i = 0; i < content->count; i++)
         map_put(&all.by_key, content->items[i].key, &content->items[i]);
-    mark_masters_agents_gone(&all, c, now);
-    int r = replace_masters(c, request, now, err);
+    mark_agents_gone(&all, c, gone, now);
+    int r = replace_masters(arena, c, request, now, err);
     if (r == 0)
         r = certify(arena, c->access, request, now, &s, err);
     if (r == 0) {

@@ -44,6 +44,8 @@ void join_folder_close(struct join_folder *folder, bool undo);
 
 // Renames the folder, and says so (cli_leave.c).
 int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err);
+// Lists what it has renamed so far, oldest first, and then the folder itself. NULL ends the list.
+const char **join_list_former_folders(struct cli *cli);
 
 // ---- the token (cli_join.c) ----
 
@@ -104,9 +106,11 @@ int join_again(struct cli *cli, const struct join_token *token, struct error *er
 int join_find_master(struct cli *cli, const struct join_token *token,
                      struct json_tree **ret_cluster, struct error *err);
 // Sends `body` to /meseta/join of the leader. `may_be_admitted` is set even after an error: a
-// master may have got the request, and its answer is lost.
+// master may have got the request, and its answer is lost. With `agent_key`, which is NULL for a
+// laptop, the leader also gets this machine's former rosters.
 int join_ask(struct cli *cli, const struct join_token *token, const char *body,
-             struct json_tree **ret_answer, bool *may_be_admitted, struct error *err);
+             const char *agent_key, struct json_tree **ret_answer, bool *may_be_admitted,
+             struct error *err);
 
 struct join_request {
     struct member_machine machine;

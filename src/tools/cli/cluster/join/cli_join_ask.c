@@ -10,9 +10,11 @@
 #include <unistd.h>
 
 #include "base/codes.h"
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_in_place.h"
+#include "membership/restored.h"
 #include "remote/cli_progress.h"
 #include "replica/follow/master_list.h"
 
@@ -27,9 +29,11 @@ enum {
 // What may come of asking one master, beside success and a final refusal.
 enum { TRY_ANOTHER = 1, TRY_SOON = 2, TRY_LATER = 3 };
 
-// Sends one request. Without `body` it asks for the CAs.
+#define AUTHORITY_PATH "/meseta/authority"
+
+// Sends one request. Without `body` it is a GET.
 static int exchange(struct cli *cli, const struct address *master,
-                    const struct tls_trust_options *whom, const char *body,
+                    const struct tls_trust_options *whom, const char *target, const char *body,
                     struct cli_answer *ret_answer, struct error *err)
 {
     struct address server = *master;
@@ -39,7 +43,7 @@ static int exchange(struct cli *cli, const struct address *master,
     const struct cli_request request = {
         .method = body != NULL ? "POST" : "GET",
         .address = &server,
-        .target = body != NULL ? "/meseta/join" : "/meseta/authority",
+        .target = target,
         .content_type = body != NULL ? "application/json" : NULL,
         .body = body,
         .body_size = body != NULL ? strlen(body) : 0,
@@ -91,8 +95,8 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     struct json_tree *answer;
     double asked_at = cli_now();
     address_text(master, name);
-    if (exchange(cli, master, &(struct tls_trust_options){.checks_nothing = true}, NULL, &reply,
-                 err) < 0) {
+    if (exchange(cli, master, &(struct tls_trust_options){.checks_nothing = true}, AUTHORITY_PATH,
+                 NULL, &reply, err) < 0) {
         cli_wrap(err, CLI_ERROR_UNREACHABLE, "No master of the token can be reached");
         return TRY_ANOTHER;
     }
@@ -120,7 +124,7 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
     if (r < 0)
         return r;
     *ret_master = (struct tls_trust_options){.authority = authority};
-    if (exchange(cli, master, ret_master, NULL, &reply, err) < 0) {
+    if (exchange(cli, master, ret_master, AUTHORITY_PATH, NULL, &reply, err) < 0) {
         bool may_renew = err->cause == CODE_UNKNOWN_AUTHORITY;
         cli_wrap(err, CLI_ERROR_DENIED,
                  "%s cannot prove that it is a master of the token's cluster. If it is one, see "
@@ -135,7 +139,8 @@ static int recognize(struct cli *cli, const struct join_token *token, const stru
 // ---- asking the leader ----
 
 struct asking {
-    const char *body; // NULL: only recognize a master
+    const char *body;      // NULL: only recognize a master
+    const char *agent_key; // NULL: it is no machine
     struct master_list masters;
     struct json_tree *cluster, *answer;
     bool may_be_admitted;
@@ -158,6 +163,29 @@ static int refuse_settings(const char *lacked, bool is_no_start, struct error *e
                      "changed");
 }
 
+// Gives the leader the rosters of this machine's earlier memberships. After a restore, they may
+// show removals that it lacks. It ignores those of other clusters.
+static int bring_rosters(struct cli *cli, const struct address *leader,
+                         struct tls_trust_options whom, const struct asking *a, struct error *err)
+{
+    whom.key = a->agent_key;
+    whom.certificate = json_tree_text(json_tree_get(a->answer, "certificates"), "agent");
+    for (const char **folder = join_list_former_folders(cli); *folder != NULL; folder++) {
+        AUTO_FREE char *roster = NULL;
+        struct cli_answer reply;
+        const char *path = arena_printf(cli->arena, "%s/" MEMBERSHIP_ROSTER, *folder);
+        if (file_read(path, ROSTER_SIZE_MAX, &roster, NULL, NULL) < 0)
+            continue;
+        if (exchange(cli, leader, &whom, RESTORED_REMOVALS_PATH, roster, &reply, err) < 0 ||
+            reply.status == 307 || reply.status >= 500) {
+            error_set(err, CLI_ERROR_UNREACHABLE,
+                      "The master has not taken %s; type the command again", path);
+            return TRY_LATER;
+        }
+    }
+    return 0;
+}
+
 static int ask_one(struct cli *cli, const struct join_token *token, const struct address *master,
                    struct asking *a, struct error *err)
 {
@@ -167,7 +195,7 @@ static int ask_one(struct cli *cli, const struct join_token *token, const struct
         return r;
     struct cli_answer reply;
     struct address leader;
-    if (exchange(cli, master, &whom, a->body, &reply, err) < 0) {
+    if (exchange(cli, master, &whom, "/meseta/join", a->body, &reply, err) < 0) {
         a->may_be_admitted = true;
         cli_wrap(err, CLI_ERROR_UNREACHABLE, "The master did not answer; type the command again");
         return TRY_LATER;
@@ -191,7 +219,8 @@ static int ask_one(struct cli *cli, const struct join_token *token, const struct
         return error_set(err, reply.status == 403 ? CLI_ERROR_DENIED : CLI_ERROR_FAILED, "%s",
                          text);
     a->may_be_admitted = true;
-    return json_tree_read(cli->arena, reply.body, strlen(reply.body), &a->answer, err);
+    r = json_tree_read(cli->arena, reply.body, strlen(reply.body), &a->answer, err);
+    return r == 0 && a->agent_key != NULL ? bring_rosters(cli, master, whom, a, err) : r;
 }
 
 // Asks all masters. Of several failures, it reports the most telling.
@@ -231,9 +260,10 @@ int join_find_master(struct cli *cli, const struct join_token *token,
 }
 
 int join_ask(struct cli *cli, const struct join_token *token, const char *body,
-             struct json_tree **ret_answer, bool *may_be_admitted, struct error *err)
+             const char *agent_key, struct json_tree **ret_answer, bool *may_be_admitted,
+             struct error *err)
 {
-    struct asking a = {.body = body};
+    struct asking a = {.body = body, .agent_key = agent_key};
     int r = ask_all(cli, token, &a, err);
     *may_be_admitted = a.may_be_admitted;
     if (r == 0)
@@ -282,5 +312,7 @@ int join_ask_for_machine(struct cli *cli, const struct join_token *token,
 {
     AUTO_BUF struct buf body = BUF_INIT;
     int r = put_request(request, token, &body, err);
-    return r < 0 ? r : join_ask(cli, token, body.data, ret_answer, may_be_admitted, err);
+    return r < 0 ? r
+                 : join_ask(cli, token, body.data, request->keys[MEMBER_KIND_AGENT], ret_answer,
+                            may_be_admitted, err);
 }

@@ -3,8 +3,11 @@
 // `mesos cluster leave`. It deletes no key and no state, but moves them aside. The folder goes
 // last, so an interrupted command can be typed again.
 
+#include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -17,6 +20,8 @@
 #include "cli/cluster/join/cli_join_rows.h"
 #include "cli/frame/cli_story.h"
 #include "cli/frame/shared/cli_admin.h"
+
+#define LEFT ".left-" // between the name of a folder that was set aside, and the time
 
 // What the cluster needs, so that it forgets this machine.
 enum duty {
@@ -140,7 +145,7 @@ int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err
     int size = (int)strlen(folder);
     while (size > 1 && folder[size - 1] == '/')
         size--;
-    const char *aside = arena_printf(cli->arena, "%.*s.left-%s", size, folder, stamp);
+    const char *aside = arena_printf(cli->arena, "%.*s" LEFT "%s", size, folder, stamp);
     if (rename(folder, aside) < 0)
         return error_set(err, CLI_ERROR_FAILED, "Cannot move %s to %s: %s. Empty it yourself",
                          folder, aside, strerror(errno));
@@ -148,6 +153,26 @@ int join_set_folder_aside(struct cli *cli, const char *folder, struct error *err
     cli_story_note("formerKeys", aside);
     cli_say(cli, "The former keys are in %s.", aside);
     return 0;
+}
+
+const char **join_list_former_folders(struct cli *cli)
+{
+    const char *folder = join_folder_find(cli);
+    const char *parent = dirname(arena_strdup(cli->arena, folder));
+    const char *prefix =
+        arena_printf(cli->arena, "%s" LEFT, basename(arena_strdup(cli->arena, folder)));
+    struct dirent **entries = NULL;
+    int total = scandir(parent, &entries, NULL, alphasort);
+    const char **all = arena_calloc(cli->arena, total > 0 ? (size_t)total + 2 : 2, sizeof(*all));
+    size_t count = 0;
+    for (int i = 0; i < total; i++) {
+        if (text_starts_with(entries[i]->d_name, prefix))
+            all[count++] = arena_printf(cli->arena, "%s/%s", parent, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    all[count] = folder;
+    return all;
 }
 
 static int leave(struct cli *cli, struct leaving *l, struct error *err)

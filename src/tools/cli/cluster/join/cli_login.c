@@ -163,7 +163,7 @@ static int ask_for_admission(struct cli *cli, struct login *login, struct error 
     if (r == 0)
         r = put_request(login, &request, err);
     if (r == 0)
-        r = join_ask(cli, &login->token, request.data, &answer, &login->may_be_admitted, err);
+        r = join_ask(cli, &login->token, request.data, NULL, &answer, &login->may_be_admitted, err);
     if (r == 0)
         return take_admission(cli, login, answer, err);
     if (login->may_be_admitted)

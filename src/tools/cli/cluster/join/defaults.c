@@ -108,7 +108,7 @@ const struct cluster_default cluster_defaults[] = {
      .effect = "A project gets no paths of a node, and not its network, until `mesos project "
                "allow`. Work that has them keeps running, but cannot be changed. Projects' jobs "
                "wait for a node with the bridge."},
-    {"master", "backup_dir", "/var/backups/meseta",
+    {"master", "backup_dir", DEFAULT_BACKUP_DIR,
      .effect = "Each master saves the whole cluster there every hour, with its keys, and keeps the "
                "last 24 backups."},
     {"master", "agent_silence_timeout", "10secs",
