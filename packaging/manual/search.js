@@ -19,12 +19,24 @@ const SYNONYMS = [
   'rollback roll', 'expose publish', 'exec shell', 'down failure unreachable', 'utilization usage', 'walltime time',
   'password secret credential',
 ].map((group) => group.split(' '));
+// Most pages are English. In a query, the Portuguese words of a group stand for its first word.
+const PORTUGUESE = [
+  'cancel cancelar cancelamento', 'memory memória', 'queue fila', 'pending pendente esperando', 'submit submeter enviar', 'task tarefa',
+  'job trabalho', 'service serviço', 'app aplicação aplicativo', 'deploy implantar implantação', 'install instalar instalação',
+  'upgrade atualizar atualização', 'restore restaurar recuperar', 'user usuário', 'password senha', 'secret segredo', 'permission permissão',
+  'security segurança', 'certificate certificado', 'network rede', 'port porta', 'address endereço', 'domain domínio', 'disk disco',
+  'space espaço', 'full cheio', 'image imagem imagens', 'container contêiner contêineres', 'node máquina', 'agent agente', 'dashboard painel',
+  'maintenance manutenção', 'drain esvaziar', 'failure falha erro', 'health saúde', 'limit limite', 'quota cota', 'output saída',
+  'file arquivo', 'directory diretório pasta', 'remove remover apagar excluir', 'restart reiniciar', 'stop parar', 'cron agendar agendamento',
+  'scale escalar', 'alert alerta', 'usage uso', 'priority prioridade', 'project projeto', 'package pacote', 'database banco',
+  'configuration configuração configurar', 'balancer balanceador', 'interactive interativo', 'variable variável', 'rollback reverter',
+];
 
 /** @param {string} word */
 const stem = (word) => String(engine.stemmer(new engine.Token(word)));
 
-/** @param {string} text */
-const listStems = (text) => text.toLowerCase().split(SEPARATOR).filter((word) => word && engine.stopWordFilter(word)).map(stem);
+/** @param {string} text It may be typed without its accents. */
+const listStems = (text) => text.toLowerCase().normalize('NFD').replace(/\p{M}/gu, '').split(SEPARATOR).filter((word) => word && engine.stopWordFilter(word)).map(stem);
 
 function buildIndex() {
   const builder = new engine.Builder();
@@ -49,6 +61,7 @@ function scoreWord(index, word) {
     }
   };
   add(word, 1);
+  for (const other of PORTUGUESE.map(listStems).find((group) => group[0] === word) ?? []) add(other, 0.6);
   for (const other of SYNONYMS.map((group) => group.map(stem)).find((group) => group.includes(word)) ?? []) add(other, 0.6);
   if (!scores.size) add(`${word}*`, 0.6);
   if (!scores.size && word.length > 5) add(word, 0.4, { editDistance: 1 });
@@ -92,9 +105,12 @@ function quote(section, words) {
   return sentences.slice(counts.indexOf(Math.max(...counts))).join(' ').replace(/^(.{200}\S*) .*/, '$1 …');
 }
 
+/** @param {string} word */
+const toEnglish = (word) => PORTUGUESE.map(listStems).find((group) => group.includes(word))?.[0] ?? word;
+
 /** @param {string} query */
 function showResults(query) {
-  const words = [...new Set(listStems(query))];
+  const words = [...new Set(listStems(query).map(toEnglish))];
   const found = findSections(words).slice(0, MOST_RESULTS);
   for (const section of found) {
     const [item, link, text] = [document.createElement('li'), document.createElement('a'), document.createElement('p')];

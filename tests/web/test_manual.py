@@ -30,6 +30,7 @@ SEARCHES = {
     # The page lacks a word of these.
     "job stuck pending": "jobs/pending", "limit gpus per user": "jobs/queue", "https custom domain": "services/load-balancer",
     "postgres persistent volume": "services/volumes", "kuberntes": "packages/kubernetes", "kuber": "packages/kubernetes",
+    "cancelar": "jobs/cancel", "memória": "jobs/memory", "memoria": "jobs/memory", "job pendente": "jobs/pending",
 }
 
 
@@ -122,6 +123,8 @@ def test_mesos_dashboard_serves_it(site, cluster, secure, pages):
     page = pages(dashboard, dashboard.link.partition(dashboard.address)[2])
     page.click("#to-manual")
     page.wait("location.pathname == '/docs/' && document.title == 'Meseta manual'")
+    page.click("#to-dashboard")
+    page.wait_text("ann", "document.querySelector('#reader')", 30)
     link = "https://%s/docs/reference/problems.html#service-missing" % secure.leader.address
     wait_for(lambda: link in secure.run("ann", "mesos", "status").stdout, 60, "the link in mesos status")
 
