@@ -28,7 +28,7 @@ def test_a_framework_with_its_finished_tasks(cluster, master, agent, pages):
     assert execute(master, "hello", "echo hello").returncode == 0
     page = pages(master, "/#/frameworks")
     page.wait("document.querySelectorAll('#completed tr[data-row]').length == 1")
-    page.run("document.querySelector('#completed tr[data-row] a').click()")
+    page.click("#completed tr[data-row] a code")  # its id
     page.wait("document.querySelectorAll('#completed tr[data-row]').length == 1 && !!document.querySelector('.trail')")
     looks.settle(page)
     row = page.rows("#completed")[0]
@@ -53,6 +53,15 @@ def test_a_running_framework_and_the_allocators_why(cluster, master, agent, sche
     page.open(page.base + "#/frameworks/nobody")
     page.wait_text("No framework with ID nobody is known to the master")
     page.expected = ["404"]
+
+
+def test_a_draining_agent_is_not_called_drained(cluster, master, agent, scheduler, pages):
+    agent_id = run_one(scheduler)
+    scheduler.acknowledges = False  # the drain ends only when the last update is acknowledged
+    drain(master, agent_id)
+    page = pages(master, "/#/agents/" + agent_id)
+    page.wait_text("is draining", MARK % "#agent-state")
+    assert "Reactivate" not in page.text(".agent-actions")
 
 
 def test_agents_heat_and_drain(cluster, master, agent, scheduler, pages):

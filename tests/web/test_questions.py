@@ -318,7 +318,29 @@ def test_a_drain_moves_the_apps_first(cluster, master, marathon, pages):
     # A link alone drains nothing.
     page = pages(master, "/#/agents/%s?moved=1" % new["slaveId"])
     page.wait_text("/e", "document.querySelector('#victims')")
-    assert not is_drained(master, new["slaveId"])
+    assert not is_drained(master, new["slaveId"]) and not page.run("document.querySelector('input[name=now]').checked")
+
+
+def test_a_maintenance_window_stops_a_drain(cluster, master, agent, marathon, pages):
+    marathon.change("POST", "/v2/apps", {**IDLE, "instances": 1}, status=201)
+    old, = marathon.tasks("e")
+    cluster.start_agent(master, hostname="other")
+    window = {"machine_ids": [{"hostname": agent.state()["hostname"], "ip": "127.0.0.1"}],
+              "unavailability": {"start": {"nanoseconds": time.time_ns() + 7200 * 10**9}}}
+    assert master.post("/maintenance/schedule", {"windows": [window]}).status == 200
+    page = begin_drain(master, marathon, pages, old["slaveId"])
+    page.wait_text("A node with a maintenance window cannot be drained")
+    assert [task["id"] for task in marathon.tasks("e")] == [old["id"]]
+
+    # The window comes while the apps move, so the master refuses.
+    assert master.post("/maintenance/schedule", {}).status == 200
+    press(page, "Drain this agent", ASKED)
+    page.wait_text("Move the apps off")
+    assert master.post("/maintenance/schedule", {"windows": [window]}).status == 200
+    page.expected = ["400"]
+    press(page, "Move the apps")
+    page.wait_text("is part of a maintenance schedule", "document.querySelector('dialog[open]')", 60)
+    assert not page.run("document.querySelector('input[name=now]').checked")
 
 
 def test_a_drain_stops_at_an_app_that_its_volume_binds(master, marathon, pages):

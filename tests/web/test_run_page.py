@@ -58,6 +58,24 @@ def test_a_job_of_sbatch_has_its_output_in_a_file(cluster, pages):
     assert "wrote nothing" not in page.text("#causes")
 
 
+def test_the_lists_of_jobs_go_by_what_they_show(cluster, master, pages):
+    service = Marathon(cluster, master).start()
+    for _ in range(18):
+        submit(service, "echo 17", name="wait")
+    act(service, 3, "cancel")
+    job = {"id": "off", "run": {"cmd": "true", "cpus": 0.1, "mem": 32}, "schedules": [{"id": "s", "cron": "0 3 * * *", "enabled": False}]}
+    assert service.ask("POST", "/v1/scheduled-jobs", job).status == 201
+    page = pages(service, "/#/jobs")
+    page.wait("document.querySelectorAll('#jobs tr[data-row]').length == 1")
+    assert page.rows("#jobs")[0][2] == "–"
+    page.click("#jobs .row-link")
+    page.wait_text("Next run\n–", "document.querySelector('.facts')")
+    page.run("localStorage.setItem('meseta.language', 'pt'); location.hash = '#/runs?search=17'; location.reload()")
+    page.wait("[...document.querySelectorAll('#runs .row-link')].map((link) => link.innerText).join() == '17'")
+    fill(page, "#runs input[type=search]", "pendente")
+    page.wait_text("17 de 18", "document.querySelector('.table-count')")
+
+
 def test_what_never_started_and_the_search_for_the_page_s_words(cluster, master, agent, pages):
     service = Marathon(cluster, master).start()
     wait_ended(service, submit(service, "true", {"user": "nosuchuser"}))

@@ -167,6 +167,7 @@ def test_the_pages_keep_bobs_secrets(cluster, secure, pages):
     # The master's site is 0, and the service's 1. Then come the view, and what each of the people sees there.
     views = [(0, "%s/tasks/%s" % (framework, task["id"]), "HUSH", "is not here", task["host"]),
              (0, output, "HUSH", "may only", "a viewer"),
+             (0, "/agents/" + task["slaveId"], task["id"], "The tasks of other users are hidden", task["id"]),
              (1, "/apps/bobs", "echo HUSH", task["host"], task["host"]),
              (1, output, "HUSH", "may only", "a viewer")]
     for who in people:

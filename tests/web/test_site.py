@@ -49,12 +49,12 @@ def test_one_navigation_from_either_port(cluster, master, agent, pages):
     page.masters.append(marathon.address)
     page.expected = ["404.*/members"]  # neither is in a group
     for section, daemon, title in (("apps", marathon, "Apps"), ("usage", master, "Usage in"), ("queue", marathon, "Pending jobs"),
-                                   ("members", master, "Masters"), ("jobs", marathon, "Cron jobs"), ("cluster", master, "Cluster")):
+                                   ("members", master, "Masters"), ("jobs", marathon, "Batch jobs"), ("cluster", master, "Cluster")):
         page.click("#to-" + section)
         arrive(page, daemon, title)
         assert links(page, ".sections") == SECTIONS and page.text(".sections [aria-current]").lower() == section
     page.run("history.back()")
-    arrive(page, marathon, "Cron jobs")
+    arrive(page, marathon, "Batch jobs")
     assert page.run("document.querySelector('.brand').hash") == "#/"
     page.run("location.hash = '#/members/services'")
     page.wait_text(marathon.address, "document.querySelector('#group')")
@@ -91,7 +91,7 @@ def test_without_a_service_and_with_two(cluster, master, pages):
     page.wait("document.querySelectorAll('#services .member').length == 2")
     looks.check_barriers(page)
     page.click("a[aria-label='Open green']")
-    arrive(page, second, "Cron jobs")
+    arrive(page, second, "Batch jobs")
     page.wait_text("green", "document.querySelector('#which-service')")
     # A link to one service's run never opens another's.
     page.run("location.hash = '#/runs/1?service=%s'" % first.get("/v2/info")["frameworkId"])

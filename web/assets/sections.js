@@ -31,8 +31,8 @@ export const SECTIONS = [
     { path: '/deployments', title: t('Deployments') },
   ] },
   { id: 'jobs', title: t('Jobs'), tabs: [
-    { path: '/jobs', title: t('Cron jobs') },
     { path: '/runs', title: t('Batch jobs') },
+    { path: '/jobs', title: t('Cron jobs') },
   ] },
   { id: 'queue', title: t('Queue'), tabs: [
     { path: '/queue', title: t('Pending jobs') },
@@ -41,7 +41,7 @@ export const SECTIONS = [
     { path: '/queue/reservations', title: t('Reservations') },
   ] },
   { id: 'usage', title: t('Usage'), tabs: [
-    { path: '/usage', title: t('By month') },
+    { path: '/usage', title: t('Report') },
   ] },
   { id: 'members', title: t('Members'), tabs: [
     { path: '/members', title: t('Masters') },

@@ -8,6 +8,7 @@ import { DataTable } from '../parts/table.js';
 import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { AgentState, Code, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time, Use } from '../parts/bits.js';
 import { AgentActions } from '../parts/actions.js';
+import { useHidesWork } from '../parts/troubles.js';
 import { overview } from '../live.js';
 import { agentTask, executorPath } from './agent_framework.js';
 import { RESOURCES, amount, amountOf, date, number, percent } from '../format.js';
@@ -62,10 +63,11 @@ function reserved(of) {
 
 function Tasks({ id, place, title, empty }) {
   const [count, setCount] = useState(null);
-  return html`<${Section} id=${place} title=${title} count=${count}>
+  const hidesWork = useHidesWork();
+  return html`<${Section} id=${place} title=${title} count=${count} note=${hidesWork && t('The tasks of other users are hidden.')}>
     <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${taskParams(place, { agent: id })} topics=${['tasks']}
       columns=${taskColumns(place, ['agent'])} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
-      search=${count > 10} empty=${empty} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
+      search=${count > 10} empty=${hidesWork ? t('None of yours') : empty} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
   <//>`;
 }
 
@@ -107,11 +109,12 @@ const STATE_TEXTS = {
   disk_full: t('This agent takes no tasks, since its disk is full. Free space on its node.'),
   blocked: t('This agent takes no tasks, since something on its node is in the way.'),
   deactivated: t('An operator deactivated this agent: its tasks run on, and it is offered to nobody.'),
-  draining: t('This agent is drained: its tasks are being killed, and it is offered to nobody.'),
+  draining: t('This agent is draining: its tasks are being killed. It can be reactivated once they have ended.'),
   drained: t('This agent is drained: nothing runs on it, and it is offered to nobody.'),
 };
 
 function Details({ agent, info }) {
+  const hidesWork = useHidesWork();
   return html`
     <${Facts} of=${[
       [t('Address'), info.pid.replace(/^.*@/, '')],
@@ -133,7 +136,7 @@ function Details({ agent, info }) {
     ${agent.total.gpus > 0 && html`<${Gpus} agent=${agent} />`}
     <${Section} id="frameworks" title=${t('Frameworks here')} count=${agent.frameworks.length}>
       <${DataTable} label=${t('Frameworks here')} prefix="frameworks" rows=${agent.frameworks} columns=${frameworkColumns} sort="name" search=${agent.frameworks.length > 10}
-        rowHref=${frameworkHref(agent)} empty=${t('Nobody uses this agent')} />
+        rowHref=${frameworkHref(agent)} empty=${hidesWork ? t('None of yours') : t('Nobody uses this agent')} />
     <//>
     ${agent.executors.length > 0 && html`<${Section} id="executors" title=${t('Executors')} count=${agent.executors.length} note=${t('Of command tasks each is its own.')}>
       <${DataTable} label=${t('Executors')} prefix="executors" rows=${agent.executors} columns=${executorColumns} sort="id" search=${agent.executors.length > 10} rowHref=${executorHref(agent)} />

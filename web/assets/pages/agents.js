@@ -13,6 +13,8 @@ import { t } from '../words.js';
 
 const ALLOCATED = { cpus: t('CPUs allocated'), mem: t('Memory allocated'), disk: t('Disk allocated'), gpus: t('GPUs allocated') };
 
+const agentHref = (a) => href(`/agents/${seg(a.id)}`);
+
 const use = (name, width, hide) => ({
   key: name, title: ALLOCATED[name], sort: true, descends: true, width, hide,
   cell: (a) => (a.total ? html`<${Use} name=${name} used=${a.used[name]} offered=${a.offered[name]} total=${a.total[name]} />` : '–'),
@@ -20,7 +22,7 @@ const use = (name, width, hide) => ({
 
 const columns = (hasGpus) => [
   { key: 'host', title: t('Host'), sort: true, width: '18%', cell: (a) => (a.kind === 'mesos' ? html`${a.host} <span class="muted">(Apache Mesos)</span>` : a.host || shortId(a.id)), hint: (a) => a.id },
-  { key: 'id', title: t('Id'), sort: true, width: '7%', hide: 'narrow', cell: (a) => html`<code title=${a.id}>${shortId(a.id)}</code>` },
+  { key: 'id', title: t('Id'), sort: true, width: '7%', hide: 'narrow', cell: (a) => html`<a href=${agentHref(a)}><code title=${a.id}>${shortId(a.id)}</code></a>` },
   { key: 'state', title: t('State'), sort: true, width: '8.5rem', phone: '6.6rem', cell: (a) => html`<${AgentState} state=${a.state} />`, hint: (a) => a.state },
   { key: 'tasks', title: t('Tasks'), sort: true, descends: true, align: 'end', width: '5rem', phone: '4rem', cell: (a) => number(a.tasks) },
   ...measuredColumns(undefined, []),
@@ -43,6 +45,6 @@ export default function Agents({ query }) {
     <${Section} id="heat-map" title=${t('How full each is')} actions=${choice}><${HeatMap} resource=${resource} /><//>
     <${Section} id="agents" title=${t('All agents')} count=${count}>
       <${DataTable} label=${t('Agents')} source="/dashboard/agents" params=${{ measure: true }} topics=${['agents', 'tasks', 'offers']} columns=${columns(hasGpus)} sort="host" order="asc"
-        rowHref=${(a) => href(`/agents/${seg(a.id)}`)} tall=${true} empty=${t('No agent has registered yet')} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
+        rowHref=${agentHref} tall=${true} empty=${t('No agent has registered yet')} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
     <//>`;
 }

@@ -13,7 +13,7 @@ const frameworkHref = (f) => href(`/frameworks/${seg(f.id)}`);
 
 const columns = (isCompleted) => [
   { key: 'name', title: t('Framework'), sort: true, width: '20%', cell: (f) => f.name || f.id, hint: (f) => f.id },
-  { key: 'id', title: t('Id'), sort: true, width: '8%', hide: 'narrow', cell: (f) => html`<code title=${f.id}>${shortId(f.id)}</code>` },
+  { key: 'id', title: t('Id'), sort: true, width: '8%', hide: 'narrow', cell: (f) => html`<a href=${frameworkHref(f)}><code title=${f.id}>${shortId(f.id)}</code></a>` },
   { key: 'state', title: t('State'), sort: true, width: '8rem', cell: (f) => html`<${FrameworkState} state=${f.state} />`, hint: (f) => f.state },
   { key: 'roles', title: t('Roles'), sort: true, width: '12%', hide: 'phone', cell: (f) => f.roles.join(', ') },
   { key: 'user', title: t('User'), width: '7rem', hide: 'narrow', cell: (f) => f.user },

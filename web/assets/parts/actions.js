@@ -23,7 +23,7 @@ const ACTIONS = {
 const possible = (state) => ({
   active: ['DRAIN_AGENT', 'DEACTIVATE_AGENT'], disk_full: ['DRAIN_AGENT', 'DEACTIVATE_AGENT'], blocked: ['DRAIN_AGENT', 'DEACTIVATE_AGENT'],
   disconnected: ['DRAIN_AGENT', 'DEACTIVATE_AGENT'], deactivated: ['REACTIVATE_AGENT', 'DRAIN_AGENT'],
-  draining: ['REACTIVATE_AGENT'], drained: ['REACTIVATE_AGENT'],
+  drained: ['REACTIVATE_AGENT'], // the master refuses it while the agent is draining
 }[state] ?? []);
 
 function AgentAction({ agent, type, done }) {

@@ -89,13 +89,14 @@ function useFacts(subject, fail) {
 
 /**
  * A dialog that is open as long as it is drawn. `send` does what it asks for, and gets the facts that were shown, and the present facts; it stays open while that fails.
+ * It opens with the error `failure`, if that is given.
  * Its `subject` is read again before that. `title` may be a function of the subject's facts, which are undefined until they are read.
  */
-export function Ask({ title, subject, submit, dismiss = t('Cancel'), send, close, children }) {
+export function Ask({ title, subject, submit, dismiss = t('Cancel'), send, close, failure = null, children }) {
   const node = useRef(null);
-  const [error, setError] = useState(null);
+  const [error, setError] = useState(failure);
   const { facts, check } = useFacts(subject, setError);
-  const isReading = Boolean(subject) && facts === undefined && !error;
+  const isReading = Boolean(subject) && facts === undefined && (!error || error === failure);
   const [isSent, setSent] = useState(false);
   const draft = useDraft();
   useLayoutEffect(() => {

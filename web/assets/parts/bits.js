@@ -16,6 +16,7 @@ export const Pill = ({ kind = 'quiet', children, title }) =>
   html`<span class=${`pill ${kind}`} title=${title}>${children}</span>`;
 
 export const TaskState = ({ state }) => html`<${Pill} kind=${KINDS[state] ?? 'quiet'} title=${state}>${stateName(state)}<//>`;
+TaskState.isSearched = true;
 export const kindOfState = (state) => KINDS[state] ?? 'quiet';
 
 /** The states of agents and frameworks. */
@@ -26,6 +27,7 @@ const STANDINGS = {
   resting: ['warn', t('Quarantined')],
 };
 export const AgentState = ({ state }) => html`<${Pill} kind=${STANDINGS[state]?.[0]}>${STANDINGS[state]?.[1] ?? state}<//>`;
+AgentState.isSearched = true;
 export const FrameworkState = AgentState;
 
 /** A moment, told as its distance from now; the whole date is in its title. Seconds since 1970; 0 is none. */

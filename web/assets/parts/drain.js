@@ -4,6 +4,7 @@
 // No page reads from the other port. So the browser goes to ../services/drain.js for the move, and returns with `?moved=TOKEN`.
 // The confirmed drain waits under that token in the tab's storage, so no link can drain an agent.
 import { html, useEffect, useState, useStore } from '../lib.js';
+import { getJson } from '../data.js';
 import { overview } from '../live.js';
 import { go, place, seg, setQuery } from '../router.js';
 import { t } from '../words.js';
@@ -40,6 +41,13 @@ function killTasks(agent, grace) {
   return operatorCall('DRAIN_AGENT', body).catch(unlessDone(() => agentIs(agent, ['draining', 'drained'])));
 }
 
+/** @type {(id: string) => Promise<void>} The master would refuse such an agent only after its apps have moved. */
+async function refuseWindow(id) {
+  if ((await getJson('/dashboard/agent', { id })).info?.unavailability) {
+    throw new Error(t('A node with a maintenance window cannot be drained. Use `mesos maintenance start`, or cancel the window.'));
+  }
+}
+
 /** @type {(agent: string, drain: Confirmed | null) => Promise<boolean>} false: the reader has not confirmed what would end now */
 async function finish(agent, drain) {
   const work = workIn({ agent });
@@ -53,10 +61,12 @@ export function Drain({ agent, done }) {
   const [isOpen, setOpen] = useState(false);
   const [grace, setGrace] = useState('');
   const [isNow, setNow] = useState(false);
+  const [failure, setFailure] = useState(null);
   const { moved } = useStore(place).query;
   const mayDrain = useMay('DRAIN_AGENT');
-  const open = (/** @type {boolean} */ now) => {
-    setNow(now);
+  const open = (/** @type {Error | null} */ error = null) => {
+    setFailure(error);
+    setNow(false);
     setOpen(true);
   };
   useEffect(() => {
@@ -64,9 +74,10 @@ export function Drain({ agent, done }) {
     const drain = take(moved);
     setQuery({ moved: null });
     setGrace(drain?.grace ?? '');
-    finish(agent.id, drain).catch(() => false).then((isDone) => (isDone ? done() : open(true))); // the dialog's call shows the error
+    finish(agent.id, drain).then((isDone) => (isDone ? done() : open()), open);
   }, [moved]);
   const send = async (/** @type {{schedulers: string[]}} */ facts) => {
+    await refuseWindow(agent.id);
     const [service, another] = facts.schedulers;
     if (isNow || !service) return killTasks(agent.id, grace).then(done);
     if (another || !overview.get().services.some((/** @type {{id: string}} */ one) => one.id === service)) {
@@ -74,9 +85,9 @@ export function Drain({ agent, done }) {
     }
     return go(`/drain/${seg(agent.id)}`, { service, grace, token: keep({ agent: agent.id, grace, facts }) });
   };
-  return mayDrain && html`<button type="button" onClick=${() => open(false)}>${t('Drain')}…</button>
+  return mayDrain && html`<button type="button" onClick=${() => open()}>${t('Drain')}…</button>
     ${isOpen && html`<${Ask} title=${`${t('Drain')} ${agent.host}?`} submit=${t('Drain this agent')} send=${send} subject=${workIn({ agent: agent.id })}
-        close=${() => setOpen(false)}>
+        failure=${failure} close=${() => setOpen(false)}>
       <p>${isNow ? t('No more offers, and all its tasks end now, before any is replaced. It stays drained until it is reactivated.')
     : t('Its apps and pods move to other agents first, and then its other tasks end. It stays drained until it is reactivated.')}</p>
       ${isNow && html`<p>${t('Apps and pods start again elsewhere, if there is room. An instance with persistent volumes stays down until the agent is reactivated, and keeps its data.')}</p>`}

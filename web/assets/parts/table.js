@@ -8,6 +8,7 @@
 // width there, hide: 'narrow' | 'phone'}.
 // With `measure` among `params`, the rows have measured use and are fetched again every few seconds.
 // `search={false}` leaves the field out (a search in the address still counts).
+// In rows that come as a whole, the search finds what the cells and their hints say. It enters only components that are `isSearched`.
 // A cell may have a question only if the rows come as a whole, and each has its own `id`.
 // `rowHref(row)` is where a row leads: its first column becomes the link. Keys: see the help (parts/layout.js).
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState, useStore } from '../lib.js';
@@ -40,14 +41,26 @@ function useChoice(prefix, columns, fallback) {
   };
 }
 
+/** The text of a cell. A component that `isSearched` uses no hooks, so it can be called here. */
+function textOf(content) {
+  if (Array.isArray(content)) return content.map(textOf).join('');
+  if (content?.props) return textOf(content.type.isSearched ? content.type(content.props) : content.props.children);
+  return ['string', 'number'].includes(typeof content) ? String(content) : '';
+}
+
+/** Measured use is left out, or rows would come and go with each measurement. */
+const textOfRow = (row, columns) => columns.filter((column) => !column.key.endsWith('_now'))
+  .map((column) => `${textOf(column.cell(row))} ${textOf(column.hint?.(row))}`).join(' ').toLowerCase();
+
 /** Rows that the page has as a whole. */
 function useLocalRows({ rows, columns, choice, enabled }) {
+  const isSearching = choice.search !== '';
+  const texts = useMemo(() => isSearching && rows?.map((row) => textOfRow(row, columns)), [rows, isSearching]);
   return useMemo(() => {
     if (!enabled) return null;
     if (!rows) return { matched: 0, total: 0, at: () => undefined, see() {}, isLoading: true };
     const terms = choice.search.toLowerCase().split(/\s+/).filter(Boolean);
-    const text = (row) => JSON.stringify({ ...row, measured: undefined }).toLowerCase();
-    let found = terms.length ? rows.filter((row) => terms.every((term) => text(row).includes(term))) : rows.slice();
+    let found = rows.filter((_, i) => terms.every((term) => texts[i].includes(term)));
     const column = columns.find((one) => one.key === choice.sort);
     if (column) {
       const value = typeof column.sort === 'function' ? column.sort : (row) => row[column.key];

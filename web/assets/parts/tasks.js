@@ -16,6 +16,7 @@ export const taskHref = (task) => href(`/frameworks/${seg(task.framework_id)}/ta
 
 /** On a phone, a cell has a second line. */
 const Two = ({ wide, first, second }) => html`<span class="hide-phone">${wide}</span><span class="two"><span>${first}</span><small class="muted">${second}</small></span>`;
+Two.isSearched = true;
 
 /** What a table of tasks in one place has no use for. */
 const NEEDLESS = { active: ['updated'], all: ['started'], unreachable: ['cpus_now', 'mem_now'], completed: ['cpus_now', 'mem_now'] };

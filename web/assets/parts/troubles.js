@@ -21,6 +21,9 @@ const FOLDED = 6; // so many are shown at first, and beyond them the first of ea
 
 const troubles = createStore({ data: null, error: null });
 
+/** @type {() => boolean} whether the reader may not see all users' work */
+export const useHidesWork = () => useStore(troubles, (/** @type {{data: List | null}} */ state) => Boolean(state.data?.hides_work));
+
 /** @param {(signal: AbortSignal) => Promise<List>} ask */
 export const watchTroubles = (ask) => poll(ask, troubles.set);
 

@@ -110,6 +110,7 @@ export function stateOf(app, item) {
 }
 
 export const AppState = ({ state }) => html`<${Pill} kind=${STATES[state][0]}>${STATES[state][1]}<//>`;
+AppState.isSearched = true;
 
 export function useQueueItem(id) {
   return useStore(store, ({ queue }) => queue.find((item) => (item.app ?? item.pod).id === id));

@@ -67,6 +67,10 @@ export function Last({ of }) {
 
 /** A schedule is read in its own time zone, which need not be the reader's. */
 export const Schedule = ({ of }) => html`<code>${of.cron}</code> <span class="muted">${of.timezone ?? 'UTC'}${of.enabled === false && `, ${t('off')}`}</span>`;
+Schedule.isSearched = true;
+
+/** @type {(schedule?: {enabled?: boolean, nextRunAt?: string}) => number} 0: none. The API gives a time for a disabled schedule too. */
+export const nextRunOf = (schedule) => (schedule?.enabled === false ? 0 : seconds(schedule?.nextRunAt));
 
 export const usedByRun = (sums, job, run) => sums.get(`${keyOfJob(job)}_${run.id}`);
 
@@ -77,7 +81,7 @@ const columns = (reload) => [
   { key: 'id', title: t('Job'), sort: (job) => mineFirst(job.run.user, job.id), width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
   { key: 'cron', title: t('Schedule'), width: '20%', hide: 'phone', sort: (job) => job.schedules?.[0]?.cron ?? '',
     cell: (job) => (job.schedules?.[0] ? html`<${Schedule} of=${job.schedules[0]} />` : html`<span class="muted">${t('none')}</span>`) },
-  { key: 'next', title: t('Next run'), width: '12.5rem', hide: 'phone', sort: (job) => seconds(job.schedules?.[0]?.nextRunAt), cell: (job) => html`<${Moment} at=${seconds(job.schedules?.[0]?.nextRunAt)} />` },
+  { key: 'next', title: t('Next run'), width: '12.5rem', hide: 'phone', sort: (job) => nextRunOf(job.schedules?.[0]), cell: (job) => html`<${Moment} at=${nextRunOf(job.schedules?.[0])} />` },
   { key: 'last', title: t('Last run'), width: '10rem', hide: 'phone', descends: true, sort: (job) => Math.max(seconds(job.historySummary?.lastSuccessAt), seconds(job.historySummary?.lastFailureAt)),
     cell: (job) => html`<${Last} of=${job.historySummary} />` },
   { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: countRunning, cell: (job) => number(countRunning(job)) },

@@ -57,6 +57,7 @@ function FolderState({ states }) {
   const isAll = Object.keys(states).every((one) => one === state || (one === 'succeeded' && state === 'running'));
   return html`<${AppState} state=${state} />${!isAll && html` <span class="muted">${number(states[state])}</span>`}`;
 }
+FolderState.isSearched = true;
 
 /** How the instances are, as a bar: each part is as long as there are many of it. */
 function HealthBar({ of }) {

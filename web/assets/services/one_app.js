@@ -34,6 +34,7 @@ export function Addresses({ app, task }) {
   return task.ports.map((port, i) => html`<a key=${port} rel="noreferrer" target="_blank"
     href=${`${secure.includes(i) ? 'https' : 'http'}://${task.host}:${port}/`}>${task.host}:${port}</a> `);
 }
+Addresses.isSearched = true;
 
 export function Health({ task }) {
   const checks = task.healthCheckResults ?? [];
@@ -42,6 +43,7 @@ export function Health({ task }) {
   const isAlive = checks.every((check) => check.alive);
   return html`<${Pill} kind=${isAlive ? 'good' : 'bad'}>${isAlive ? t('Healthy') : t('Unhealthy')}<//>`;
 }
+Health.isSearched = true;
 
 const columns = (app) => [
   { key: 'id', title: t('Instance'), width: '10%', phone: '5.6rem', sort: true, hint: (task) => task.id, cell: (task) => shortTask(task.id) },

@@ -13,7 +13,7 @@ import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '
 import { call } from './data.js';
 import { DefinitionButton, FindOutput, ForOwner, seconds } from './bits.js';
 import { Definition, isJobOutline } from './compare.js';
-import { Moment, RunNow, Schedule, deletionOfJob, jobPath, usedByRun } from './jobs.js';
+import { Moment, RunNow, Schedule, deletionOfJob, jobPath, nextRunOf, usedByRun } from './jobs.js';
 import { useSums } from './use.js';
 
 const STATES = {
@@ -57,7 +57,6 @@ export default function OneJob({ params }) {
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
   const definition = definitionOf(data);
   const [schedule] = data.schedules ?? [];
-  const nextRunAt = schedule?.nextRunAt;
   const runs = [...data.activeRuns.map((run) => ({ ...run, measured: usedByRun(sums, id, run) })), ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
   return html`<${PageHead} title=${id} trail=${trail}>
       ${data.description && html`<p>${data.description}</p>`}
@@ -67,7 +66,7 @@ export default function OneJob({ params }) {
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this cron job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}
           subject=${deletionOfJob(id)} /><//></div><//>
     <${Facts} of=${[
-      [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
+      [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), schedule && html`<${Moment} at=${nextRunOf(schedule)} />`],
       [t('Completed|runs'), number(data.history.successCount)], [t('Failed|tasks'), number(data.history.failureCount)],
     ]} />
     <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(data, reload)} sort="createdAt" order="desc"

@@ -67,8 +67,9 @@ export function stateOf(one) {
   return one.counts && one.ended && countOf(one, 'FAILED') > 0 ? 'FAILED' : one.state; // the API puts a cancel before a timeout
 }
 
-/** @type {(props: {of: Run | Element}) => unknown} */
+/** @param {{of: Run | Element}} props */
 export const State = ({ of }) => html`<${Pill} kind=${STATES[stateOf(of)][0]}>${STATES[stateOf(of)][1]}<//>`;
+State.isSearched = true;
 
 /** @type {(one: Run | Element) => string} */
 export const took = (one) => (one.started ? duration(((one.ended ?? Date.now()) - one.started) / 1000) : '');

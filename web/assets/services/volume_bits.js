@@ -44,6 +44,7 @@ const STATES = {
 
 /** @param {{state: string}} props */
 export const VolumeState = ({ state }) => html`<${Pill} kind=${STATES[state]?.[0]}>${STATES[state]?.[1] ?? state}<//>`;
+VolumeState.isSearched = true;
 
 /** @param {{of: Move}} props */
 export function Progress({ of: move }) {
@@ -62,6 +63,7 @@ function placeOf(id) {
 /** @param {{of: string[]}} props */
 export const MountedBy = ({ of }) => (of.length === 0 ? html`<span class="muted">–</span>`
   : of.map(placeOf).map(([text, to], i) => html`${i > 0 && ', '}<a href=${to}>${text}</a>`));
+MountedBy.isSearched = true;
 
 /** @type {(ids: string[]) => string[]} */
 export const namesOfMounters = (ids) => ids.map((id) => placeOf(id)[0]);
