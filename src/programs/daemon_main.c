@@ -263,6 +263,11 @@ static const char *error_priority(void)
     return service_wants_priorities() ? "<3>" : "";
 }
 
+static const char *unit_of(const struct daemon_program *program)
+{
+    return strcmp(program->name, "mesos-agent") == 0 ? "mesos-slave" : program->name;
+}
+
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,
                 struct daemon_flags *flags, int argc, char *argv[])
 {
@@ -285,6 +290,7 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     service_take_variables();
     if (parsed < 0) {
         fprintf(stderr, "%s%s\n\nSee '%s --help'\n", error_priority(), err->text, program->name);
+        service_tell_failure(err, unit_of(program));
         return EXIT_FAILURE;
     }
     tls_skip_clean_up();
@@ -299,6 +305,8 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     buf_free(&kept);
     if (r < 0 && env_log_flush())
         fprintf(stderr, "%s%s: %s\n", error_priority(), program->name, err->text);
+    if (r < 0)
+        service_tell_failure(err, unit_of(program));
     flags_free(program->tables, program->table_count, flags);
     if (r == REPLICA_RESTART)
         return r;

@@ -133,6 +133,23 @@ static void tell(struct reporter *r, const char *status)
     }
 }
 
+void service_tell_failure(const struct error *err, const char *unit)
+{
+    if (values[NOTIFY_SOCKET] == NULL)
+        return;
+    // Every user can read the status, and other errors may quote a setting with a secret.
+    bool is_public = err->code == -EADDRNOTAVAIL || err->code == -EADDRINUSE ||
+                     err->code == -ENOSPC || err->code == -EROFS;
+    AUTO_BUF struct buf message = BUF_INIT;
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    buf_puts(&message, "STATUS=Failed: ");
+    if (is_public)
+        text_put_visible(&message, err->text);
+    else
+        buf_printf(&message, "`journalctl -u %s -p warning` shows why", unit);
+    (void)send_message(fd, &message);
+}
+
 static struct {
     unsigned begun, ended, parts;
     const char *failing, *failed; // in the reload under way, and in the last one that ended

@@ -34,6 +34,10 @@ typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
 // env_run, during which systemd is kept up to date.
 int service_run(struct env *env, service_describe_fn *describe, void *ctx);
 
+// Leaves the reason for a daemon's end in `systemctl status`, which shows none of its log while
+// systemd waits to restart it.
+void service_tell_failure(const struct error *err, const char *unit);
+
 // The outcome of the last SIGHUP ends the status line, where mesos-init-wrapper waits for it:
 // "; reload 3 has read its files, but no new settings", or "; reload 3 failed at the rules".
 // A reload is over when each of its parts is.

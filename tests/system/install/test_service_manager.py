@@ -65,6 +65,18 @@ def test_a_daemon_serves_when_it_says_ready(cluster, make_manager):
     third.wait("STATUS=Leading, and waiting for a master")
 
 
+def test_the_status_tells_why_a_daemon_has_failed(cluster, make_manager):
+    """Every user can read the status, so it quotes no setting but the address."""
+    for program, flags, text in (("mesos-master", ["--ip=192.0.2.1"], "A public address belongs in 'hostname'"),
+                                 ("mesos-master", ["--quorum=HUSH"], "`journalctl -u mesos-master -p warning` shows why"),
+                                 ("mesos-agent", ["--port=HUSH"], "`journalctl -u mesos-slave -p warning` shows why")):
+        manager = make_manager()
+        done = subprocess.run([f"{BIN}/{program}", "--work_dir=" + cluster.path("failed"), f"--port={find_port()}", *flags],
+                              env=manager.variables, capture_output=True, timeout=60, check=False)
+        message = manager.wait("STATUS=Failed: ")
+        assert done.returncode == 1 and text in message and "HUSH" not in message
+
+
 def test_the_status_tells_how_a_reload_went(cluster, master, make_manager, tmp_path):
     users, manager = tmp_path / "users", make_manager()
     users.write_text("ann pw\n")
