@@ -265,6 +265,21 @@ def test_what_it_cannot_ask_is_never_well(cluster, master, agent):
     command_line.Cli(cluster, master).fails("status --limit=201", USAGE, "--limit")
 
 
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
+def test_a_master_behind_nat_is_counted_once(cluster):
+    zk = zookeeper.ZooKeeper()
+    try:
+        # Nothing listens at its host name.
+        master = cluster.start_master(hostname="127.0.0.77", zk=zk.url(), quorum=1, registry="replicated_log")
+        cluster.start_agent(master, master_flag=zk.url())
+        for given in zk.url(), master:
+            status = Status(cluster, given)
+            status.wait(DONE)
+            assert "1 of 1 answers" in status.cli(["status", PATIENT])
+    finally:
+        zk.close()
+
+
 def test_a_missing_login_is_said(cluster):
     with open(cluster.path("credentials"), "w") as file:
         file.write("ada secret\n")

@@ -344,6 +344,9 @@ static void take_view(struct question *q, const struct cli_answer *answer)
     q->daemon->self = arena_strdup(q->asking->roll->cli->arena, view.self);
     if (leader_view_leads(&view))
         note_leader(q->asking, q->daemon);
+    // A single master may name itself by a public address that its own machine does not reach.
+    if (view.masters.count == 1 && leader_view_leads(&view))
+        return;
     for (size_t i = 0; i < view.masters.count; i++)
         add_daemon(q->asking, &view.masters.items[i], false);
 }
