@@ -36,6 +36,7 @@ static const struct target {
     {"monitor/statistics", ACTION_GET_ENDPOINT_WITH_PATH, true, false},
     {"task-command", ACTION_VIEW_TASK, false, true},
     {"images", ACTION_GET_ENDPOINT_WITH_PATH, false, true},
+    {"version", ACTION_VIEW_FRAMEWORK, false, false},
 };
 
 static const char call_path[] = "/api/v1";
@@ -336,7 +337,8 @@ static void forward(void *ctx, struct http_request *r)
 const struct api_route master_proxy_routes[] = {
     {"/agent", ACTION_BY_TARGET, "GET,POST", forward,
      "An agent's `files/browse`, `files/read`, `files/download`, `files/debug`, `state`, "
-     "`containers`, `monitor/statistics`, `task-command` and `images`, at /agent/AGENT_ID/..., "
-     "through the master; and its call KILL_CONTAINER, POSTed to /agent/AGENT_ID/api/v1."},
+     "`containers`, `monitor/statistics`, `task-command`, `images` and `version`, at "
+     "/agent/AGENT_ID/..., through the master; and its call KILL_CONTAINER, POSTed to "
+     "/agent/AGENT_ID/api/v1."},
     {0},
 };

@@ -166,6 +166,28 @@ def test_one_command_removes_a_node_of_a_secure_cluster(secure):
     assert sorted(list_nodes()) == ["m1", "m2"] and secure.mesos("admin", "machine", "list", "-q").split() == ["m1", "m2"]
 
 
+def test_the_list_shows_each_nodes_release(cluster, master, agent):
+    cli, release = Cli(cluster, master), agent.get("/version").json()["meseta_version"]
+    cluster.start_agent(master, hostname="off").kill()
+    wait_for(lambda: cli.json("node info off")["state"] != "active")
+    assert [line.split()[-1] for line in cli("node list --releases").splitlines()] == ["RELEASE", release, "-"]
+    assert [node.get("release") for node in cli.json("node list --releases")] == [release, None]
+    assert "RELEASE" not in cli("node list")
+    cli.fails("node list --releases --gpus", USAGE, "takes no --releases")
+
+
+def test_a_maintenance_window_stops_a_drain_before_an_app_moves(cluster, master):
+    cluster.start_agent(master, hostname="n1")
+    service, cli = Marathon(cluster, master).start(), Cli(cluster, master)
+    service.change("POST", "/v2/apps", APP, 201)
+    before, = service.tasks("web")
+    cluster.start_agent(master, hostname="n2")
+    cli("maintenance schedule n1 --start=2hrs --duration=1hrs")
+    for command in "node drain n1", "agent drain n1":
+        cli.fails(command, FAILED, "the node has a maintenance window")
+    assert [task["id"] for task in service.tasks("web")] == [before["id"]]
+
+
 def test_an_ended_task_is_not_counted(cluster, master, agent):
     scheduler, cli = cluster.scheduler(master, failover_timeout=3600), Cli(cluster, master)
     task = harness.make_task("until [ -e %s ]; do sleep 0.1; done" % cluster.path("end"))

@@ -322,7 +322,9 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     struct cli_drain moves = {
         .agents = (const char *[]){id.value}, .count = 1, .grace_ns = text != NULL ? &ns : NULL};
     cli_warn_of_runs(cli, id.value);
-    r = cli_drain_move(cli, &moves, err);
+    r = cli_drain_refuse_windows(cli, &moves, err);
+    if (r == 0)
+        r = cli_drain_move(cli, &moves, err);
     if (r == 0)
         r = send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",
                       err);

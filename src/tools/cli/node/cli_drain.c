@@ -15,7 +15,9 @@
 #include "base/words.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "model/task_state.h"
+#include "remote/cli_access.h"
 #include "remote/cli_progress.h"
+#include "remote/node_survey.h"
 
 #define WAY_OUT "--now ends all tasks at once"
 #define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long
@@ -343,6 +345,23 @@ static int move(struct cli *cli, struct cli_drain *drain, struct waiting *w, str
                      "Not drained, since the framework '%s' has instances there, too. Give its "
                      "address as --service to move them; " WAY_OUT,
                      cli_clean(cli->arena, other->name));
+}
+
+int cli_drain_refuse_windows(struct cli *cli, const struct cli_drain *drain, struct error *err)
+{
+    for (size_t at = 0; at < drain->count; at++) {
+        struct json_tree *json;
+        struct error ignored; // the master's refusal still follows
+        const char *target = cli_access_query(cli, "/slaves", "slave_id", drain->agents[at]);
+        if (cli_node_get_json(cli, target, &json, &ignored) != 0)
+            continue;
+        JSON_TREE_FOREACH (json_tree_get(json, "slaves"), agent)
+            if (json_tree_has(agent, "unavailability"))
+                return error_set(err, CLI_ERROR_FAILED,
+                                 "Not drained, since the node has a maintenance window. Use `mesos "
+                                 "maintenance start`, or cancel the window");
+    }
+    return 0;
 }
 
 int cli_drain_move(struct cli *cli, struct cli_drain *drain, struct error *err)

@@ -28,3 +28,7 @@ struct cli_drain {
 int cli_drain_move(struct cli *cli, struct cli_drain *drain, struct error *err);
 // Opens the agents at the service again. Call it after the master has taken them out of service.
 void cli_drain_end(struct cli *cli, const struct cli_drain *drain);
+
+// The master refuses to drain an agent that has a maintenance window. Call this before its apps
+// move in vain.
+int cli_drain_refuse_windows(struct cli *cli, const struct cli_drain *drain, struct error *err);

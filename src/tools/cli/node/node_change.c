@@ -168,7 +168,9 @@ int cli_node_drain(struct cli *cli, struct error *err)
         moves.agents[moves.count++] = agent->id;
         cli_warn_of_runs(cli, agent->id);
     }
-    r = cli_drain_move(cli, &moves, err);
+    r = cli_drain_refuse_windows(cli, &moves, err);
+    if (r == 0)
+        r = cli_drain_move(cli, &moves, err);
     if (r == 0)
         r = send_drains(cli, &moves, err);
     cli_drain_end(cli, &moves);

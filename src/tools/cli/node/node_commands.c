@@ -10,7 +10,8 @@ const struct cli_command cli_node_commands[] = {
      .help =
          "The list also has the nodes that are unreachable or down for maintenance. In a secure "
          "cluster, admins see nodes that run no agent, too.",
-     .flags = {{0, "gpus", NULL, "List each NVIDIA GPU, with its use, model and health.", NULL, 0}},
+     .flags = {{0, "gpus", NULL, "List each NVIDIA GPU, with its use, model and health.", NULL, 0},
+               {0, "releases", NULL, "Also ask each node's agent for its release.", NULL, 0}},
      .examples = {{"node list", "all nodes"},
                   {"node list -q", "only their names"},
                   {"node list -o json", "for a script"}},

@@ -2,6 +2,7 @@
 //
 // `mesos node list` and `mesos node info`.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -135,6 +136,24 @@ static const char *obstacle_of(const struct cli_node *node)
     return NULL;
 }
 
+// Asks the node's agent, through the master. Returns NULL without --releases or an answer.
+static const char *ask_release(struct cli *cli, const struct cli_node *node)
+{
+    struct json_tree *json;
+    struct error why;
+    if (!cli_has_flag(cli, "releases") || node->agents == NULL ||
+        !node_agent_is_connected(node->agents))
+        return NULL;
+    const char *target = cli_app_path(cli, "/agent", node->agents->id, "/version");
+    if (cli_node_get_json(cli, target, &json, &why) != 0) {
+        fprintf(stderr, "Warning: the release of %s is not known: %s\n",
+                cli_clean(cli->arena, node->name), cli_clean(cli->arena, why.text));
+        return NULL;
+    }
+    return json_tree_has(json, "meseta_version") ? json_tree_text(json, "meseta_version")
+                                                 : "Apache Mesos";
+}
+
 static struct json_tree *list_agent_ids(struct cli *cli, const struct cli_node *node)
 {
     struct json_tree *ids = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
@@ -202,6 +221,8 @@ static void add_row(struct cli *cli, struct cli_table *table, const struct cli_n
     add_cell(table, use_of(cli, node, "gpus"));
     cli_table_addf(table, "%zu", tasks);
     add_cell(table, cli_node_join(cli, cli_node_labels(cli, node), " "));
+    if (cli_has_flag(cli, "releases"))
+        add_cell(table, ask_release(cli, node));
 }
 
 static int print_table(struct cli *cli, const struct cli_nodes *nodes, struct error *err)
@@ -210,10 +231,12 @@ static int print_table(struct cli *cli, const struct cli_nodes *nodes, struct er
         {"NAME", CLI_COLUMN_TEXT},    {"STATE", CLI_COLUMN_STATE},  {"KIND", CLI_COLUMN_TEXT},
         {"ADDRESS", CLI_COLUMN_TEXT}, {"CPUS", CLI_COLUMN_NUMBER},  {"MEM", CLI_COLUMN_NUMBER},
         {"GPUS", CLI_COLUMN_NUMBER},  {"TASKS", CLI_COLUMN_NUMBER}, {"LABELS", CLI_COLUMN_TEXT},
+        {"RELEASE", CLI_COLUMN_TEXT},
     };
     struct map task_counts = MAP_INIT;
     int r = cli_count_tasks(cli, true, &task_counts, err);
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    struct cli_table *table =
+        cli_table_new(cli, columns, ARRAY_COUNT(columns) - !cli_has_flag(cli, "releases"));
     for (size_t i = 0; r == 0 && i < nodes->count; i++)
         add_row(cli, table, nodes->items[i], &task_counts);
     map_free(&task_counts);
@@ -228,16 +251,22 @@ int cli_node_list(struct cli *cli, struct error *err)
     int r = cli_nodes_get(cli, &nodes, err);
     if (r != 0)
         return r;
+    if (cli_has_flag(cli, "gpus") && cli_has_flag(cli, "releases"))
+        return error_set(err, CLI_ERROR_USAGE, "--gpus lists no nodes, so it takes no --releases");
     if (cli_has_flag(cli, "gpus"))
         return cli_node_list_gpus(cli, &nodes, err);
     if (!cli->ids_only && cli->output != CLI_JSON)
         return print_table(cli, &nodes, err);
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    for (size_t i = 0; i < nodes.count; i++)
-        if (cli->ids_only)
+    for (size_t i = 0; i < nodes.count; i++) {
+        if (cli->ids_only) {
             cli_print("%s\n", cli_clean(cli->arena, nodes.items[i]->name));
-        else
-            json_tree_add(all, describe(cli, nodes.items[i]));
+            continue;
+        }
+        struct json_tree *json = describe(cli, nodes.items[i]);
+        set_text(cli, json, "release", ask_release(cli, nodes.items[i]));
+        json_tree_add(all, json);
+    }
     if (!cli->ids_only)
         cli_app_put_json(cli, all);
     return 0;
