@@ -51,15 +51,17 @@ def test_start_reload_and_the_journal(lab):
         m1.check(f"echo 1 >/etc/{unit}/no_such_flag")
         assert m1.run(f"systemctl start {unit}")[0] == 1
         assert "no_such_flag" in read_journal(m1, unit, "err")
+        assert f"journalctl -u {unit}" in m1.run(f"service {unit} status")[1]
         m1.check(f"rm /etc/{unit}/no_such_flag; systemctl stop {unit}")
 
     # No command waits or is repeated.
     m1.check("service mesos-master start; curl -sf localhost:5050/maintenance/schedule; service mesos-slave start")
     assert [agent["pid"] for agent in list_agents(m1)] == [f"slave(1)@{m1.address}:5051"]
-    m1.check(LOCK_THE_SERVICE + "; service mesos-marathon start; curl -sfu ann:pw localhost:8080/v2/apps")
+    m1.check(LOCK_THE_SERVICE + "; service marathon start; curl -sfu ann:pw localhost:8080/v2/apps")
     for change in "echo ann:xy >/root/login", "rm /etc/mesos-marathon/http_credentials":
         assert m1.run(change + "; systemctl reload mesos-marathon")[0] == 1
         m1.check(LOCK_THE_SERVICE)
+    assert "Meseta manual" in m1.check("curl -sf localhost:5050/docs/")
     assert 'Status: "Leading"' in m1.check("systemctl status mesos-master")
 
     scheduler = subscribe(m1, checkpoint=True)

@@ -182,6 +182,13 @@ def test_slurms_commands_come_with_a_package_of_their_own(debian, package):
     assert "slurm-client" in debian.check("dpkg-query -W -f '${Conflicts}' meseta-slurm")
 
 
+def test_the_service_also_has_marathons_name(debian):
+    install(debian)
+    assert "marathon" in debian.check("dpkg-query -W -f '${Provides}' meseta")
+    debian.check("cmp /usr/lib/systemd/system/marathon.service /usr/lib/systemd/system/mesos-marathon.service")
+    debian.check("dpkg -r meseta && test ! -L /usr/lib/systemd/system/marathon.service")
+
+
 def test_marathons_own_package_stays(debian):
     """The masters of many a cluster have the package `marathon`, too."""
     debian.check("""
