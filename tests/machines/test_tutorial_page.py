@@ -134,5 +134,8 @@ def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
 
 
 def test_the_translation_has_the_same_commands():
+    def read_steps(page):  # The translation has only the way with ZooKeeper.
+        return [(step.marks, step.commands, step.shown) for step in pages.read_steps(page) if "group" not in step.marks]
+
     for translation, page in ("docs/pt/tutorial.md", PAGE), ("docs/pt/tutorial-mesos.md", BY_HAND):
-        assert [block[2:] for block in pages.read_blocks(translation)] == [block[2:] for block in pages.read_blocks(page)]
+        assert read_steps(translation) == read_steps(page)
