@@ -464,10 +464,14 @@ PARTS = [
     ("Metrics of the master", "metrics.master"),
     ("Metrics of the agent", "metrics.agent"), ("Java library: native methods", "java")]
 
+# Of these, the page names only the exceptions. --help, the reference of metrics and Mesos' own sources have the other names.
+LONG_PARTS = ("messages.", "flags.", "isolators", "metrics.", "java")
+
 HEAD = """# Compatibility with Apache Mesos %s
 
 This page shows which calls, events, endpoints, flags and metrics of Apache Mesos work in Meseta. `make compatibility`
 generates it by trying each one on a real master and agent, or by reading the program's `--help`. Do not edit it by hand.
+Of messages, flags, isolators, metrics and native methods it names only the exceptions; all others work.
 
 A flag marked "not yet" accepts only Mesos' default value, so that no setting is silently ignored. A metric or an operator
 call marked "works" exists and responds. The *old wire* is the protocol that Apache's `libmesos` uses instead of the v1 HTTP API.
@@ -517,8 +521,10 @@ def write_page(record, rights_section, marathon_section):
         results = [row[0] for row in record.of(kind).values()]
         lines.append("| %s | %d | %d | %d |\n" % (title, *(results.count(r) for r in (WORKS, PARTLY, NOT_YET))))
     for title, kind in PARTS:
-        lines.append("\n## %s\n" % title)
         rows = record.of(kind)
+        if kind.startswith(LONG_PARTS):
+            rows = {name: row for name, row in rows.items() if row[0] != WORKS}
+        lines += ["\n## %s\n" % title] if rows else []
         for result in (WORKS, PARTLY, NOT_YET):
             order = {name: i for i, name in enumerate(SURFACE.get(kind, rows))}
             by_note = {"": []}

@@ -239,7 +239,8 @@ def turn(found):
 def write_section(found):
     """For docs/reference/compatibility.md."""
     lines = ["\n## Marathon\n", "\nThis section compares `mesos-marathon` with Marathon 1.11. "
-             "Each entry of `tests/system/marathon_surface.json` was tried on a running `mesos-marathon`.\n"]
+             "Each entry of `tests/system/marathon_surface.json` was tried on a running `mesos-marathon`. "
+             "The exceptions follow; the [REST API](rest-api.md) and the [fields](fields.md) list what works.\n"]
     titles = {"calls": "Calls", "events": "Events of /v2/events", "fields": "Fields of an app", "forms": "Old forms, which are rewritten"}
     lines.append("\n| | works | differs | not yet |\n|---|--:|--:|--:|\n")
     sorted_rows = {}
@@ -255,7 +256,8 @@ def write_section(found):
         sorted_rows[title] = rows
         lines.append("| %s | %d | %d | %d |\n" % (title, *(len(rows[one]) for one in (WORKS, DIFFERS, MISSING))))
     for title, rows in sorted_rows.items():
-        lines.append("\n### %s\n" % title)
+        del rows[WORKS]
+        lines += ["\n### %s\n" % title] if any(rows.values()) else []
         lines += ["\n**%s** (%d): %s\n" % (result, len(names), ", ".join(names)) for result, names in rows.items() if names]
     return "".join(lines)
 
