@@ -54,7 +54,7 @@ def test_sandboxes_on_a_disk_of_their_own(cluster, master):
 def test_what_a_killed_agent_was_removing(cluster, master):
     agent = cluster.start_agent(master)
     agent.kill()
-    left = [os.path.join(agent.flags["work_dir"], name) for name in ("gc/7-0", "gc-%d" % agent.pid, "slaves/.gc/7-1")]
+    left = [os.path.join(agent.flags["work_dir"], name) for name in ("gc/7-0", "slaves/.gc/7-1")]
     for path in left:
         os.makedirs(os.path.join(path, "inner"))
     agent.restart()

@@ -70,7 +70,6 @@ void agent_checkpoint_self(struct agent *agent)
     message.drain = agent->drain;
     message.ip = agent->kept_ip;
     message.first_info = agent->first_info;
-    message.has_follows_limits = message.follows_limits = true;
     put(agent, agent->info->id != NULL ? &message.base : NULL, "agent");
 }
 
@@ -219,7 +218,7 @@ void agent_checkpoint_load_volumes_id(struct agent *agent, const ProtobufCMessag
     if (record->has_volumes_id)
         agent->volumes_id = record->volumes_id;
     else
-        agent_checkpoint_resources(agent); // an earlier release wrote the record
+        agent_checkpoint_resources(agent); // as after a takeover from Mesos
 }
 
 void agent_checkpoint_resources(struct agent *agent)

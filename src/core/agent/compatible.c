@@ -82,7 +82,7 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
                             struct error *err)
 {
     for (size_t i = 0; i < before->n_attributes; i++) {
-        // A value that only repeats the first of its name may go or change, as in earlier releases.
+        // A value that only repeats the first of its name may go or change.
         const Mesos__V1__Attribute *head = find_attribute(now, before->attributes[i]->name, 0);
         if (head != NULL && attribute_keeps(before->attributes[i], head))
             continue;
@@ -231,8 +231,8 @@ static Mesos__V1__Attribute *reread_value(Mesos__V1__Attribute *old,
     return is_same ? parsed[0] : old;
 }
 
-// Mesos and earlier releases keep the indentation and the comments of --attributes in names and
-// values. Returns a copy of what they stored, as the same flag is read here.
+// Mesos keeps the indentation and the comments of --attributes in names and
+// values. Returns a copy of what was stored, as the same flag is read here.
 static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *stored,
                                                const Mesos__V1__AgentInfo *now, struct arena *arena)
 {

@@ -344,22 +344,6 @@ static void sum_allocated(struct agent *agent)
     }
 }
 
-// An earlier release has run meanwhile, and may have passed on longer limits.
-static void forget_limits(struct agent *agent)
-{
-    MAP_FOREACH (&agent->frameworks, entry) {
-        struct agent_framework *framework =
-            CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
-        MAP_FOREACH (&framework->tasks, inner) {
-            struct agent_task *task = inner->value;
-            if (task->deadline.limit_ns == 0)
-                continue;
-            task->deadline.limit_ns = 0;
-            agent_checkpoint_task(task);
-        }
-    }
-}
-
 static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, struct instant now,
                      struct error *err)
 {
@@ -381,8 +365,6 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
     if (r < 0)
         return r;
     sum_allocated(agent);
-    if (!self->follows_limits)
-        forget_limits(agent);
     for (size_t i = 0; i < l->bad_count; i++)
         agent_checkpoint_forget(agent, l->bad[i]);
     MAP_FOREACH (&agent->frameworks, entry) {
@@ -435,13 +417,6 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
             agent_resources_rebuild(agent);
     }
     return 0;
-}
-
-// An earlier release neither leaves such a mark nor removes it.
-static bool has_stopped_in_order(const struct agent_recovery *recovery,
-                                 const Meseta__Checkpoint__Agent *self)
-{
-    return self->follows_limits && text_is_equal(recovery->stopped_boot_id, self->boot_id);
 }
 
 // A cleanup drops the records of tasks that may have run, and tells no master. So it leaves a mark
@@ -502,8 +477,8 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
     }
     if (r < 0)
         return error_set(err, r, "%s", why.text);
-    bool may_lack_records =
-        has_cleaned_up || (*ret_is_rebooted && !has_stopped_in_order(recovery, self));
+    bool has_stopped_in_order = text_is_equal(recovery->stopped_boot_id, self->boot_id);
+    bool may_lack_records = has_cleaned_up || (*ret_is_rebooted && !has_stopped_in_order);
     if (agent->is_cleanup)
         agent->options.boot_id = arena_printf(agent->arena, "%s" CLEANUP_MARK, boot_id);
     agent->was_cleaned_up = has_cleaned_up && !*ret_is_rebooted;

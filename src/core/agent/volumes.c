@@ -183,8 +183,8 @@ static int remove_doomed(struct agent *agent, struct doomed_volume *doomed, stru
     return r;
 }
 
-// An earlier release kept the mark until all files were deleted, and a new volume may have been
-// created at that path meanwhile. Then the content is the new volume's, and must stay.
+// Checkpoints may have both a mark and a new volume at one path. Then the content is the new
+// volume's, and must stay.
 static bool has_volume_at(const struct agent *agent, const char *path)
 {
     struct arena *arena AUTO_ARENA = arena_new(512, 0);

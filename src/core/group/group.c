@@ -113,6 +113,7 @@ int group_new(const struct group_options *options, const struct group_effects *e
     g->effects = *effects;
     g->ctx = ctx;
     g->kind = options->kind;
+    g->protocol = options->protocol;
     g->now = now;
     g->hold_until = NEVER;
     g->address = mem_strdup(options->address);

@@ -75,6 +75,7 @@ enum group_kind : uint32_t { GROUP_OF_ANY, GROUP_OF_MASTERS, GROUP_OF_SERVICES }
 
 struct group_options {
     enum group_kind kind; // members of another kind are refused
+    unsigned protocol;    // grows with each release; the others only compare theirs with it
     const char *address;  // of this member
     // All members, with this one. A new group is founded once all of them run with empty disks and
     // the same list. Later the group's own list counts, and this one only helps to find the group.
@@ -186,6 +187,7 @@ struct group_member {
     bool is_leader;
     bool is_reachable; // this member has heard from it lately
     bool is_foreign;   // it belongs to another group, and joins this one only with an empty disk
+    bool is_older;     // it has named a lower `protocol`, or was never heard
     int64_t silent_ns; // since it was last heard; -1: never
     uint64_t index;    // the last entry on its disk, as it last said
     int64_t round_trip_ns; // of its last answer; 0: unknown

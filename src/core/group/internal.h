@@ -103,7 +103,7 @@ struct hello {
     uint64_t founding_hash;
     uint64_t aside, superseded_by;
     struct descent descent;
-    uint64_t left_id; // see struct group_options
+    uint64_t left_id, protocol; // see struct group_options
 };
 
 // All numbers are below 2^62.
@@ -247,6 +247,7 @@ struct group {
     int64_t beat_ns; // between two hellos of a leader
     struct prng prng;
     enum group_kind kind;
+    unsigned protocol;
     char *address;
     struct roster listed; // the addresses of the options
     uint64_t list_hash;

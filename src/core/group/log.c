@@ -274,7 +274,6 @@ static void store_meta(struct group *g)
         group_put_u64(&meta, numbers[i]);
     group_put_bytes(&meta, g->address, strlen(g->address) + 1);
     group_put_roster(&meta, &g->base_roster);
-    // The first releases read no further, and drop these numbers when they write the key.
     uint64_t more[] = {g->kind,
                        g->commit,
                        g->anchor.index,

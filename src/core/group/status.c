@@ -153,6 +153,7 @@ static struct group_member describe(const struct group *g, const struct seat *se
     member.is_leader = strcmp(seat->address, g->leader.address) == 0;
     member.is_reachable = group_peer_is_near(g, peer);
     member.is_foreign = is_foreign(g, peer);
+    member.is_older = peer->said.protocol < g->protocol;
     member.silent_ns = peer->heard_at == NEVER ? -1 : g->clock - peer->heard_at;
     member.round_trip_ns = member.is_reachable ? peer->reply.took_ns : 0;
     member.index = peer->said.stored_index;

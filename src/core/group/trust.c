@@ -336,6 +336,7 @@ void group_trust_describe(const struct group *g, const struct peer *peer, struct
                     (seat != NULL && seat->role == GROUP_VOTER ? HELLO_SEES_VOTER : 0);
     hello->flags |= g->is_misplaced ? HELLO_IS_MISPLACED : 0;
     hello->kind = g->kind;
+    hello->protocol = g->protocol;
     hello->stored_index = g->stored_index;
     hello->state = (struct state_mark){g->applied, group_state_hash(g->state)};
     hello->commit = (struct point){g->commit, group_log_term(g, g->commit)};

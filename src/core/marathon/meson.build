@@ -3,6 +3,7 @@ marathon_sources = files(
   'adopt.c',
   'inspection.c',
   'marathon.c',
+  'migrations.c',
   'principal.c',
   'restore.c',
   'roles.c',

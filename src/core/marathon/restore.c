@@ -78,7 +78,7 @@ void restore_resume(struct marathon *m)
         return;
     int64_t backup_at = m->epochs->backup_at > 1 ? m->epochs->backup_at : 0;
     log_warning("The state comes from a backup of %s, and knows nothing of the time since",
-                backup_at != 0 ? marathon_time(backup_at, time) : "an earlier release");
+                backup_at != 0 ? marathon_time(backup_at, time) : "an unknown time");
     restore(m, backup_at);
 }
 

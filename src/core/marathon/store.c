@@ -5,7 +5,6 @@
 #include "marathon/store.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/log.h"
 #include "marathon/agents/closing.h"
@@ -26,33 +25,7 @@
 #include "marathon/volumes/volume.h"
 #include "model/cluster_id.h"
 
-enum { FORMAT = 1 };
-
 // ---- the core's own kinds ----
-
-static char *write_format(const struct marathon *m, const char *id)
-{
-    (void)id;
-    (void)m;
-    return mem_printf("%d", FORMAT);
-}
-
-static int read_format(struct marathon *m, const struct stored_record *record, struct error *err)
-{
-    (void)m;
-    AUTO_FREE char *text = mem_strndup(record->bytes, record->size);
-    if (strtol(text, NULL, 10) > FORMAT)
-        return error_set(err, -EBADMSG, "a newer release has written it");
-    return 0;
-}
-
-static const struct stored_kind stored_format = {
-    .prefix = "format",
-    .id = STORED_ALONE,
-    .is_text = true,
-    .write = write_format,
-    .read = read_format,
-};
 
 static char *write_framework(const struct marathon *m, const char *id)
 {
@@ -123,7 +96,6 @@ static const struct stored_kind stored_origin = {
 
 // In the order of loading: an object comes before those that refer to it.
 static const struct stored_kind *const kinds[] = {
-    &stored_format,      // format
     &stored_origin,      // origin: the compatibility level of the release that it came from
     &stored_framework,   // framework: its id
     &stored_formers,     // former: its earlier ids
@@ -143,7 +115,6 @@ static const struct stored_kind *const kinds[] = {
     &stored_volume_copy, // volume-copy/ID: a directory with the data of a volume
     &stored_volume,      // volume/NAME: a named volume, or an app's own while it changes
     &stored_stray,       // stray/ID: a reservation that no app holds
-    &stored_seen_user,   // seen-user/ID: of earlier releases; the user of a stray without labels
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
     &stored_stack_past,  // stack-past/ID/MILLISECONDS: the same, within that stack
@@ -221,16 +192,6 @@ static void drop_orphans(struct marathon *m, const struct map *orphans)
         epochs_disown(m);
 }
 
-// Earlier releases wrote this key.
-static void drop_obsolete(struct marathon *m, const struct marathon_item *items, size_t count)
-{
-    static const struct stored_kind known = {
-        .prefix = "known", .id = STORED_ALONE, .write = stored_write_nothing};
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(items[i].key, known.prefix) == 0)
-            marathon_keep(m, &known, "");
-}
-
 static bool has_kind(const struct stored_kind *kind, const struct marathon_item *items,
                      size_t count)
 {
@@ -257,9 +218,8 @@ static bool has_run_0_5(const struct marathon_item *items, size_t count)
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
-    bool is_new = true;
     struct map orphans = MAP_INIT;
-    m->is_from_0_4 = has_kind(&stored_format, items, count) && !has_run_0_5(items, count);
+    m->is_from_0_4 = has_kind(&stored_framework, items, count) && !has_run_0_5(items, count);
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
         for (size_t i = 0; i < count; i++) {
             if (!stored_has_key(kinds[kind], items[i].key))
@@ -273,15 +233,11 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
                                   "Failed to read '%s' (see docs/troubleshooting/corruption.md)",
                                   items[i].key);
             }
-            is_new = false;
         }
     }
     map_clear(&m->unwritten); // what was just loaded need not be written
-    drop_obsolete(m, items, count);
     drop_orphans(m, &orphans);
     map_free(&orphans);
-    if (is_new)
-        marathon_keep(m, &stored_format, "");
     if (!has_kind(&stored_origin, items, count))
         marathon_keep(m, &stored_origin, "");
     return 0;

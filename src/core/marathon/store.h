@@ -9,6 +9,6 @@
 extern const struct stored_kind stored_cluster, stored_framework, stored_principal;
 
 void marathon_write(struct marathon *m); // writes what marathon_keep has marked
-// Loads the items, or begins a new store if there are none. Returns -EBADMSG for a damaged one.
+// Loads the items, which have the newest format (migrations.h). Returns -EBADMSG for a damaged one.
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err);

@@ -5,7 +5,7 @@
 // locked belongs to the first node that returns with it.
 //
 // The owner is one more field of the entries "agents/<id>" and "unreachable/<id>". So it lasts as
-// long as they do, and earlier releases skip it.
+// long as they do.
 
 #include "master/agent_owners.h"
 

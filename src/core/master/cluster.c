@@ -19,8 +19,8 @@ static uint64_t hash_text(const char *text)
     return hash;
 }
 
-// Makes a cluster id. For a registry of an earlier release, the id follows from its agents, so that
-// a backup from right before the upgrade gets the same id when it is restored.
+// Makes a cluster id. For a registry that has agents, it follows from them, so that a backup from
+// before the id was made gets the same one.
 static void make_id(const struct master_item *items, size_t count, uint64_t seed,
                     char ret_id[CLUSTER_ID_SIZE])
 {

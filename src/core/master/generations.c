@@ -5,8 +5,8 @@
 // pings, once the number is durable. So a reboot or a power cut never brings back a lower
 // generation, but an earlier copy of the disk does.
 //
-// The generation is two more fields of the entries "agents/<id>" and "unreachable/<id>", which
-// earlier releases skip. The registry lags behind the leader's memory, since writes are limited.
+// The generation is two more fields of the entries "agents/<id>" and "unreachable/<id>". The
+// registry lags behind the leader's memory, since writes are limited.
 
 #include <inttypes.h>
 #include <string.h>

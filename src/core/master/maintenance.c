@@ -517,7 +517,7 @@ int master_machine_load(struct master *m, const Mesos__V1__MachineInfo *info, st
     if (machine == NULL)
         return error_set(err, -EBADMSG, "the machine is in no schedule");
     machine->is_down = true;
-    // An entry with a mode is of an earlier release or of Apache Mesos, and tells no such time.
+    // An entry with a mode, as Apache Mesos has it, tells no such time.
     if (!info->has_mode && info->unavailability != NULL)
         machine->down_since_ns = info->unavailability->start->nanoseconds;
     return 0;

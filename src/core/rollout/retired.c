@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "wire/wire.h"
 
 const struct retired_setting retired_settings[] = {
     {SETTINGS_MASTER, "confine_projects",
@@ -32,4 +33,24 @@ const struct retired_setting *settings_find_retired(enum settings_daemon daemon,
         if (retired_settings[i].daemon == daemon && strcmp(retired_settings[i].name, name) == 0)
             return &retired_settings[i];
     return NULL;
+}
+
+Meseta__Settings__Values *settings_add_retired(struct arena *arena, enum settings_daemon daemon,
+                                               const Meseta__Settings__Values *values)
+{
+    Meseta__Settings__Values *all = arena_dup(arena, values, sizeof(*values));
+    all->values = arena_calloc(arena, all->n_values + retired_setting_count, sizeof(*all->values));
+    memcpy(all->values, values->values, all->n_values * sizeof(*all->values));
+    for (size_t i = 0; i < retired_setting_count; i++) {
+        const char *name = retired_settings[i].name;
+        if (retired_settings[i].daemon != daemon || settings_find_value(values, name) != NULL)
+            continue;
+        Meseta__Settings__Values__Value *value =
+            WIRE_NEW(arena, Meseta__Settings__Values__Value, meseta__settings__values__value);
+        value->name = (char *)name;
+        value->value = (char *)(strcmp(name, "compatibility_level") == 0 ? "0.5.0" : "true");
+        all->values[all->n_values++] = value;
+    }
+    settings_sort(all);
+    return all;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings that no daemon has any more, since what they switched on now always holds. A record
-// of settings may still have them, for the members that run the previous release. Today's daemons
-// pass over a stored one, and nobody can store one anew.
+// The settings that no daemon has any more, since what they switched on now always holds. Only
+// daemons of the previous release still get them. Today's daemons pass over a stored one, and
+// nobody can store one anew.
 
 #pragma once
 
@@ -18,3 +18,6 @@ extern const struct retired_setting retired_settings[];
 extern const size_t retired_setting_count;
 
 const struct retired_setting *settings_find_retired(enum settings_daemon daemon, const char *name);
+// Returns the values for a daemon of the previous release, with its retired settings switched on.
+Meseta__Settings__Values *settings_add_retired(struct arena *arena, enum settings_daemon daemon,
+                                               const Meseta__Settings__Values *values);

@@ -9,12 +9,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "rollout/retired.h"
 #include "wire/wire.h"
 
 // The values of the daemons of one kind, on one node or on all others.
 struct target {
-    const Meseta__Settings__Values *values;
-    uint64_t digest;
+    const Meseta__Settings__Values *values, *with_retired;
+    uint64_t digest, digest_with_retired;
     bool has_trial;
 };
 
@@ -49,8 +50,16 @@ static struct target make_target(struct rollout *r, enum settings_daemon daemon,
 {
     const Meseta__Settings__Values *values =
         settings_values(r->arena, r->stored, daemon, node, true);
-    return (struct target){values, settings_digest(values),
+    const Meseta__Settings__Values *with_retired = settings_add_retired(r->arena, daemon, values);
+    return (struct target){values, with_retired, settings_digest(values),
+                           settings_digest(with_retired),
                            settings_has_trial(r->stored, daemon, node)};
+}
+
+// Nobody restarts only to gain or lose the retired settings.
+static bool has_values(const struct rollout_peer *peer, const struct target *target)
+{
+    return peer->digest == target->digest || peer->digest == target->digest_with_retired;
 }
 
 static const struct target *find_target(const struct kind *kind, const char *node)
@@ -84,7 +93,7 @@ void rollout_set_stored(struct rollout *r, const Meseta__Settings__Stored *store
             map_put(&kind->targets, one->node, arena_dup(r->arena, &target, sizeof(target)));
         }
         LIST_FOREACH (&kind->settled, struct rollout_peer, link, peer)
-            if (peer->digest != find_target(kind, peer->node)->digest)
+            if (!has_values(peer, find_target(kind, peer->node)))
                 move_peer(&kind->open, peer);
     }
 }
@@ -130,7 +139,7 @@ static enum rollout_state find_state(const struct kind *kind, const struct rollo
         return ROLLOUT_RESTARTING;
     if (peer->lacks_turn && target->has_trial)
         return ROLLOUT_PENDING;
-    if (peer->digest == target->digest)
+    if (has_values(peer, target))
         return ROLLOUT_APPLIED;
     if (note == NULL || note->revision != target->values->revision)
         return ROLLOUT_PENDING;
@@ -236,7 +245,7 @@ static void begin_turn(struct kind *kind, struct rollout_peer *peer, struct inst
     const struct turn turn = {now.mono + ROLLOUT_TURN_NS, target->values->revision,
                               target->has_trial};
     map_put(&kind->turns, peer->node, mem_dup(&turn, sizeof(turn)));
-    Meseta__Settings__Values values = *target->values;
+    Meseta__Settings__Values values = peer->is_older ? *target->with_retired : *target->values;
     values.has_is_confirmed = values.is_confirmed = !target->has_trial;
     if (text_is_equal(kind->forced_node, peer->node) && kind->forced_revision == values.revision)
         values.has_is_forced = values.is_forced = true;

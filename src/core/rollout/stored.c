@@ -58,6 +58,11 @@ static int compare_names(const void *a, const void *b)
                   (*(Meseta__Settings__Values__Value *const *)b)->name);
 }
 
+void settings_sort(Meseta__Settings__Values *values)
+{
+    qsort(values->values, values->n_values, sizeof(*values->values), compare_names);
+}
+
 Meseta__Settings__Values *settings_values(struct arena *arena,
                                           const Meseta__Settings__Stored *stored,
                                           enum settings_daemon daemon, const char *node,
@@ -76,7 +81,7 @@ Meseta__Settings__Values *settings_values(struct arena *arena,
         value->value = value_of(one, with_trials);
         all->values[all->n_values++] = value;
     }
-    qsort(all->values, all->n_values, sizeof(*all->values), compare_names);
+    settings_sort(all);
     const Meseta__Settings__Revision *revision = settings_revision(stored, daemon);
     if (revision != NULL) {
         all->has_revision = true;

@@ -26,6 +26,7 @@ Meseta__Settings__Values *settings_values(struct arena *arena,
                                           const Meseta__Settings__Stored *stored,
                                           enum settings_daemon daemon, const char *node,
                                           bool with_trials);
+void settings_sort(Meseta__Settings__Values *values); // by name
 // It depends only on the names and values.
 uint64_t settings_digest(const Meseta__Settings__Values *values);
 const char *settings_find_value(const Meseta__Settings__Values *values, const char *name);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/migrations.h"
 #include "agent/shortage.h"
 #include "agentd/daemon.h"
 #include "base/check.h"
@@ -25,6 +26,7 @@
 #include "container/run_file.h"
 #include "env/thread.h"
 #include "membership/membership.h"
+#include "store/migrate.h"
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
@@ -136,17 +138,16 @@ void agent_recovery_note_stop(struct agent_daemon *d)
 
 // ---- loading ----
 
-static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
-                      const struct error *err)
+static void on_migration_stored(void *ctx, int result, const struct error *err)
 {
     struct loaded *loaded = ctx;
+    if (result < 0)
+        loaded->result = error_set(&loaded->err, result, "%s", err->text);
+}
+
+static void recover_core(struct loaded *loaded, const struct store_item *items, size_t count)
+{
     struct agent_daemon *d = loaded->daemon;
-    if (result < 0) {
-        loaded->is_unreadable = true;
-        loaded->result = result;
-        loaded->err = *err;
-        return;
-    }
     struct agent_record *records = mem_calloc(count + 1, sizeof(records[0]));
     size_t record_count = 0;
     for (size_t i = 0; i < count; i++) {
@@ -176,6 +177,31 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     loaded->result =
         agent_recover(d->agent, &recovery, &loaded->is_rebooted, env_now(d->env), &loaded->err);
     mem_free(records);
+}
+
+static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
+                      const struct error *err)
+{
+    struct loaded *loaded = ctx;
+    struct agent_daemon *d = loaded->daemon;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    AUTO_FREE char *path = store_path(d);
+    struct migrated migrated;
+    if (result < 0)
+        loaded->err = *err;
+    else
+        result = store_migrate(&agent_format, path, items, count, arena, &migrated, &loaded->err);
+    if (result != 0) {
+        loaded->is_unreadable = true;
+        loaded->result = result;
+        return;
+    }
+    if (migrated.copy != NULL)
+        log_info("Migrating the checkpoints to format %u. Their copy from before is %s",
+                 agent_format.newest, migrated.copy);
+    if (migrated.change_count > 0)
+        store_apply(d->store, migrated.changes, migrated.change_count, on_migration_stored, loaded);
+    recover_core(loaded, migrated.items, migrated.count);
 }
 
 // Renames an unreadable store and its write-ahead log to *.broken.
@@ -231,6 +257,8 @@ static void load(struct agent_daemon *d, struct loaded *ret_loaded)
     store_sqlite_bear_damage(d->store); // the core judges each record
     store_load(d->store, on_loaded, ret_loaded);
     store_flush(d->store);
+    if (ret_loaded->result == 0)
+        store_flush(d->store); // writes the migration
 }
 
 // Also puts aside a store that opens but turns out to be damaged while it is read.
@@ -301,6 +329,8 @@ static void advise(const struct agent_daemon *d, int result)
         log_error("With --no-strict the agent starts without the records that it cannot read");
         return;
     }
+    if (result == -ENOTSUP || result == -ENOSPC)
+        return; // the error names the remedy
     if (result == -ENODEV) {
         log_error("The tasks of this agent still run, and no data was changed. Name that disk in "
                   "--resources as before. To retire the disk, start the agent with the disk, and "

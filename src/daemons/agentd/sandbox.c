@@ -80,8 +80,6 @@ static void sweep(struct removal *removal)
     }
     AUTO_FREE char *volumes = mem_printf("%s/volumes", removal->work_dir);
     remove_entries(removal, volumes, "doomed-");
-    // Earlier releases renamed the trash folder to gc-* before they emptied it.
-    remove_entries(removal, removal->work_dir, "gc-");
 }
 
 // 0: `path` is the new location, or NULL if nothing is left to delete. Negative: it was not moved.

@@ -466,7 +466,7 @@ static int check_endpoints(const struct marathon_flags *f, struct error *err)
     return 0;
 }
 
-// No value is refused, since an earlier release started with any MARATHON_MESOS_LEADER_UI_URL.
+// No value of MARATHON_MESOS_LEADER_UI_URL stops the start.
 void marathon_flags_settle_ui_url(struct marathon_flags *f)
 {
     AUTO_FREE char *given = TAKE_PTR(f->mesos_leader_ui_url);

@@ -241,23 +241,21 @@ static int end_change(struct pieces *p, struct found *found, struct store_item *
 
 static int compare_keys(const void *a, const void *b)
 {
-    return strcmp(((const struct marathon_item *)a)->key, ((const struct marathon_item *)b)->key);
+    return strcmp(((const struct store_item *)a)->key, ((const struct store_item *)b)->key);
 }
 
-static int read_values(struct pieces *p, struct found *found, struct marathon_item **ret_items,
+static int read_values(struct pieces *p, struct found *found, struct store_item **ret_items,
                        size_t *ret_count, struct error *err)
 {
     struct store_item *change = map_remove(&found->values, CHANGE);
     int r = change != NULL ? end_change(p, found, change, err) : 0;
-    struct marathon_item *items =
-        arena_calloc(found->arena, found->values.count + 1, sizeof(*items));
+    struct store_item *items = arena_calloc(found->arena, found->values.count + 1, sizeof(*items));
     size_t count = 0;
     MAP_FOREACH (&found->values, entry) {
         struct store_item *item = entry->value;
         if (r == 0)
             r = join(p, found, item, err);
-        items[count++] =
-            (struct marathon_item){.key = item->key, .value = item->value, .size = item->size};
+        items[count++] = *item;
     }
     if (r != 0)
         return r;
@@ -268,8 +266,7 @@ static int read_values(struct pieces *p, struct found *found, struct marathon_it
 }
 
 int pieces_read(struct pieces *p, struct arena *arena, const struct store_item *stored,
-                size_t count, struct marathon_item **ret_items, size_t *ret_count,
-                struct error *err)
+                size_t count, struct store_item **ret_items, size_t *ret_count, struct error *err)
 {
     struct found found = {.arena = arena};
     struct entries rest = {0};

@@ -20,8 +20,7 @@ void pieces_apply(struct pieces *p, const struct marathon_item *items, size_t co
 // Reassembles the items from all stored entries, in the arena and sorted by key. Also finishes a
 // change that a crash interrupted. Returns -EBADMSG if a part is missing.
 int pieces_read(struct pieces *p, struct arena *arena, const struct store_item *stored,
-                size_t count, struct marathon_item **ret_items, size_t *ret_count,
-                struct error *err);
+                size_t count, struct store_item **ret_items, size_t *ret_count, struct error *err);
 // Writes one value under a key that has none, outside any change. Nothing reports when it is
 // durable.
 void pieces_apply_one(struct store *store, const struct store_item *item);

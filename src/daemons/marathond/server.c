@@ -5,6 +5,7 @@
 // durable.
 
 #include "marathond/server.h"
+#include "marathon/migrations.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -369,17 +370,30 @@ static void on_timer(struct timer *timer, struct instant now)
 
 // ---- leadership ----
 
-static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
-                      const struct error *err)
+static struct marathon_item *make_core_items(struct arena *arena, const struct store_item *items,
+                                             size_t count)
+{
+    struct marathon_item *copy = arena_calloc(arena, count + 1, sizeof(*copy));
+    for (size_t i = 0; i < count; i++)
+        copy[i] = (struct marathon_item){items[i].key, items[i].value, items[i].size};
+    return copy;
+}
+
+static void on_migrated(void *ctx, int result, const struct migrated *migrated,
+                        const struct error *err)
 {
     struct marathon_server *server = ctx;
     struct error own = {0};
+    if (server->failed)
+        return;
     if (result == 0) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
-        struct marathon_item *whole;
-        result = pieces_read(&server->pieces, arena, items, count, &whole, &count, &own);
-        if (result == 0)
-            result = marathon_recover(server->core, whole, count, env_now(server->env), &own);
+        size_t count = migrated->count;
+        const struct marathon_item *whole = make_core_items(arena, migrated->items, count);
+        if (migrated->change_count > 0)
+            on_apply(server, make_core_items(arena, migrated->changes, migrated->change_count),
+                     migrated->change_count);
+        result = marathon_recover(server->core, whole, count, env_now(server->env), &own);
         if (result == 0 && former_adopt(server, &own) < 0) {
             log_error("%s", own.text);
             server_give_up(server);
@@ -404,6 +418,21 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     predecessor_begin(server);
     service_troubles_renew(server);
     server_touch(server);
+}
+
+static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
+                      const struct error *err)
+{
+    struct marathon_server *server = ctx;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct store_item *whole;
+    struct error own;
+    if (result < 0)
+        on_migrated(server, result, NULL, err);
+    else if ((result = pieces_read(&server->pieces, arena, items, count, &whole, &count, &own)) < 0)
+        on_migrated(server, result, NULL, &own);
+    else
+        replica_migrate(server->replica, &marathon_format, whole, count, on_migrated, server);
 }
 
 static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self)

@@ -573,7 +573,9 @@ static void accept_link(void *ctx, struct http_request *r)
     l->subscriber.send = send_roster;
     list_init(&l->subscriber.link);
     master_roster_subscribe(server, r, &l->subscriber);
-    l->settings = (struct rollout_peer){.node = machine, .send = send_settings};
+    l->settings = (struct rollout_peer){.node = machine,
+                                        .is_older = http_get_header(r, PROTOCOL_HEADER) == NULL,
+                                        .send = send_settings};
     if (machine != NULL)
         http_add_answer_header(r, SETTINGS_HEADER, SETTINGS_AND_MOVES);
     l->net = link_accept(server->env, r, &callbacks, l);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "master/migrations.h"
 #include "masterd/access/permits.h"
 #include "masterd/access/secret_routes.h"
 #include "masterd/access/secure.h"
@@ -273,12 +274,25 @@ static void store_cluster(struct master_server *server)
     master_server_touch(server);
 }
 
-static void on_registry_loaded(void *ctx, int result, const struct store_item *items, size_t count,
-                               const struct error *err)
+static void on_migration_stored(void *ctx, int result, const struct error *err)
+{
+    if (result < 0)
+        on_cluster_stored(ctx, result, err);
+}
+
+static void on_registry_migrated(void *ctx, int result, const struct migrated *migrated,
+                                 const struct error *err)
 {
     struct master_server *server = ctx;
     struct error own = {0};
+    if (server->failed)
+        return;
     if (result == 0) {
+        const struct store_item *items = migrated->items;
+        size_t count = migrated->count;
+        if (migrated->change_count > 0)
+            store_apply(server->store, migrated->changes, migrated->change_count,
+                        on_migration_stored, server);
         struct master_item *copy = mem_calloc(count + 1, sizeof(*copy));
         for (size_t i = 0; i < count; i++) {
             copy[i] = (struct master_item){
@@ -308,6 +322,17 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
     } else {
         begin_serving(server);
     }
+}
+
+static void on_registry_loaded(void *ctx, int result, const struct store_item *items, size_t count,
+                               const struct error *err)
+{
+    struct master_server *server = ctx;
+    if (result < 0)
+        on_registry_migrated(server, result, NULL, err);
+    else
+        replica_migrate(server->replica, &master_format, items, count, on_registry_migrated,
+                        server);
 }
 
 // ---- who leads ----

@@ -9,6 +9,7 @@
 #include "membership/membership.h"
 #include "net/address.h"
 #include "net/http_ask.h"
+#include "net/protocol.h"
 #include "rollout/stored.h"
 
 #define ANSWER_NS (40 * NS_PER_S)
@@ -60,8 +61,12 @@ static void ask(struct timer *timer, struct instant now)
             ADDRESS_PORT_MASTER, &address, NULL);
         a->client = http_client_new(a->env, address.host, address.port);
     }
-    const struct http_call_options options = {
-        .method = "GET", .target = a->target.data, .timeout_ns = ANSWER_NS};
+    static const struct http_header protocol = {PROTOCOL_HEADER, PROTOCOL_TEXT};
+    const struct http_call_options options = {.headers = &protocol,
+                                              .header_count = 1,
+                                              .method = "GET",
+                                              .target = a->target.data,
+                                              .timeout_ns = ANSWER_NS};
     http_client_ask(a->client, &options, &a->answer, on_answered, a);
 }
 

@@ -199,7 +199,7 @@ bool cgroup_mark(const char *path, const char *sandbox)
     return set_mark(path, sandbox, strlen(sandbox));
 }
 
-// The id follows a NUL, so that earlier releases read only the sandbox.
+// The id follows a NUL.
 void cgroup_mark_own(const struct cgroup_driver *driver, const char *path, const char *sandbox)
 {
     AUTO_BUF struct buf value = BUF_INIT;

@@ -215,7 +215,7 @@ static bool may_take(const struct look *look)
         return !has_volumes && other == NULL &&
                !disk_was_unmounted(look->known_mount_point, look->mount_point);
     }
-    // Earlier releases made volumes without marks.
+    // A disk may have volumes and no mark.
     if (has_volumes && access(look->disk, F_OK) < 0)
         return false;
     return !is_empty(look->disk) || !disk_awaits_mount(look->disk);

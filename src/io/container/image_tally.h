@@ -10,6 +10,6 @@
 
 // Counts the layer's entries and notes their number, if its file system can.
 void image_tally_note(const char *layer);
-// False if the layer is missing, or has fewer entries than were noted. One from an earlier release
-// has no number; it gets one, and counts as whole.
+// False if the layer is missing, or has fewer entries than were noted. One without a number gets
+// one, and counts as whole.
 bool image_tally_is_whole(const char *layer);

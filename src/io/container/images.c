@@ -30,7 +30,7 @@
 enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
 
 #define PROGRESS_INTERVAL_NS NS_PER_S
-#define FORMER_STORES "/tmp/mesos/store" // of Apache Mesos and earlier releases, by default
+#define FORMER_STORES "/tmp/mesos/store" // of Apache Mesos, by default
 
 struct images {
     struct env *env;

@@ -21,7 +21,7 @@ struct image {
     struct arena *arena;
     const char *name;
     const char *id;     // identifies the version that was pulled
-    const char *digest; // NULL: an earlier release has pulled it
+    const char *digest; // NULL: not known
     const char *misfit; // such as "is for linux/arm64, but ..."; NULL: this machine runs it
     const char *layers; // directories in the store's `layers`, colon-separated, top first
     const Meseta__ImageRuntime *runtime;

@@ -27,7 +27,7 @@ enum run_mark : char {
     RUN_STANDALONE = 'a',
     RUN_TTY = 't',
     RUN_SECCOMP = 'f',
-    RUN_MOUNTS = 'm', // "mr" with `has_resolver`; earlier releases read only the first letter
+    RUN_MOUNTS = 'm', // "mr" with `has_resolver`
     RUN_FOREIGN = 'o',
     RUN_STOP_SIGNAL = 'k',
     RUN_TRANSIENT = 'e',

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Remembers which flags of this process have JSON with a repeated key (wire/json_repeats.h), for
-// the log and for `mesos status`. A daemon does not refuse such JSON, since it has started with it
-// under earlier releases. Any thread may call these functions.
+// the log and for `mesos status`. A daemon does not refuse such JSON. Any thread may call these
+// functions.
 
 #pragma once
 

@@ -8,6 +8,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "store/migrate.h"
 
 #define FILE_SIZE_MAX ((size_t)2000 * 1000 * 1000) // SQLite allocates no more in one piece
 
@@ -17,12 +18,12 @@ static const struct {
     const char *key; // or its beginning, with a slash
     enum backup_kind kind;
 } marks[] = {
-    {"meta", BACKUP_OF_MEMBER},         {"format", BACKUP_OF_SERVICE},
+    {"meta", BACKUP_OF_MEMBER},         {FORMAT_KEY, BACKUP_OF_SERVICE},
     {"package_key", BACKUP_OF_SERVICE}, {"capabilities/", BACKUP_OF_REGISTRY},
     {"agents/", BACKUP_OF_REGISTRY},    {"unreachable/", BACKUP_OF_REGISTRY},
     {"gone/", BACKUP_OF_REGISTRY},      {"weights/", BACKUP_OF_REGISTRY},
     {"quotas/", BACKUP_OF_REGISTRY},    {"maintenance/", BACKUP_OF_REGISTRY},
-    {"mesos/", BACKUP_OF_REGISTRY},
+    {"mesos/", BACKUP_OF_REGISTRY},     {REGISTRY_FORMAT_KEY, BACKUP_OF_REGISTRY},
 };
 
 enum backup_kind backup_kind_of_items(const struct store_item *items, size_t count)
@@ -62,6 +63,14 @@ int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct er
                      backup_kind_text(wanted));
 }
 
+int backup_check_format(const struct backup *backup, struct error *err)
+{
+    static const struct format registry = {.key = REGISTRY_FORMAT_KEY, .newest = REGISTRY_FORMAT},
+                               service = {.key = FORMAT_KEY, .newest = SERVICE_FORMAT};
+    return store_check_format(backup->kind == BACKUP_OF_SERVICE ? &service : &registry,
+                              backup->content.items, backup->content.count, err);
+}
+
 // ---- reading ----
 
 const struct store_item *backup_find(const struct backup *backup, const char *key)
@@ -95,7 +104,7 @@ int backup_read(const void *data, size_t size, struct arena *arena, struct backu
     int r = seal_read(data, size, arena, &backup.content, err);
     if (r != 0)
         return r;
-    // The registry of an earlier release is empty until the first agent comes.
+    // Only a registry can be empty.
     backup.kind = backup.content.count == 0
                       ? BACKUP_OF_REGISTRY
                       : backup_kind_of_items(backup.content.items, backup.content.count);

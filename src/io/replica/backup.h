@@ -8,7 +8,7 @@
 #include "model/cluster_id.h"
 #include "store/seal.h"
 
-// The time in the seal of a backup that an earlier release has made. Copies of it get the same.
+// The time in the seal of a backup that had none. Copies of it get the same.
 enum { BACKUP_TIME_UNKNOWN = 1 };
 
 enum backup_kind {
@@ -20,7 +20,7 @@ enum backup_kind {
 
 struct backup {
     enum backup_kind kind;
-    struct cluster_claim cluster; // empty if an earlier release has written it
+    struct cluster_claim cluster; // empty if it names none
     struct sealed content;
 };
 
@@ -34,6 +34,7 @@ int backup_read(const void *data, size_t size, struct arena *arena, struct backu
 int backup_read_file(const char *path, struct arena *arena, struct backup *ret_backup,
                      struct error *err);
 int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct error *err);
+int backup_check_format(const struct backup *backup, struct error *err); // see store_check_format
 const struct store_item *backup_find(const struct backup *backup, const char *key); // or NULL
 // The key of the record that names the cluster, and what a value of it claims.
 const char *backup_cluster_key(enum backup_kind kind);

@@ -28,7 +28,7 @@ replica_deps = [backup_dep, election_dep, store_dep, own_login_dep, net_dep, gro
 replica_lib = static_library('meseta-replica',
   files(
   'registry_id.c',
-  'replica.c', 'transfer.c', 'transfer_backup.c', 'transfer_files.c',
+  'replica.c', 'transfer.c', 'transfer_backup.c', 'transfer_files.c', 'upgrade.c',
   'member/member.c', 'member/member_links.c', 'member/member_names.c', 'member/roster_group.c', 'member/member_store.c',
   'member/member_seat.c',
   'places/alone.c', 'places/group.c', 'places/memory.c', 'places/zookeeper.c',

@@ -72,6 +72,7 @@ int replica_start(struct replica *replica, const struct election_options *electi
 
 void replica_stop(struct replica *replica)
 {
+    env_work_forget(TAKE_PTR(replica->upgrade));
     replica->place->lead->stop(replica);
 }
 

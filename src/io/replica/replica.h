@@ -22,7 +22,7 @@
 #include "env/own_address.h"
 #include "replica/member/member_names.h"
 #include "replica/zookeeper/election.h"
-#include "store/store.h"
+#include "store/migrate.h"
 
 struct member;
 struct replica;
@@ -80,6 +80,13 @@ struct replica *replica_free(struct replica *replica);
 
 // Takes the store over, and loads it like store_load. A new leader calls it first.
 void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx);
+// Brings what was loaded to the newest format (store/migrate.h). `on_migrated` must write the
+// changes first. It may run inside this call, and never runs if the leader hands over instead.
+typedef void replica_migrated_fn(void *ctx, int result, const struct migrated *migrated,
+                                 const struct error *err);
+void replica_migrate(struct replica *replica, const struct format *format,
+                     const struct store_item *items, size_t count, replica_migrated_fn *on_migrated,
+                     void *ctx);
 // Notes in the work_dir which cluster this is, so that a backup of another one is refused there.
 void replica_note_cluster(struct replica *replica, const char *claim);
 // The replica owns it. Only the leader may use it.

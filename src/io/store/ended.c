@@ -123,8 +123,7 @@ static int close_file(struct file *f, const char *path)
     return f->code < 0 && f->code != -E2BIG ? error_wrap(f->err, f->code, "%s", path) : f->code;
 }
 
-// These columns come with the first task that has a value for them. Earlier releases still read and
-// write such a file.
+// These columns come with the first task that has a value for them.
 #define GPU_COLUMN "gpu_busy_permille"
 #define ACCOUNT_COLUMN "account"
 

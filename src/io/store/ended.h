@@ -25,7 +25,7 @@ enum ended_text {
     ENDED_STATE,
     ENDED_REASON,
     ENDED_MESSAGE,
-    ENDED_ACCOUNT, // rows of earlier releases lack it, and so do most others; may be NULL
+    ENDED_ACCOUNT, // most rows lack it; may be NULL
     ENDED_TEXT_COUNT,
 };
 

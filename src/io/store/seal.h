@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seal of a backup: the table `backup`, with the time and a checksum of all records. Earlier
-// releases ignore it. A daemon that opens a file switches it to a write-ahead log, and the seal
-// then counts no longer. These functions work on the bytes of a file, and take time in proportion
-// to them.
+// The seal of a backup: the table `backup`, with the time and a checksum of all records. A daemon
+// that opens a file switches it to a write-ahead log, and the seal then counts no longer. These
+// functions work on the bytes of a file, and take time in proportion to them.
 
 #pragma once
 

@@ -8,9 +8,8 @@
 // after each commit that must be durable, which covers all earlier commits too. synchronous=FULL
 // would do the same, but this way it can be chosen per commit without a statement.
 //
-// Each record has a checksum of its key and value in the column `sum`. An earlier release does not
-// know the column, so what it writes has NULL there. A file gets its missing sums before the first
-// commit, and reading alone changes nothing.
+// Each record has a checksum of its key and value in the column `sum`. A file gets its missing sums
+// before the first commit, and reading alone changes nothing.
 
 #include <errno.h>
 #include <sqlite3.h>
@@ -24,7 +23,7 @@
 #include "store/backend.h"
 #include "store/sqlite_file.h"
 
-// Our format number, kept in the file's user_version. The first release left it at 0.
+// The number of the table's layout, kept in the file's user_version.
 enum { FORMAT = SQLITE_STORE_FORMAT };
 
 enum { ROOM_FACTOR = 4 }; // room is renewed only while the disk has so many times as much

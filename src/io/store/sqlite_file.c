@@ -67,7 +67,7 @@ int sqlite_file_check_size(const char *path, struct error *err)
     if (stat(path, &file) < 0 || !S_ISREG(file.st_mode) || file.st_size >= SEAL_HEADER_SIZE)
         return 0;
     if (access(journal, F_OK) == 0)
-        return 0; // the first start of an earlier release was interrupted, which SQLite undoes
+        return 0; // a first start was interrupted, which SQLite undoes
     const uint8_t header[SEAL_HEADER_SIZE] = {0};
     return seal_check_size(header, (size_t)file.st_size, err);
 }

@@ -12,17 +12,29 @@ from lib.states import archives, records
 from lib.transcripts import compare
 
 # states/README.md says why no archive has these.
-WITHOUT_ARCHIVE = {"registry": {"mesos", "access/grants"}, "agent": set(), "group": set(), "service": {"backup", "seen-user"}}
+WITHOUT_ARCHIVE = {"registry": {"mesos", "access/grants"}, "agent": set(), "group": set(), "service": {"backup"}}
+# The numbers of the formats, and what only migrations read.
+OF_MIGRATIONS = {"format", "known", "origin"}
 STORES = {"registry.db": "registry", "marathon.db": "service", "agent.db": "agent", "*group.db": "group"}
+
+
+def check_report(release, part, way):
+    archive = archives.find_archive(release)
+    differences = archives.find_differences(archives.read_json(archive, f"{part}-report.json"), archives.make_report(archive, way, BIN))
+    if problems := compare.find_problems(differences, archives.read_known_differences(release, part)):
+        pytest.fail("\n".join(["The differences are not those of states/differences.toml:", *problems]), pytrace=False)
 
 
 @new_cluster.NEEDS_NAMESPACES
 @pytest.mark.parametrize("release, part", [(release, part) for release in released.RELEASES for part in archives.list_parts(release)])
 def test_it_opens_whole(release, part):
-    archive = archives.find_archive(release)
-    differences = archives.find_differences(archives.read_json(archive, f"{part}-report.json"), archives.make_report(archive, part, BIN))
-    if problems := compare.find_problems(differences, archives.read_known_differences(release, part)):
-        pytest.fail("\n".join(["The differences are not those of states/differences.toml:", *problems]), pytrace=False)
+    check_report(release, part, part)
+
+
+@new_cluster.NEEDS_NAMESPACES
+@pytest.mark.parametrize("release", released.RELEASES)
+def test_it_opens_whole_after_a_kill_at_each_step(release):
+    check_report(release, "state", "killed")
 
 
 def test_the_archives_have_every_kind_of_record(tmp_path):
@@ -36,6 +48,6 @@ def test_the_archives_have_every_kind_of_record(tmp_path):
     for name, store in STORES.items():
         for key in (key for path in tmp_path.rglob(name) for key in records.read_file(path)):
             matching = {kind for kind in kinds[store] if (key + "/").startswith(kind + "/")}
-            assert matching, f"The source names no kind for the key '{key}' of {name}"
+            assert matching or key in OF_MIGRATIONS, f"The source names no kind for the key '{key}' of {name}"
             found[store] |= matching
     assert {store: kinds[store] - found[store] for store in kinds} == WITHOUT_ARCHIVE

@@ -4,6 +4,7 @@
 import json
 import pathlib
 import re
+import subprocess
 
 import pytest
 
@@ -147,3 +148,69 @@ def test_a_secure_cluster_is_upgraded_node_by_node(secure, programs):
 
     (site.home / "end").touch()
     secure.mesos("ann", "job", "wait", site.job)
+
+
+def list_copies(daemons):
+    return [(daemon, path) for daemon in daemons for path in pathlib.Path(daemon.flags["work_dir"]).glob("*.before-upgrade-*.db")]
+
+
+def go_back(site):
+    """Takes the steps of docs/admin/upgrading.md."""
+    secure = site.secure
+    masters, agents = secure.machines[:3], secure.machines[3:]
+    for node in masters:
+        node.service.kill()
+    for node in secure.machines:
+        (node.master or node.agent).stop()
+    secure.programs = BIN
+    for flags, daemons in (([], [node.master for node in masters]), (["--marathon"], [node.service for node in masters])):
+        (owner, copy), = list_copies(daemons)
+        for node, daemon in zip(masters, daemons, strict=True):
+            words = ["restore", str(copy)] if daemon is owner else ["reset", "--force"]
+            secure.mesos("admin", "group", *words, "--yes", *flags, "--work-dir=" + daemon.flags["work_dir"], machine=node)
+    for node in agents:
+        subprocess.run('mv agent.db* "$(mktemp -d before-restore-XXXXXX)" && cp -p agent.before-upgrade-*.db agent.db', shell=True,
+                       check=True, cwd=pathlib.Path(node.agent.flags["work_dir"], "meta"))
+        node.agent.flags["launcher_dir"] = site.old
+    for node in secure.machines:
+        node.door.stop()
+        daemon = node.master or node.agent
+        node.door.programs = daemon.programs = site.old
+        node.start_door()
+        daemon.start()
+    secure.masters.wait_whole()
+    for node in agents:
+        secure.wait_registered(node.agent)
+    for node in masters:
+        node.service.programs = site.old
+        node.service.launch()
+
+
+def test_a_majority_migrates_and_the_copies_lead_back(secure, programs):
+    site = Site(secure, programs)
+    masters = secure.machines[:3]
+    site.check()
+    site.reinstall(masters[0], BIN)
+
+    def has_declined():
+        secure.masters.wait_whole()
+        if "Handing the lead over" in masters[0].master.read_log():
+            return True
+        leader = secure.leader
+        leader.stop()
+        leader.start()
+        return False
+    wait_for(has_declined, 120, "the upgraded master to be elected")
+    assert secure.leader is not masters[0].master and list_copies([masters[0].master, masters[0].service]) == []
+
+    for node in secure.machines[1:]:
+        site.reinstall(node, BIN)
+        secure.masters.wait_whole()
+    site.check()
+    secure.mesos("admin", "user", "remove", "user1", "--yes")
+    secure.wait_for_roster()
+
+    go_back(site)
+    site.check()
+    users = secure.mesos("admin", "user", "list").split()
+    assert "ann" in users and "user1" not in users

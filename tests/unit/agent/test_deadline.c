@@ -2,6 +2,7 @@
 //
 // The agent ends a task whose built-in executor does not end it, at its limit or after a kill.
 
+#include "agent/migrations.h"
 #include "fixture.h"
 #include "proto/checkpoint.pb-c.h"
 
@@ -315,7 +316,7 @@ static void test_a_closed_stream_does_not_escape_a_kill(void **state)
 }
 
 // An earlier release writes this record anew, and passes on new limits without noting them.
-static void test_a_limit_from_before_a_downgrade_is_forgotten(void **state)
+static void test_the_migration_forgets_a_stale_limit(void **state)
 {
     struct fixture *f = *state;
     run(f, LIMIT_100);
@@ -324,6 +325,17 @@ static void test_a_limit_from_before_a_downgrade_is_forgotten(void **state)
     earlier.info = f->agent->info;
     earlier.boot_id = (char *)f->boot_id;
     f->agent->ops.checkpoint(f, "agent", &earlier.base);
+    struct migrating old = {.arena = f->arena};
+    MAP_FOREACH (&f->kept, entry) {
+        const struct buf *value = entry->value;
+        migrating_put(&old, entry->key, value->data, value->size);
+    }
+    agent_format.migrations[0](&old);
+    f->agent->ops.checkpoint(
+        f, "task/F/t",
+        migrating_get_message(&old, "task/F/t", &meseta__checkpoint__task__descriptor));
+    map_free(&old.records);
+    map_free(&old.changes);
     for (int i = 0; i < 2; i++) {
         restart(f);
         pass(f, 500);
@@ -547,7 +559,7 @@ int main(void)
         CASE(test_a_kill_begins_anew_after_a_restart),
         CASE(test_a_kill_begins_anew_when_it_is_first_heard),
         CASE(test_a_closed_stream_does_not_escape_a_kill),
-        CASE(test_a_limit_from_before_a_downgrade_is_forgotten),
+        CASE(test_the_migration_forgets_a_stale_limit),
         CASE(test_a_task_that_reports_its_own_end),
         CASE(test_an_idle_executor_after_a_restart),
         CASE(test_the_docker_executor_is_left_alone),

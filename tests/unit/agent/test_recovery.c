@@ -472,22 +472,16 @@ static void test_an_orderly_reboot_casts_no_doubt(void **state)
 {
     static const struct {
         const char *stopped_in, *boot_id;
-        bool was_downgraded, is_told;
+        bool is_told;
     } rows[] = {
-        {"boot-1", "boot-2", false, false},
-        {"boot-1", "boot-3", false, true},
-        {"boot-3", "boot-4", true, true}, // an earlier release has run since, and left the mark
+        {"boot-1", "boot-2", false},
+        {"boot-1", "boot-3", true},
     };
     struct fixture *f = *state;
     f_register(f);
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct error err = {0};
         struct agent_recovery how = strict;
-        Meseta__Checkpoint__Agent earlier = MESETA__CHECKPOINT__AGENT__INIT;
-        earlier.info = f->agent->info;
-        earlier.boot_id = (char *)f->boot_id;
-        if (rows[i].was_downgraded)
-            f->agent->ops.checkpoint(f, "agent", &earlier.base);
         how.stopped_boot_id = rows[i].stopped_in;
         f->boot_id = rows[i].boot_id;
         assert_int_equal(f_restart(f, &how, &err), 0);

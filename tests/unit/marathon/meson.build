@@ -4,7 +4,7 @@ test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
-foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'good', 'groups', 'headroom', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'preempt', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
+foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'good', 'groups', 'headroom', 'health', 'history', 'jobs', 'lists', 'migrations', 'names', 'order', 'pods', 'preempt', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
                 'leader', 'leases', 'narrow', 'nodes', 'packing', 'published', 'restore', 'silent', 'stamps', 'sticky', 'trial', 'unique', 'withhold', 'yield']
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world,
       dependencies: [marathon_dep, cmocka_dep]),

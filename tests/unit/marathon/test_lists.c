@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "upgrade.h"
 #include "world.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -337,6 +338,7 @@ static void make_old(struct world *w)
         json_tree_put(&writer, json);
         entry->value = arena_strdup(w->arena, out.data);
     }
+    migrate_stored(w);
     world_crash(w);
     world_turn(w, 5);
 }

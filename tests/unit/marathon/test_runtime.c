@@ -4,6 +4,7 @@
 
 #include "member_stories.h"
 #include "model/id_range.h"
+#include "upgrade.h"
 
 #define OCI "'runtime':'oci','docker':{'image':'pg:16'}"
 
@@ -130,8 +131,8 @@ static void test_a_run_is_its_owners_and_a_job_is_not(void **state)
     world_close(w);
 }
 
-// An earlier release reads `container.docker.image` of an app, and `ucr.image.id` of a job.
-static void test_an_earlier_release_finds_no_valid_image(void **state)
+// In format 1, an invalid name stood where an app has its image, and a job its `ucr`.
+static void test_the_migration_takes_the_invalid_names_out(void **state)
 {
     struct world world, *w = &world;
     open_oci_world(w, 1, state);
@@ -139,20 +140,28 @@ static void test_an_earlier_release_finds_no_valid_image(void **state)
     expect_answer(w, "POST", "/v1/jobs", "{'id':'j','run':{'container':{" OCI "}}}", 201, "");
     expect_answer(w, "POST", "/v1/runs", "{'run':{'container':{" OCI "}}}", 201, "");
     world_turn(w, 2);
-    size_t count = 0;
+#define GUARDED "'(needs a newer mesos-marathon) pg:16'"
+    struct map plain = MAP_INIT;
     MAP_FOREACH (&w->stored, entry) {
-        const struct json_tree *json = doc_parse(w->arena, entry->value);
+        struct json_tree *json = doc_parse(w->arena, entry->value);
         if (json == NULL || !json_tree_has(json, "definition"))
             continue;
-        json = json_tree_get(json, "definition");
-        expect_json(
-            w, json,
-            json_tree_has(json, "run")
-                ? "{'run':{'ucr':{'image':{'id':'(needs a newer mesos-marathon) pg:16'}}}}"
-                : "{'container':{'docker':{'image':'(needs a newer mesos-marathon) pg:16'}}}");
-        count++;
+        map_put(&plain, entry->key, entry->value);
+        struct json_tree *definition = json_tree_find(json, "definition");
+        if (json_tree_has(definition, "run"))
+            json_tree_set(json_tree_find(definition, "run"), "ucr",
+                          doc_parse(w->arena, requote(w, "{'image':{'id':" GUARDED "}}")));
+        else
+            json_tree_set(json_tree_find(json_tree_find(definition, "container"), "docker"),
+                          "image", doc_parse(w->arena, requote(w, GUARDED)));
+        AUTO_FREE char *text = doc_print(json);
+        entry->value = arena_strdup(w->arena, text);
     }
-    assert_int_equal(count, 4); // with the app's version
+    assert_int_equal(plain.count, 4); // with the app's version
+    migrate_stored(w);
+    MAP_FOREACH (&plain, entry)
+        assert_string_equal(map_get(&w->stored, entry->key), entry->value);
+    map_free(&plain);
     world_close(w);
 }
 
@@ -399,7 +408,7 @@ int main(void)
         cmocka_unit_test(test_commands_follow_dockers_rules),
         cmocka_unit_test(test_bad_containers_are_refused),
         cmocka_unit_test(test_a_run_is_its_owners_and_a_job_is_not),
-        cmocka_unit_test(test_an_earlier_release_finds_no_valid_image),
+        cmocka_unit_test(test_the_migration_takes_the_invalid_names_out),
         cmocka_unit_test(test_the_default_is_for_new_definitions),
         cmocka_unit_test(test_an_app_has_a_network_of_its_own),
         cmocka_unit_test(test_a_deploy_has_one_digest),

@@ -4,6 +4,7 @@
 
 #include "marathon/recovery/stamp.h"
 #include "older_stories.h"
+#include "upgrade.h"
 
 #define APP(id) "{'id':'" id "','cmd':'x','cpus':0.1}"
 
@@ -251,10 +252,13 @@ static void test_records_of_earlier_releases_leave_no_doubt(void **state)
     change(&s, "POST", "/v2/apps", APP("/web"), 201);
     map_put(&w->stored, "known", arena_strdup(w->arena, "{}"));
     map_put(&w->stored, "seen-user/db.1", arena_strdup(w->arena, "ann"));
+    migrate_stored(w);
     story_restart(&s);
     story_pass(&s, 3);
     assert_false(s.is_whole);
-    assert_false(map_has(&w->stored, "known"));
+    assert_false(map_has(&w->stored, "known") || map_has(&w->stored, "seen-user/db.1"));
+    assert_string_equal(
+        json_tree_text(doc_parse(w->arena, map_get(&w->stored, "stray/db.1")), "user"), "ann");
     story_end(&s);
 }
 

@@ -116,7 +116,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *stored, si
 {
     struct look *look = ctx;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct marathon_item *items;
+    struct store_item *items;
     struct error own;
     assert_int_equal(result, 0);
     assert_null(err);

@@ -325,6 +325,19 @@ static void test_a_dead_link_gets_no_second_turn(void **state)
     assert_non_null(again->sent);
 }
 
+static void test_only_an_older_daemon_gets_the_retired_settings(void **state)
+{
+    (void)state;
+    struct daemon *older = add(SETTINGS_AGENT, false), *newer = add(SETTINGS_AGENT, false);
+    older->peer.is_older = true;
+    set(SETTINGS_AGENT, "gc_delay", "1days", NULL);
+    assert_string_equal(settings_find_value(older->sent, "isolate_gpus"), "true");
+    succeed(older);
+    assert_null(settings_find_value(newer->sent, "isolate_gpus"));
+    succeed(newer);
+    assert_int_equal(count_turns(), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -342,6 +355,7 @@ int main(void)
         TEST(test_a_masters_agent_gets_the_trial),
         TEST(test_force_holds_for_one_node_and_one_change),
         TEST(test_a_dead_link_gets_no_second_turn),
+        TEST(test_only_an_older_daemon_gets_the_retired_settings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

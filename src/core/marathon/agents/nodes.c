@@ -315,7 +315,7 @@ const char *nodes_shown_name(const struct marathon *m, const char *word)
 
 // ---- an instance's node ----
 
-// Falls back on the list of nodes, since a task of an earlier release has no stored name.
+// Falls back on the list of nodes if the task has no stored name.
 const char *instance_node_name(const struct instance *i)
 {
     if (i->node_name != NULL)
@@ -576,7 +576,7 @@ static void adopt(struct marathon *m, struct node_list *list)
         struct node *node = complete(m, list, &list->nodes[i]);
         bool is_away = node->state == NODE_UNREACHABLE && amounts_are_zero(list->nodes[i].total);
         if (node->host[0] == '\0')
-            continue; // an earlier release has marked it unreachable
+            continue; // it is unreachable, and the registry lacks its host
         if (map_put(&hosts, node->name, node) != NULL && is_away)
             continue; // those come last, so another agent has taken its place
         enter(m, &by_id, node);

@@ -81,7 +81,6 @@ void apps_begin(struct marathon *m)
 
 void apps_resume(struct marathon *m)
 {
-    deployments_keep_converted(m);
     MAP_FOREACH (&m->apps->by_id, entry)
         steps_recover(entry->value);
 }

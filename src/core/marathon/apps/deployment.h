@@ -47,7 +47,6 @@ struct deployment {
     bool is_gated;     // it waits for an app that another deployment has taken
     bool is_stuck;     // its automatic rollback is refused, which has been logged
     bool is_restore;   // it brings apps back from a backup, so no time-out rolls it back
-    bool is_old;       // an earlier release has stored it, and it is not converted yet
     size_t step_count;
     struct step *steps;
     size_t current;     // index of the current step
@@ -70,7 +69,3 @@ void deployment_leave(struct marathon *m, struct changed_app *changed);
 // Call when the app gets tasks or volumes from before a loss of the state.
 void deployment_note_inherited(struct app *app);
 void deployment_cancel(struct marathon *m, struct deployment *d); // without a rollback
-
-// ---- deployment_store.c ----
-// Stores those that an earlier release wrote again, in today's form.
-void deployments_keep_converted(struct marathon *m);

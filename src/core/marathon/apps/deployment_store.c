@@ -5,13 +5,9 @@
 //   {"version", "current", "return", "restore",
 //    "changed": [{"id", "pod", "definition", "number", "before"}],
 //    "steps": [[{"action", "app" or "left", "pod", "done", "part", "paused", "begun"}]]}
-//
-// Earlier releases wrote neither "definition" nor "number", and also listed unchanged apps.
 
 #include "marathon/apps/change.h"
 #include "marathon/apps/deployment.h"
-#include "marathon/apps/former.h"
-#include "marathon/definition/rollout.h"
 
 static char *write_deployment(const struct marathon *m, const char *id)
 {
@@ -91,28 +87,6 @@ static void read_step(struct step *step, const struct json_tree *list)
         };
 }
 
-// Works out what an earlier release's entry sets, from the app's last action. Such a release kept
-// the former definition of a change in steps only in the entry.
-static void convert(struct marathon *m, struct changed_app *changed,
-                    const struct plan_action *action)
-{
-    struct app *app = app_find(m, changed->id);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const Marathon__App *definition = app_parse(changed->before, arena);
-    changed->deployment->is_old = changed->sets_definition = changed->sets_number = true;
-    if (app == NULL || definition == NULL)
-        return;
-    int64_t count = definition->instances;
-    changed->sets_definition =
-        action->type != PLAN_SCALE || !plan_is_scaling_only(definition, app->current.definition);
-    changed->sets_number = !changed->sets_definition || count != app->current.spec.instances;
-    bool is_whole = rollout_target(app->current.definition, action->part,
-                                   app->current.spec.instances) >= app->current.spec.instances;
-    bool has_steps = action->type == PLAN_RESTART && !action->is_done && count > 0 && !is_whole &&
-                     !changed->deployment->is_return;
-    steps_set_former(app, has_steps ? changed->before : NULL, action->part);
-}
-
 static int read_deployment(struct marathon *m, const struct stored_record *record,
                            struct error *err)
 {
@@ -121,40 +95,30 @@ static int read_deployment(struct marathon *m, const struct stored_record *recor
     const struct json_tree *list = json_tree_get(json, "changed");
     const struct json_tree *steps = json_tree_get(json, "steps");
     struct deployment *d = deployment_new(m, record->id, list->count);
-    struct map last = MAP_INIT, entries = MAP_INIT; // by the app's id
+    struct map entries = MAP_INIT; // by the app's id
     d->version = json_tree_integer(json, "version");
     marathon_note_version(m, d->version);
     d->current = (size_t)json_tree_integer(json, "current");
     d->is_return = json_tree_is_true(json, "return");
     d->is_restore = json_tree_is_true(json, "restore");
     d->steps = mem_calloc(steps->count + 1, sizeof(*d->steps));
-    JSON_TREE_FOREACH (steps, one) {
-        struct step *step = &d->steps[d->step_count++];
-        read_step(step, one);
-        for (size_t i = 0; i < step->count; i++)
-            map_put(&last, step->actions[i].app_id, &step->actions[i]);
-    }
+    JSON_TREE_FOREACH (steps, one)
+        read_step(&d->steps[d->step_count++], one);
     JSON_TREE_FOREACH (list, one) {
-        const struct plan_action *action = map_get(&last, json_tree_text(one, "id"));
-        if (action == NULL)
-            continue; // the app is unchanged
         struct changed_app *changed = &d->changed[d->changed_count++];
         *changed = (struct changed_app){
-            .id = mem_strdup(action->app_id),
+            .id = mem_strdup(json_tree_text(one, "id")),
             .deployment = d,
             .is_pod = json_tree_is_true(one, "pod"),
             .sets_definition = json_tree_is_true(one, "definition"),
             .sets_number = json_tree_is_true(one, "number"),
             .before = doc_print(json_tree_get(one, "before")),
         };
-        if (!changed_is_held(changed))
-            convert(m, changed, action);
         map_put(&entries, changed->id, changed);
     }
     for (size_t i = 0; i < d->step_count; i++)
         for (size_t j = 0; j < d->steps[i].count; j++)
             d->steps[i].actions[j].changed = map_get(&entries, d->steps[i].actions[j].app_id);
-    map_free(&last);
     map_free(&entries);
     map_put(&m->apps->deployments, d->id, d);
     deployment_start(m, d, true);
@@ -167,17 +131,3 @@ const struct stored_kind stored_deployment = {
     .write = write_deployment,
     .read = read_deployment,
 };
-
-// A converted deployment is stored together with its apps, which hold their former definitions.
-void deployments_keep_converted(struct marathon *m)
-{
-    MAP_FOREACH (&m->apps->deployments, entry) {
-        struct deployment *d = entry->value;
-        if (!d->is_old)
-            continue;
-        for (size_t i = 0; i < d->changed_count; i++)
-            marathon_keep(m, &stored_app, d->changed[i].id);
-        marathon_keep(m, &stored_deployment, d->id);
-        d->is_old = false;
-    }
-}

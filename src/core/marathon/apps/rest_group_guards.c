@@ -20,7 +20,7 @@ static bool is_lost(const struct json_tree *member, const ProtobufCFieldDescript
     return member->count > 0 || (member->text != NULL && member->text[0] != '\0');
 }
 
-// Earlier releases took such a group, so it is refused only if it takes something away.
+// Such a group is refused only if it takes something away.
 static void note_type(struct group_wish *wish, const char *id, const struct json_tree *member,
                       const ProtobufCFieldDescriptor *field)
 {

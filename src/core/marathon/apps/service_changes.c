@@ -6,8 +6,6 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/digests.h"
 
-enum { FORMER_GRACE_SECONDS = 300 }; // the least that the `mesos` of 0.5.0 gave to a service
-
 // A restart and a rollback copy the app's current number, which lacks the exited instances.
 static void revive_exited(const struct app *app, struct change *change)
 {
@@ -45,11 +43,10 @@ bool service_change_keeps_tasks(const struct app *app, const struct change *chan
     next->auto_volume = now->auto_volume;
     WIRE_SHARE(next, dependencies, now, dependencies);
     WIRE_SHARE(next, restart_with, now, restart_with);
-    // Ignore that 0.5.0 gave a longer grace period. The running tasks are past it anyway.
+    // A shorter grace period is for later tasks.
     if (now->n_health_checks == 1 && next->n_health_checks == 1 &&
-        now->health_checks[0]->grace_period_seconds == FORMER_GRACE_SECONDS &&
-        next->health_checks[0]->grace_period_seconds < FORMER_GRACE_SECONDS)
-        next->health_checks[0]->grace_period_seconds = FORMER_GRACE_SECONDS;
+        next->health_checks[0]->grace_period_seconds < now->health_checks[0]->grace_period_seconds)
+        next->health_checks[0]->grace_period_seconds = now->health_checks[0]->grace_period_seconds;
     return plan_is_scaling_only(now, next);
 }
 

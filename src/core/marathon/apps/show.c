@@ -35,7 +35,7 @@ void show_app_versions(const struct app *app, bool skips_unfinished, struct json
 }
 
 // marathon-lb takes an empty list of results for a dead task, and without the list it keeps what it
-// knew. An earlier release has stored no results, and a task may serve while its agent is away.
+// knew. A task may have no stored results, and may serve while its agent is away.
 static bool lacks_results(const struct instance *i)
 {
     if (instance_shown_health(i, i->health) != i->health)

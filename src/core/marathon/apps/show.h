@@ -22,7 +22,7 @@ void show_definition(const struct app *app, struct json_writer *w); // of an app
 void show_stored(const struct app *app, const struct json_tree *stored, struct arena *arena,
                  struct json_writer *w);
 void show_app(const struct app *app, unsigned what, struct json_writer *w);
-// `skips_unfinished` leaves out the earlier releases that were given up.
+// `skips_unfinished` leaves out the releases that were given up.
 void show_app_versions(const struct app *app, bool skips_unfinished,
                        struct json_writer *w); // a list, the newest first
 void show_task(const struct instance *i, bool with_service_ports, struct json_writer *w);

@@ -4,7 +4,7 @@
 // sends the events.
 //
 // The stored value is a list of the URLs. After them comes {"url":…,"maker":…} for each URL that a
-// user has subscribed. Earlier releases skip those objects.
+// user has subscribed.
 
 #include <errno.h>
 #include <string.h>

@@ -58,7 +58,7 @@ enum job_run_state { JOB_RUN_STARTING, JOB_RUN_ACTIVE, JOB_RUN_SUCCESS, JOB_RUN_
 struct job_task {
     char *id;
     char *state;    // "TASK_FAILED"
-    char *agent_id; // NULL: an earlier release has stored the task
+    char *agent_id; // NULL: not known
     int64_t started_at, completed_at;
 };
 

@@ -10,7 +10,6 @@
 
 #include "marathon/cron/job.h"
 #include "marathon/cron/jobs.h"
-#include "marathon/definition/runtime.h"
 #include "model/sentences.h"
 
 // ---- writing ----
@@ -18,13 +17,10 @@
 static char *job_store(const struct job *job)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_writer w;
-    Marathon__Job guarded = *job->definition;
-    guarded.run = runtime_guard_run(arena, guarded.run);
     doc_begin(&w, &text);
     JSON_KEY(&w, "definition");
-    shape_put(&w, &shape_job, &guarded, SHAPE_STORED);
+    shape_put(&w, &shape_job, job->definition, SHAPE_STORED);
     JSON_KEY_I64(&w, "due", job->due);
     JSON_KEY_I64(&w, "dueSince", job->due_since);
     JSON_KEY_I64(&w, "left", job->left);
@@ -117,7 +113,6 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
     Marathon__Job *definition = shape_load(arena, &shape_job, json_tree_get(json, "definition"));
     if (!text_is_equal(WIRE_GET(definition, id), record->id))
         return error_set(err, -EBADMSG, "it has no definition");
-    runtime_unguard_run(definition->run);
     shape_complete(arena, &shape_job, definition);
     struct job *job = job_define(m, definition);
     job->due = json_tree_integer(json, "due");

@@ -223,11 +223,11 @@ char *definition_store(struct arena *arena, const Marathon__App *definition)
     if (definition_is_pod(definition))
         pod_store(&w, definition);
     else
-        shape_put(&w, &shape_app, runtime_guard_app(arena, definition), SHAPE_STORED);
+        shape_put(&w, &shape_app, definition, SHAPE_STORED);
     return arena_strdup(arena, text.data);
 }
 
-// A field that an earlier release did not have gets its default. So the same request is no change.
+// A field that the record lacks gets its default. So the same request is no change.
 Marathon__App *definition_load(struct arena *arena, const struct json_tree *stored)
 {
     Marathon__App *app = shape_load(arena, &shape_app, stored);
@@ -235,7 +235,6 @@ Marathon__App *definition_load(struct arena *arena, const struct json_tree *stor
         return pod_complete(arena, app);
     if (app == NULL)
         return NULL;
-    runtime_unguard_app(app);
     complete(arena, app);
     return app;
 }

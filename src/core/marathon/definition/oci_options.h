@@ -8,7 +8,7 @@
 #include "marathon/definition/definition.h"
 #include "proto/mesos.pb-c.h"
 
-// For an app of another runtime. Earlier releases took these fields as unknown, so they stay that.
+// For an app of another runtime, where these fields count as unknown.
 void oci_options_drop(struct problems *p, Marathon__App *app);
 void oci_options_check(struct problems *p, const Marathon__App *app, const struct place *at);
 // Completes a task's container, which has an OciInfo.

@@ -4,9 +4,6 @@
 #include "marathon/definition/private_networks.h"
 #include "model/project.h"
 
-// A prefix that makes an image's name invalid (runtime.h). An agent's refusal quotes it.
-#define GUARD "(needs a newer mesos-marathon) "
-
 bool runtime_is_oci(const Marathon__Container *container)
 {
     return text_is_equal(WIRE_GET(container, runtime), RUNTIME_OCI);
@@ -215,44 +212,4 @@ void runtime_fit_run(struct problems *p, Marathon__Run *run)
     WIRE_FOREACH (container, volumes, one)
         WIRE_PUSH(run, volumes, one);
     WIRE_CLEAR(container, volumes);
-}
-
-// ---- the stored form ----
-
-const Marathon__App *runtime_guard_app(struct arena *arena, const Marathon__App *app)
-{
-    if (!runtime_is_oci(app->container) || app->container->docker == NULL)
-        return app;
-    Marathon__App *copy = arena_dup(arena, app, sizeof(*app));
-    copy->container = arena_dup(arena, app->container, sizeof(*app->container));
-    Marathon__Docker *docker = copy->container->docker =
-        arena_dup(arena, app->container->docker, sizeof(*docker));
-    docker->image = arena_printf(arena, GUARD "%s", docker->image);
-    return copy;
-}
-
-// If an earlier release has rewritten the record, the runtime is lost, and the name stays invalid.
-void runtime_unguard_app(Marathon__App *app)
-{
-    Marathon__Docker *docker = runtime_is_oci(app->container) ? app->container->docker : NULL;
-    if (WIRE_GET(docker, image) != NULL && text_starts_with(docker->image, GUARD))
-        docker->image += strlen(GUARD);
-}
-
-Marathon__Run *runtime_guard_run(struct arena *arena, Marathon__Run *run)
-{
-    const Marathon__Docker *docker = WIRE_GET(WIRE_GET(run, container), docker);
-    if (docker == NULL)
-        return run;
-    Marathon__Run *copy = arena_dup(arena, run, sizeof(*run));
-    copy->ucr = WIRE_NEW(arena, Marathon__Ucr, marathon__ucr);
-    copy->ucr->image = WIRE_NEW(arena, Marathon__JobImage, marathon__job_image);
-    copy->ucr->image->id = arena_printf(arena, GUARD "%s", docker->image);
-    return copy;
-}
-
-void runtime_unguard_run(Marathon__Run *run)
-{
-    if (WIRE_GET(run, container) != NULL)
-        run->ucr = NULL;
 }

@@ -37,12 +37,3 @@ void runtime_choose_for_run(struct arena *arena, Marathon__Run *run, const Marat
                             bool prefers_oci);
 // Checks and normalizes `run.container`, before the run is completed.
 void runtime_fit_run(struct problems *p, Marathon__Run *run);
-
-// ---- the stored form ----
-// An earlier release ignores `runtime`, and a job's whole `container`. So the stored form names an
-// invalid image wherever that release looks, and no task of it starts by other rules.
-// The first two return their argument, or a shallow copy. The last two undo the change in place.
-const Marathon__App *runtime_guard_app(struct arena *arena, const Marathon__App *app);
-Marathon__Run *runtime_guard_run(struct arena *arena, Marathon__Run *run);
-void runtime_unguard_app(Marathon__App *app);
-void runtime_unguard_run(Marathon__Run *run);

@@ -123,7 +123,7 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
         else if (one->mode == NULL)
             one->mode = TEXT("RW");
     WIRE_FOREACH (app->container, volumes, one)
-        one->has_size &= one->volume != NULL || one->tmpfs; // earlier releases have ignored it
+        one->has_size &= one->volume != NULL || one->tmpfs;
     split_absolute(arena, app->container);
     if (!upgrade->has_minimum_health_capacity && ends_first)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);

@@ -239,7 +239,6 @@ static char *write_digests(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-// An earlier release may have deleted the app, and left this record.
 static int read_digests(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;

@@ -285,7 +285,7 @@ static size_t addresses_of(const struct found *f, bool is_agent, char *const **r
 {
     const struct instance *i = f->instance;
     enum network_mode mode = layout_of(f->named, i)->mode;
-    // An earlier release has not stored the agent's address, but a task on its network reports it.
+    // If the agent's address is not stored, a task on its network reports it.
     if (i->address_count > 0 &&
         (mode == NETWORK_CONTAINER ? !is_agent : mode == NETWORK_HOST && i->agent_ip == NULL)) {
         *ret_addresses = i->addresses;

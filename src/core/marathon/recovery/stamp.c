@@ -206,10 +206,7 @@ static int read_restored(struct marathon *m, const struct stored_record *record,
     (void)err;
     struct epochs *all = m->epochs;
     all->restored_at = json_tree_integer(record->json, "at");
-    // Earlier releases stored no version, so no change counts as made since.
-    all->restored_version = json_tree_has(record->json, "version")
-                                ? json_tree_integer(record->json, "version")
-                                : INT64_MAX;
+    all->restored_version = json_tree_integer(record->json, "version");
     all->restored_number = (uint64_t)json_tree_integer(record->json, "lastRun");
     all->awaits_agents = json_tree_is_true(record->json, "awaitsAgents");
     all->awaits_nodes |= json_tree_is_true(record->json, "awaitsNodes");

@@ -53,8 +53,6 @@ struct reservation *reservation_new_stray(struct marathon *m, const char *id)
 void reservation_keep(const struct reservation *r)
 {
     marathon_keep(r->marathon, r->is_stray ? &stored_stray : &stored_reservation, r->id);
-    if (r->is_stray)
-        marathon_keep(r->marathon, &stored_seen_user, r->id); // the stray's record replaces that
 }
 
 void reservation_enlist(struct reservation *r, struct app *app)
@@ -498,8 +496,7 @@ static void read_record(struct reservation *r, const struct json_tree *stored)
 static int read_stray(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     (void)err;
-    if (reservation_lookup(m, record->id) == NULL) // An earlier release may have claimed it.
-        read_record(reservation_new_stray(m, record->id), record->json);
+    read_record(reservation_new_stray(m, record->id), record->json);
     return 0;
 }
 

@@ -97,4 +97,4 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
 bool reservations_take_probe(struct marathon *m, const Mesos__V1__TaskStatus *status);
 
 // ---- what is stored ----
-extern const struct stored_kind stored_reservation, stored_reserver, stored_seen_user, stored_stray;
+extern const struct stored_kind stored_reservation, stored_reserver, stored_stray;

@@ -77,19 +77,3 @@ bool reservation_is_withheld(const struct reservation *r, const struct app *app)
     const char *account = app_user(app) != NULL ? app_user(app) : m->options.user;
     return roster_is_members_owner(m->options.roster, account);
 }
-
-static int read_seen_user(struct marathon *m, const struct stored_record *record, struct error *err)
-{
-    (void)err;
-    if (reservation_lookup(m, record->id) == NULL)
-        reservation_new_stray(m, record->id)->user = mem_strndup(record->bytes, record->size);
-    return 0;
-}
-
-const struct stored_kind stored_seen_user = {
-    .prefix = "seen-user",
-    .id = STORED_BY_NAME,
-    .is_text = true,
-    .write = stored_write_nothing,
-    .read = read_seen_user,
-};

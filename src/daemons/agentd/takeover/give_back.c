@@ -13,6 +13,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "agent/migrations.h"
 #include "agentd/daemon.h"
 #include "agentd/takeover/handover.h"
 #include "base/fd.h"
@@ -22,6 +23,7 @@
 #include "container/inherited.h"
 #include "container/network/cni_config.h"
 #include "container/run_file.h"
+#include "store/migrate.h"
 #include "store/sqlite_file.h"
 #include "store/store.h"
 #include "wire/wire.h"
@@ -96,9 +98,13 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
                       const struct error *err)
 {
     struct giving *g = ctx;
-    g->result = result < 0 ? error_set(g->err, result, "%s", err->text) : 0;
-    for (size_t i = 0; i < count; i++)
-        take_record(g, &items[i]);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct migrated state = {0};
+    g->result = result < 0
+                    ? error_set(g->err, result, "%s", err->text)
+                    : store_migrate(&agent_format, NULL, items, count, arena, &state, g->err);
+    for (size_t i = 0; i < state.count; i++)
+        take_record(g, &state.items[i]);
 }
 
 static int load(struct giving *g, const char *path)

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/migrations.h"
 #include "agentd/daemon.h"
 #include "agentd/takeover/handover.h"
 #include "base/fd.h"
@@ -27,6 +28,7 @@
 #include "container/run_file.h"
 #include "libprocess/address.h"
 #include "model/validate.h"
+#include "store/migrate.h"
 #include "store/store.h"
 #include "wire/wire.h"
 
@@ -457,6 +459,7 @@ static int write_store(struct handover *h, struct error *err)
         const struct agent_record *record = entry->value;
         items[count++] = (struct store_item){record->key, record->value, record->size};
     }
+    items[count++] = store_make_format_item(&agent_format, h->arena);
     struct store *store;
     int r = store_sqlite_open(beside, &store, err);
     if (r < 0)

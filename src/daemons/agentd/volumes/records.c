@@ -78,7 +78,6 @@ static int write_record(const struct record *record, struct error *err)
     if (place->is_mount)
         (void)setxattr(place->path, VOLUME_ATTRIBUTE, "1", 1, XATTR_CREATE);
     bool is_new = file_read(file, RECORD_SIZE_MAX, &former, NULL, NULL) == -ENOENT;
-    // An earlier release creates the directory of a named volume elsewhere, and cannot mount it.
     if (is_new && record->is_named && (r = volume_make_directory(place, err)) < 0)
         return r;
     if (access(place->path, F_OK) < 0)

@@ -7,6 +7,7 @@
 #include "auth/roster_address.h"
 #include "base/codes.h"
 #include "masterd/access/shell.h"
+#include "net/protocol.h"
 
 #define ROSTER_SPREAD_NS (2 * NS_PER_S) // until the daemons of all nodes know a new account
 
@@ -22,7 +23,7 @@ struct issue {
     struct pki_order orders[MEMBER_KIND_COUNT];
     const char *certificates[MEMBER_KIND_COUNT];
     int64_t began;
-    bool is_join, shows_roster;
+    bool is_join, shows_roster, is_older;
 };
 
 // ---- the steps ----
@@ -78,7 +79,8 @@ static void respond(struct access_job *job)
         if (issue->certificates[MEMBER_KIND_AGENT] != NULL) {
             json_key(&w, "settings");
             access_settings_put_first(s, &w, issue->orders[MEMBER_KIND_AGENT].name,
-                                      issue->certificates[MEMBER_KIND_MASTER] != NULL);
+                                      issue->certificates[MEMBER_KIND_MASTER] != NULL,
+                                      issue->is_older);
         }
     } else {
         json_key_string(&w, "certificate", issue->certificates[0]);
@@ -237,6 +239,7 @@ static void serve_join(void *ctx, struct http_request *r)
     issue->requests[MEMBER_KIND_AGENT] = join->requests->agent;
     issue->requests[MEMBER_KIND_PERSON] = join->requests->person;
     issue->is_join = issue->shows_roster = true;
+    issue->is_older = http_get_header(r, PROTOCOL_HEADER) == NULL;
     if (is_valid && join->requests->agent != NULL)
         copy_signer(issue->job);
     access_job_run(issue->job, verify_newcomer, decide);

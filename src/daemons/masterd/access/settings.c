@@ -6,6 +6,8 @@
 #include "masterd/access/shell.h"
 #include "masterd/server.h"
 #include "model/trouble.h"
+#include "net/protocol.h"
+#include "rollout/retired.h"
 #include "settings/ask.h"
 #include "settings/follow.h"
 
@@ -70,7 +72,7 @@ void access_settings_tend(struct master_access *s)
 }
 
 void access_settings_put_first(struct master_access *s, struct json_writer *w, const char *node,
-                               bool is_master)
+                               bool is_master, bool is_older)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Meseta__Settings__Stored *stored = rollout_stored(s->rollout);
@@ -78,6 +80,8 @@ void access_settings_put_first(struct master_access *s, struct json_writer *w, c
     for (enum settings_daemon daemon = is_master ? 0 : SETTINGS_AGENT;
          daemon < SETTINGS_DAEMON_COUNT; daemon++) {
         Meseta__Settings__Values *values = settings_values(arena, stored, daemon, node, false);
+        if (is_older)
+            values = settings_add_retired(arena, daemon, values);
         // A failure with these values says nothing about a trial that they lack.
         values->has_revision &= !settings_has_trial(stored, daemon, node);
         json_key(w, settings_daemon_names[daemon]);
@@ -185,7 +189,9 @@ static void serve_report(void *ctx, struct http_request *r)
     }
     struct waiter *w = arena_alloc(http_arena(r), sizeof(*w));
     *w = (struct waiter){
-        .peer = {.node = arena_strdup(http_arena(r), master->name), .send = send_values},
+        .peer = {.node = arena_strdup(http_arena(r), master->name),
+                 .is_older = http_get_header(r, PROTOCOL_HEADER) == NULL,
+                 .send = send_values},
         .shell = s,
         .request = r,
         .timer.run = on_wait_over,

@@ -200,7 +200,7 @@ void access_settings_put(struct master_access *s, struct json_writer *w);
 void access_settings_put_one(struct json_writer *w, const Meseta__Settings__Setting *one);
 // Writes an object with the values for each daemon of a new machine.
 void access_settings_put_first(struct master_access *s, struct json_writer *w, const char *node,
-                               bool is_master);
+                               bool is_master, bool is_older);
 
 // ---- settings_change.c ----
 

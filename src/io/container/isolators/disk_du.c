@@ -63,8 +63,8 @@ static bool find_used(const struct container *container, const char *path, uint6
     return false;
 }
 
-// Returns what a container has written in its place (images.h). A place without a tally is of an
-// earlier release or another isolation, and may hold a copy of the image; it counts as empty.
+// Returns what a container has written in its place (images.h). A place without a tally may hold a
+// copy of the image; it counts as empty.
 static uint64_t count_written(const char *place, uint64_t bytes)
 {
     AUTO_FREE char *path = mem_printf("%s/" ORDER_ROOT_COPIED, place);

@@ -89,7 +89,7 @@ static int choose_numbers(const char *choice, size_t count, unsigned numbers[GPU
     return 0;
 }
 
-// Bad numbers do not stop the agent, since earlier releases started with these flags.
+// Bad numbers do not stop the agent.
 int gpus_count_plainly(struct containerizer *c, int64_t count, struct error *err)
 {
     unsigned numbers[GPUS_MAX] = {0};
@@ -125,7 +125,7 @@ static char *file_of(const struct container *container)
     return mem_printf("%s/%s", container->owner->gpus->folder, container->id);
 }
 
-// Records the GPUs' minor numbers. A shared GPU's name follows a NUL, where earlier releases stop.
+// Records the GPUs' minor numbers. A shared GPU's name follows a NUL.
 static int write_down(const struct container *container, struct error *err)
 {
     const struct gpus *gpus = container->owner->gpus;

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "membership/membership.h"
+#include "net/protocol.h"
 #include "replica/backup.h"
 #include "replica/member/member_internal.h"
 #include "replica/member/member_seat.h"
@@ -671,6 +672,7 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
     AUTO_FREE struct group_item *founding = member_items_for_group(m->founding, m->founding_count);
     const struct group_options options = {
         .kind = m->kind,
+        .protocol = PROTOCOL_OWN,
         .address = m->self->text,
         .members = names,
         .member_count = m->list.count,

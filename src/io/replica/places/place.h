@@ -12,6 +12,7 @@ struct replica {
     const struct place *place;
     struct store *store;
     struct transfer *transfer;
+    struct env_work *upgrade;            // while a migration runs
     struct member *member;               // in a group
     struct election *election;           // with lead_by_election, once it has started
     void *own;                           // the place's other state

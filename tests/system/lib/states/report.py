@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Opens a state with the machine's programs, and prints all that they show of it, as JSON.
 
-Usage: report.py ARCHIVE state|backup PAUSE
+Usage: report.py ARCHIVE state|killed|backup PAUSE
 
+With `killed` it opens the state too, but kills the daemons during their migrations.
 The daemons' clock starts PAUSE seconds after the end of the recording. A release's own report is made in the same way.
 """
 
@@ -19,7 +20,7 @@ import sys
 
 from harness import PATIENCE, wait_for
 from lib.operations import FRAMEWORK
-from lib.states import records
+from lib.states import kills, records
 from lib.states.site import HOME, TAR, TIMEOUT, Site, read_help, set_next_pid
 
 # The routes that show stored data, by the first release that has them.
@@ -187,9 +188,13 @@ def main(archive: str, part: str, pause: str) -> None:
     site = Site(facts["release"], facts["ended_at"] + int(pause))
     if part == "backup":
         restore(site)
+    if part == "killed":
+        kills.arm(site)
     report = report_alone(site)
-    if part == "state":
+    if part != "backup":
         report["agent"] = report_agent(site, facts)
+    if part == "killed":
+        kills.check(site)
     site.check_logs()
     json.dump(report, sys.stdout)
 

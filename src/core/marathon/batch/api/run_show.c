@@ -46,11 +46,7 @@ void show_run(const struct run *run, bool with_definition, struct json_writer *w
         JSON_KEY_STRING(w, "pull", pulling->pull);
     if (with_definition) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
-        struct json_tree *definition = json_tree_find(doc_parse(arena, run->stored), "definition");
-        struct json_tree *work = json_tree_find(definition, "run");
-        if (work != NULL && json_tree_has(work, "container"))
-            json_tree_remove(work, "ucr"); // it is only for earlier releases (runtime.h)
-        DOC_KEY_TREE(w, "definition", definition);
+        DOC_KEY_TREE(w, "definition", json_tree_get(doc_parse(arena, run->stored), "definition"));
     }
 }
 
@@ -68,7 +64,7 @@ static const char *show_list(const char *key, const char *at, struct json_writer
     return at;
 }
 
-// Writes "nodeNames" for an element of 0.4.0, which has stored only the hosts that begin at `at`.
+// Writes "nodeNames" for an element that has stored only the hosts that begin at `at`.
 static void show_names_of_hosts(const struct marathon *m, const char *at, struct arena *arena,
                                 struct json_writer *w)
 {

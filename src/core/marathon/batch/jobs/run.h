@@ -47,7 +47,7 @@ enum element_state : uint8_t {
     ELEMENT_TIMEOUT,
     ELEMENT_OUT_OF_MEMORY,
     ELEMENT_NODE_FAIL,
-    ELEMENT_PREEMPTED, // stored as ELEMENT_FAILED and a flag, for earlier releases
+    ELEMENT_PREEMPTED,
     ELEMENT_STATES,
 };
 

@@ -228,7 +228,7 @@ void run_check_elements(struct marathon *m, struct problems *p, Marathon__Submis
     size_t each_count = 0;
     if (indices_read(given->array != NULL ? given->array : "0", &indices, &err) < 0)
         problem_add_member(p, NULL, "array", "%s", err.text);
-    if (indices.is_merged) { // A master of an earlier release could not load the given text.
+    if (indices.is_merged) {
         AUTO_BUF struct buf text = BUF_INIT;
         indices_put(&indices, &text);
         given->array = arena_strdup(p->arena, text.data);
@@ -315,7 +315,6 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
         shape_load(arena, &shape_submission, json_tree_get(record, "definition"));
     if (given == NULL)
         return NULL;
-    runtime_unguard_run(given->run);
     shape_complete(arena, &shape_submission, given);
     return given;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored form of runs, in JSON. Earlier releases ignore all these keys.
+// The stored form of runs, in JSON.
 //
 //   batches                  {"last"}: the last number that was given out
 //   batch/NUMBER             {"submitted", "user", "owner", "priorityMax", "limitChanged",
@@ -19,7 +19,6 @@
 #include "base/text.h"
 #include "marathon/batch/jobs/run_fate.h"
 #include "marathon/batch/jobs/run_preempt.h"
-#include "marathon/definition/runtime.h"
 #include "model/sentences.h"
 
 enum column {
@@ -48,8 +47,7 @@ enum column {
 // In COLUMN_FLAGS, above the element's flags.
 enum { STORED_ADMINS_HOLD = 256, STORED_LOST_NODE = 512, STORED_MAY_LINGER = 1024 };
 enum { STORED_WAS_DOUBTED = 2048, STORED_NEWER_END = 4096 };
-enum { STORED_PREEMPTED = 32768 }; // ELEMENT_FAILED stands for ELEMENT_PREEMPTED
-enum { STORED_CODE_SHIFT = 16 };   // eight bits for the message's code; earlier releases store 0
+enum { STORED_CODE_SHIFT = 16 }; // eight bits for the message's code, or 0
 
 // Encodes a time as its distance from `base`, which is shorter. 0 means none, and stays 0.
 static int64_t pack_time(int64_t ms, int64_t base)
@@ -105,10 +103,7 @@ char *run_store(const struct run_origin *origin, const Marathon__Submission *giv
         JSON_KEY_BOOL(&w, "doubtsLimit", true);
     DOC_KEY_OPTIONAL(&w, "digest", origin->digest);
     JSON_KEY(&w, "definition");
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    Marathon__Submission guarded = *given;
-    guarded.run = runtime_guard_run(arena, guarded.run);
-    shape_put(&w, &shape_submission, &guarded, SHAPE_STORED);
+    shape_put(&w, &shape_submission, given, SHAPE_STORED);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -187,13 +182,6 @@ static void put_row(struct json_writer *w, const int64_t row[COLUMNS])
     json_array_close(w);
 }
 
-// Swaps a state in a row, since an earlier release refuses a page with a state that it lacks.
-static void replace_state(int64_t row[COLUMNS], enum element_state from, enum element_state to)
-{
-    row[COLUMN_STATE] = row[COLUMN_STATE] == from ? to : row[COLUMN_STATE];
-    row[COLUMN_FATE] = row[COLUMN_FATE] == from ? to : row[COLUMN_FATE];
-}
-
 static char *store_page(const struct run *run, uint32_t page)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -213,8 +201,6 @@ static char *store_page(const struct run *run, uint32_t page)
         row[COLUMN_FLAGS] |= e->may_linger ? STORED_MAY_LINGER : 0;
         row[COLUMN_FLAGS] |= e->was_doubted ? STORED_WAS_DOUBTED : 0;
         row[COLUMN_FLAGS] |= e->has_newer_end ? STORED_NEWER_END : 0;
-        row[COLUMN_FLAGS] |= e->fate == ELEMENT_PREEMPTED ? STORED_PREEMPTED : 0;
-        replace_state(row, ELEMENT_PREEMPTED, ELEMENT_FAILED);
         if (e->message != NULL)
             row[COLUMN_FLAGS] |= (e->message->code != CODE_NONE ? e->message->code : CODE_OTHER)
                                  << STORED_CODE_SHIFT;
@@ -344,11 +330,9 @@ static bool load_page(struct run *run, uint64_t page, const struct json_tree *js
         JSON_TREE_FOREACH (numbers, one)
             if (count < COLUMNS && one->type == JSON_TREE_NUMBER)
                 row[count++] = strtoll(one->text, NULL, 10);
-        if ((uint64_t)row[COLUMN_STATE] > ELEMENT_NODE_FAIL ||
-            (uint64_t)row[COLUMN_FATE] > ELEMENT_NODE_FAIL)
+        if ((uint64_t)row[COLUMN_STATE] >= ELEMENT_STATES ||
+            (uint64_t)row[COLUMN_FATE] >= ELEMENT_STATES)
             return false;
-        if ((row[COLUMN_FLAGS] & STORED_PREEMPTED) != 0)
-            replace_state(row, ELEMENT_FAILED, ELEMENT_PREEMPTED);
         if (row[COLUMN_REPEAT] == PAGE_ELEMENTS && run->pages[page] == NULL &&
             at + PAGE_ELEMENTS <= run->indices.count) {
             read_folded_page(run, (uint32_t)page, row, json_tree_get(json, "texts"));
@@ -360,7 +344,7 @@ static bool load_page(struct run *run, uint64_t page, const struct json_tree *js
                 return false;
             struct element *e = run_change_unstored(run, (uint32_t)at);
             read_element(run, e, row, json_tree_get(json, "texts"));
-            if (e->state == ELEMENT_COMPLETING) // an earlier release stores no such column
+            if (e->state == ELEMENT_COMPLETING)
                 fate_set_time(run, (uint32_t)at,
                               row[COLUMN_CAUSE_AT] != 0 ? row[COLUMN_CAUSE_AT] : e->ended_at);
         }
@@ -467,7 +451,6 @@ const struct stored_kind stored_page = {
     .read = read_page,
 };
 
-// The prefix is not "instance", because an earlier release would refuse an instance without an app.
 const struct stored_kind stored_run_task = {
     .prefix = "batch-task",
     .id = STORED_BY_NAME,

@@ -57,7 +57,8 @@ static int read_state(const struct source *s, const char *name, struct backup *r
     if (r < 0)
         return r;
     if (backup_read(data, size, s->arena, ret_backup, err) != 0 ||
-        backup_check_kind(ret_backup->kind, backup_kind_of_name(name), err) != 0)
+        backup_check_kind(ret_backup->kind, backup_kind_of_name(name), err) != 0 ||
+        backup_check_format(ret_backup, err) < 0)
         return error_wrap(err, -EBADMSG, "its %s", name);
     return 0;
 }

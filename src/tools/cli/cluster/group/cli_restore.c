@@ -160,6 +160,8 @@ static int read_backup(struct cli *cli, const struct target *t, struct backup *r
     int r = backup_read_file(path, cli->arena, ret_backup, err);
     if (r != 0)
         return r == -EBADMSG ? cli_wrap(err, CLI_ERROR_FAILED, "%s is refused", path) : r;
+    if (backup_check_format(ret_backup, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "%s is refused", path);
     if (backup_check_kind(ret_backup->kind, t->kind, err) == 0)
         return 0;
     const char *hint = ret_backup->kind == BACKUP_OF_SERVICE ? "Add --marathon"

@@ -95,7 +95,8 @@ struct access;
 struct backup;
 int join_read_members(const struct backup *backup, struct access *access, struct error *err);
 // Refuses a backup that lacks a master of this machine's roster. Says what else the restore undoes.
-int join_check_restore(struct cli *cli, const struct backup *backup, struct error *err);
+// A backup of an earlier format loses the rights that this machine's roster shows as removed.
+int join_check_restore(struct cli *cli, struct backup *backup, struct error *err);
 // Has the cluster list this agent machine again. It changes nothing on the machine.
 int join_again(struct cli *cli, const struct join_token *token, struct error *err);
 

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/cluster/join/cli_join.h"
 #include "replica/backup.h"
+#include "store/migrate.h"
 
 int join_read_members(const struct backup *backup, struct access *access, struct error *err)
 {
@@ -116,7 +117,29 @@ static struct roster *read_own_roster(struct cli *cli)
     return roster;
 }
 
-int join_check_restore(struct cli *cli, const struct backup *backup, struct error *err)
+static void put_record(void *ctx, const char *key, const void *value, size_t size)
+{
+    struct migrating *state = ctx;
+    migrating_put(state, key, value != NULL ? arena_dup(state->arena, value, size) : NULL, size);
+}
+
+// Repeats the removals in the backup itself, since a master that an operator goes back to may not
+// do that. The time is the roster's, so that all masters with that roster restore the same records.
+static void repeat_removals(struct arena *arena, const Meseta__Roster__Roster *later,
+                            struct access *access, struct sealed *content)
+{
+    int64_t now = (int64_t)(later->version / 1000);
+    if (later->version < access_cluster(access)->version ||
+        access_repeat_removals(access, later, now, NULL, NULL) == 0)
+        return;
+    struct migrating state = store_begin_changes(arena, content->items, content->count);
+    (void)access_take_changes(access, now, put_record, &state);
+    const struct migrated changed = store_end_changes(&state);
+    content->items = changed.items;
+    content->count = changed.count;
+}
+
+int join_check_restore(struct cli *cli, struct backup *backup, struct error *err)
 {
     if (backup_find(backup, ACCESS_KEY_PREFIX "cluster") == NULL)
         return 0;
@@ -141,6 +164,9 @@ int join_check_restore(struct cli *cli, const struct backup *backup, struct erro
                       cli_clean(cli->arena, c.forgotten.data));
     if (r == 0 && cli->output != CLI_JSON)
         warn(cli, access, &c);
+    if (r == 0 && roster != NULL && !cli_has_flag(cli, "check") &&
+        backup_check_format(backup, NULL) == STORE_NEEDS_MIGRATION)
+        repeat_removals(cli->arena, roster_message(roster), access, &backup->content);
     buf_free(&c.forgotten);
     buf_free(&c.returning);
     roster_free(roster);

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/migrations.h"
+
+#include <stdlib.h>
+
+#include "marathon/apps/change.h"
+#include "marathon/batch/jobs/run.h"
+#include "marathon/definition/rollout.h"
+#include "marathon/definition/runtime.h"
+
+// Returns NULL if the record is absent, or no JSON.
+static struct json_tree *read_json(struct migrating *state, struct arena *arena, const char *key)
+{
+    const struct record_value *value = map_get(&state->records, key);
+    struct json_tree *json;
+    if (value == NULL || value->bytes == NULL ||
+        json_tree_read(arena, value->bytes, value->size, &json, NULL) != 0)
+        return NULL;
+    return json;
+}
+
+static void put_json(struct migrating *state, const char *key, const struct json_tree *json)
+{
+    AUTO_FREE char *text = doc_print(json);
+    migrating_put(state, key, arena_strdup(state->arena, text), strlen(text));
+}
+
+// Calls `change` for each record with that prefix, and stores those for which it returns true.
+static void change_each(struct migrating *state, const char *prefix,
+                        bool (*change)(struct migrating *state, struct arena *arena,
+                                       struct json_tree *json))
+{
+    MAP_FOREACH (&state->records, entry) {
+        if (!text_starts_with(entry->key, prefix))
+            continue;
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        struct json_tree *json = read_json(state, arena, entry->key);
+        if (json != NULL && change(state, arena, json))
+            put_json(state, entry->key, json);
+    }
+}
+
+// ---- format 2, of 0.7.0 ----
+
+// 0.5.0 and 0.6.0 put this before each image with the runtime oci, so that 0.4.0 would start no
+// task of it by other rules. A job got such an image in a further member "ucr".
+#define GUARD "(needs a newer mesos-marathon) "
+
+// Definitions stand in many kinds of records, so this searches all members.
+static bool unguard_images(struct migrating *state, struct arena *arena, struct json_tree *json)
+{
+    const struct json_tree *decoy = json_tree_get(json_tree_get(json, "ucr"), "image");
+    const char *image = json_tree_text(json_tree_get(json, "docker"), "image");
+    bool is_changed = false;
+    if (json_tree_has(json, "container") && text_starts_with(json_tree_text(decoy, "id"), GUARD)) {
+        json_tree_remove(json, "ucr");
+        is_changed = true;
+    }
+    // Where 0.4.0 has rewritten the record, the runtime is lost, and the name stays invalid.
+    if (strcmp(json_tree_text(json, "runtime"), RUNTIME_OCI) == 0 &&
+        text_starts_with(image, GUARD)) {
+        json_tree_find(json_tree_find(json, "docker"), "image")->text += strlen(GUARD);
+        is_changed = true;
+    }
+    JSON_TREE_FOREACH (json, member)
+        is_changed |= unguard_images(state, arena, member);
+    return is_changed;
+}
+
+// A preempted element was stored as a failed one with a flag. A row begins with its number of
+// elements, their state, their fate and their flags.
+static bool store_preempted_as_such(struct migrating *state, struct arena *arena,
+                                    struct json_tree *page)
+{
+    enum { FLAG_PREEMPTED = 32768 };
+    bool is_changed = false;
+    (void)state;
+    JSON_TREE_FOREACH (json_tree_get(page, "rows"), row) {
+        struct json_tree *flags = row->count > 3 ? row->first->next->next->next : NULL;
+        if (flags == NULL || (strtoll(flags->text ?: "", NULL, 10) & FLAG_PREEMPTED) == 0)
+            continue;
+        flags->text = arena_printf(arena, "%lld", strtoll(flags->text, NULL, 10) - FLAG_PREEMPTED);
+        for (struct json_tree *cell = row->first->next; cell != flags; cell = cell->next)
+            if (strtoll(cell->text ?: "", NULL, 10) == ELEMENT_FAILED)
+                cell->text = arena_printf(arena, "%d", ELEMENT_PREEMPTED);
+        is_changed = true;
+    }
+    return is_changed;
+}
+
+static const struct json_tree *find_last_action(const struct json_tree *deployment, const char *id)
+{
+    const struct json_tree *last = NULL;
+    JSON_TREE_FOREACH (json_tree_get(deployment, "steps"), step)
+        JSON_TREE_FOREACH (step, action)
+            last = strcmp(json_tree_text(action, "app"), id) == 0 ? action : last;
+    return last;
+}
+
+// Works out from the app's last action what the entry sets. During a change in steps, it also
+// gives the app's record its former definition, which only the entry had.
+static void complete_entry(struct migrating *state, struct arena *arena,
+                           const struct json_tree *deployment, struct json_tree *entry,
+                           const struct json_tree *action)
+{
+    const char *key = arena_printf(arena, "app%s", json_tree_text(entry, "id"));
+    const char *type = json_tree_text(action, "action");
+    const struct json_tree *before = json_tree_get(entry, "before");
+    struct json_tree *app = read_json(state, arena, key);
+    const Marathon__App *former = definition_load(arena, json_tree_get(before, "definition"));
+    const Marathon__App *now =
+        app != NULL ? definition_load(arena, json_tree_get(app, "definition")) : NULL;
+    bool sets_definition = true, sets_number = true;
+    if (former != NULL && now != NULL) {
+        size_t part = (size_t)json_tree_integer(action, "part"), count = (size_t)now->instances;
+        sets_definition =
+            strcmp(type, plan_name(PLAN_SCALE)) != 0 || !plan_is_scaling_only(former, now);
+        sets_number = !sets_definition || former->instances != now->instances;
+        if (strcmp(type, plan_name(PLAN_RESTART)) == 0 && !json_tree_is_true(action, "done") &&
+            former->instances > 0 && rollout_target(now, part, count) < count &&
+            !json_tree_is_true(deployment, "return")) {
+            json_tree_set(app, "former", json_tree_copy(arena, before));
+            json_tree_set(app, "part", json_tree_new_integer(arena, (int64_t)part));
+            put_json(state, key, app);
+        }
+    }
+    json_tree_set(entry, "definition", json_tree_new_bool(arena, sets_definition));
+    json_tree_set(entry, "number", json_tree_new_bool(arena, sets_number));
+}
+
+// In 0.1.0, a deployment's entries did not say what they set, and also listed unchanged apps.
+static bool complete_deployment(struct migrating *state, struct arena *arena,
+                                struct json_tree *deployment)
+{
+    struct json_tree *entries = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (json_tree_get(deployment, "changed"), one) {
+        if (json_tree_has(one, "number") || one->type != JSON_TREE_OBJECT)
+            return false;
+        const struct json_tree *action = find_last_action(deployment, json_tree_text(one, "id"));
+        if (action == NULL)
+            continue;
+        json_tree_add(entries, json_tree_copy(arena, one));
+        complete_entry(state, arena, deployment, entries->last, action);
+    }
+    if (json_tree_get(deployment, "changed")->count == 0)
+        return false;
+    json_tree_set(deployment, "changed", entries);
+    return true;
+}
+
+// 0.4.0 stored only the user of a reservation that no app holds. The service learns the rest from
+// the offers.
+static void make_strays_of_seen_users(struct migrating *state)
+{
+    struct map strays = MAP_INIT; // key -> the user
+    MAP_FOREACH (&state->records, entry) {
+        const struct record_value *value = entry->value;
+        if (!text_starts_with(entry->key, "seen-user/"))
+            continue;
+        const char *id = entry->key + strlen("seen-user/");
+        const char *key = arena_printf(state->arena, "stray/%s", id);
+        if (!map_has(&state->records, key))
+            map_put(&strays, key, arena_strndup(state->arena, value->bytes, value->size));
+        migrating_put(state, entry->key, NULL, 0);
+    }
+    MAP_FOREACH (&strays, entry) {
+        struct json_tree *stray = doc_parse(
+            state->arena, "{\"role\":\"*\",\"used\":true,\"doubted\":true,\"spare\":true}");
+        json_tree_set(stray, "user", json_tree_new(state->arena, JSON_TREE_TEXT, entry->value));
+        put_json(state, entry->key, stray);
+    }
+    map_free(&strays);
+}
+
+// A release that knew no strays may have given such a reservation to an app.
+static void drop_claimed_strays(struct migrating *state)
+{
+    MAP_FOREACH (&state->records, entry)
+        if (text_starts_with(entry->key, "stray/") &&
+            map_has(&state->records,
+                    arena_printf(state->arena, "reservation/%s", entry->key + strlen("stray/"))))
+            migrating_put(state, entry->key, NULL, 0);
+}
+
+// Before 0.6.0, a restore did not note the newest version. So no change counts as made since.
+static bool complete_restore(struct migrating *state, struct arena *arena, struct json_tree *json)
+{
+    (void)state;
+    if (json->type != JSON_TREE_OBJECT || json_tree_has(json, "version"))
+        return false;
+    json_tree_set(json, "version", json_tree_new_integer(arena, INT64_MAX));
+    return true;
+}
+
+static void make_format_2(struct migrating *state)
+{
+    change_each(state, "", unguard_images);
+    change_each(state, "batch-page/", store_preempted_as_such);
+    change_each(state, "deployment/", complete_deployment);
+    change_each(state, "restored", complete_restore);
+    make_strays_of_seen_users(state);
+    drop_claimed_strays(state);
+    // Until when 0.4.0 knew all tasks, and the compatibility level of 0.6.0.
+    static const char *const obsolete[] = {"known", "origin"};
+    for (size_t i = 0; i < ARRAY_COUNT(obsolete); i++)
+        if (map_has(&state->records, obsolete[i]))
+            migrating_put(state, obsolete[i], NULL, 0);
+}
+
+static void (*const migrations[])(struct migrating *state) = {
+    make_format_2,
+};
+static_assert(FORMAT_FIRST + ARRAY_COUNT(migrations) == SERVICE_FORMAT);
+
+const struct format marathon_format = {FORMAT_KEY, SERVICE_FORMAT, migrations};

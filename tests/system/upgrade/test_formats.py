@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A daemon migrates no state without a copy, and refuses one of a newer format. test_states.py has the migrations themselves."""
+
+import contextlib
+import pathlib
+import sqlite3
+
+import pytest
+
+import cli as command_line
+from harness import PATIENCE, wait_for
+from lib.states import records
+from marathon_service import Marathon
+
+
+def make_state(cluster, kind):
+    """Returns a daemon that has stopped, a function that starts it, its file, and the key of its format."""
+    master = cluster.start_master(registry="replicated_log")
+    if kind == "service":
+        service = Marathon(cluster, master).start()
+        service.change("POST", "/v2/apps", {"id": "/a", "cmd": "true", "instances": 0}, 201)
+        service.kill()
+        return service, service.launch, pathlib.Path(service.flags["work_dir"], "marathon.db"), "format"
+    agent = cluster.start_agent(master)
+    daemon, name, key = (master, "registry.db", "schema") if kind == "master" else (agent, "meta/agent.db", "format")
+    daemon.stop()
+    return daemon, daemon.start, pathlib.Path(daemon.flags["work_dir"], name), key
+
+
+def set_format(path, key, number):
+    with contextlib.closing(sqlite3.connect(path)) as db, db:
+        assert db.execute("UPDATE entries SET value = CAST(? AS BLOB), sum = NULL WHERE key = ?", (str(number), key)).rowcount == 1
+
+
+def list_copies(path):
+    return list(path.parent.glob("*.before-upgrade-*.db"))
+
+
+@pytest.mark.parametrize("kind", ["master", "service", "agent"])
+def test_a_newer_format_is_refused(cluster, kind):
+    daemon, start, path, key = make_state(cluster, kind)
+    assert list_copies(path) == []  # A new state needs none.
+    set_format(path, key, 999)
+    before = records.read_file(path)
+    assert start().process.wait(20 * PATIENCE) == 1
+    assert "A newer release has stored format 999" in daemon.read_log() and "restore the copy" in daemon.read_log()
+    assert records.read_file(path) == before
+    if kind != "agent":
+        words = ["group", "restore", "--check", *(["--marathon"] if kind == "service" else []), str(path)]
+        done = command_line.Cli(cluster, cluster.masters[0]).run(words)
+        assert done.returncode != 0 and b"A newer release has stored format 999" in done.stderr
+
+
+@pytest.mark.parametrize("kind", ["master", "service", "agent"])
+def test_no_migration_without_a_copy(cluster, kind):
+    daemon, start, path, key = make_state(cluster, kind)
+    set_format(path, key, 1)
+    before, files = records.read_file(path), {one: one.read_bytes() for one in path.parent.glob(path.name + "*")}
+    start()
+    wait_for(lambda: records.read_file(path)[key] != b"1", 20, daemon.read_log)
+    daemon.kill()
+    copy, = list_copies(path)
+    assert records.read_file(copy) == before
+
+    # The same state again, while a directory has the name of its copy.
+    for one in path.parent.glob(path.name + "*"):
+        one.unlink()
+    for one, content in files.items():
+        one.write_bytes(content)
+    copy.unlink()
+    copy.mkdir()
+    assert start().process.wait(20 * PATIENCE) == 1
+    assert "Nothing was migrated" in daemon.read_log() and records.read_file(path) == before
