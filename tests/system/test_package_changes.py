@@ -60,8 +60,7 @@ def test_a_first_installation_with_a_mistake(shop, marathon):  # noqa: F811
     assert shop.installed()["options"] == {"greeting": "wrong"}
     assert "shop runs" in shop.run("update", "--set=greeting=right", "--force")
     assert marathon.get("/v2/deployments") == [] and desk_of(marathon)["tasksHealthy"] == 1
-    # Earlier releases read the options from any app.
-    assert {app["labels"]["MESOS_PACKAGE_OPTIONS"] for app in marathon.get("/v2/apps")["apps"]} == {'{"greeting":"right"}'}
+    assert shop.installed()["options"] == {"greeting": "right"}
 
 
 def test_it_is_removed_by_force(shop, marathon):  # noqa: F811

@@ -296,7 +296,7 @@ struct unreachable_agent {
     int64_t since_ns;  // wall clock
     int64_t noted_at;  // monotonic: when this master marked it, or loaded that mark
     struct list tasks; // task.by_agent: its unreachable tasks
-    char *hostname;    // NULL if an earlier release marked it
+    char *hostname;    // NULL if that is not known
     char *pid;         // NULL if that is not known
     char *address;     // its key in master->unreachable_at; or NULL
     // "FRAMEWORK/TASK": tasks from before a failover that their frameworks have asked about

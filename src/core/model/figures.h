@@ -16,7 +16,7 @@ enum figure_unit { FIGURE_COUNT, FIGURE_HOURS, FIGURE_MEGABYTES };
 struct figure {
     const char *name; // as in the JSON
     enum figure_unit unit;
-    bool is_set;    // false: an earlier release has made the row
+    bool is_set;    // false: the row lacks it
     uint64_t count; // with FIGURE_COUNT
     double amount;  // with the other units
 };

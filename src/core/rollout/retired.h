@@ -18,6 +18,6 @@ extern const struct retired_setting retired_settings[];
 extern const size_t retired_setting_count;
 
 const struct retired_setting *settings_find_retired(enum settings_daemon daemon, const char *name);
-// Returns the values for a daemon of the previous release, with its retired settings switched on.
+// Returns the values for such a daemon, with its retired settings switched on.
 Meseta__Settings__Values *settings_add_retired(struct arena *arena, enum settings_daemon daemon,
                                                const Meseta__Settings__Values *values);

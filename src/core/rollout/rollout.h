@@ -25,7 +25,7 @@ struct rollout_peer {
     struct list link;
     const char *node;
     bool is_on_master; // of an agent: its node is a master's, so it gets a trial first
-    bool is_older;     // it runs the previous release, and so needs the retired settings
+    bool is_older;     // it still needs the retired settings (retired.h)
     // It may call rollout_forget for this peer.
     void (*send)(struct rollout_peer *peer, const Meseta__Settings__Values *values);
     // The rest is from its last report.

@@ -11,7 +11,7 @@
 struct cluster_note;
 
 // Reads the note, or writes an empty note. Call it before replica_open, which leaves a file that
-// this takes for a sign of an earlier release. It blocks. Returns NULL for a bad URL.
+// cluster_note_is_missing would count. It blocks. Returns NULL for a bad URL.
 struct cluster_note *cluster_note_open(struct env *env, const char *work_dir, const char *zk);
 struct cluster_note *cluster_note_free(struct cluster_note *note); // NULL is fine; returns NULL
 

@@ -6,7 +6,7 @@
 // is provisional for a day, and gives way once to the id of
 //
 // - another master that has noted it for the same --zk, or
-// - an agent, if an earlier release has run in the leader's work_dir, and has left no note.
+// - an agent, if the note in the leader's work_dir is missing (cluster_note_is_missing).
 
 #pragma once
 

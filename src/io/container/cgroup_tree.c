@@ -2,8 +2,8 @@
 //
 // Trees of cgroups: walking, killing and removing them, and recognizing ours. Others may use the
 // same root, such as a systemd slice with services in it. So an agent marks the cgroups that it
-// makes with its own id, and treats only those as orphans. Some earlier releases left the id out.
-// The first release set no marks. Its cgroups have a UUID as their name, and a process whose
+// makes with its own id, and treats only those as orphans. Earlier releases left the id out,
+// or set no mark. A cgroup without a mark has a UUID as its name, and a process whose
 // environment names a sandbox of this agent.
 
 #include <dirent.h>

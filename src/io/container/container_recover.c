@@ -236,7 +236,7 @@ static void find_processes(struct container *container, pid_t supervisor)
         container->session = session_new(supervisor, container->spec->sandbox);
 }
 
-// An earlier release or Apache Mesos has left the container in the agent's unit. There systemd may
+// The container is in the agent's unit, as after Apache Mesos. There systemd may
 // have taken it out of its cgroups, so that find_processes has missed those.
 static void leave_unit(struct container *container)
 {

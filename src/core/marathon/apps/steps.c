@@ -207,13 +207,6 @@ void steps_recover(struct app *app)
     const struct deployed *own = deployed(app);
     if (!app->is_removed && (own->former == NULL || !own->former->is_good))
         recover_good(app);
-    // An earlier release may have finished the change, and left the app's record as it was.
-    if (!steps_remain(app) || own->change != NULL)
-        return;
-    struct census c = app_census(app);
-    if (c.old == 0 && c.fresh - c.waiting > steps_target(app, c.alive) &&
-        c.alive == app->current.spec.instances)
-        steps_set_former(app, NULL, 0);
 }
 
 bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *action)

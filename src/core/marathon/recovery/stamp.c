@@ -55,7 +55,7 @@ void epochs_resume(struct marathon *m)
     while (map_has(&all->by_id, all->current));
     all->loaded_version = m->last_version;
     if (m->framework_id[0] == '\0')
-        epochs_keep_current(m); // so that it is not taken for an earlier release's state
+        epochs_keep_current(m); // so that epochs_are_new does not hold for it
 }
 
 void epochs_keep_current(struct marathon *m)

@@ -49,7 +49,7 @@ void epochs_begin(struct marathon *m);
 void epochs_free(struct marathon *m);
 void epochs_resume(struct marathon *m);        // draws the current one; call after the load
 void epochs_keep_current(struct marathon *m);  // stores it before its first launch
-bool epochs_are_new(const struct marathon *m); // an earlier release's state has none yet
+bool epochs_are_new(const struct marathon *m); // a state from before the stamps has none yet
 void epochs_note_restore(struct marathon *m);
 // After a damaged record was deleted, no stamp proves that its task was given up.
 void epochs_disown(struct marathon *m);

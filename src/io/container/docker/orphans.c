@@ -92,7 +92,7 @@ static const struct lookup_kind sandboxes_lookup = {
     .find = find_sandboxes,
     .free = sandboxes_free,
     .what = "The work directory",
-    .complaint = "does not answer, so Docker containers of an earlier release stay",
+    .complaint = "does not answer, so Docker containers that have it as their label stay",
 };
 
 // ---- a sweep ----

@@ -9,7 +9,7 @@
 //   images/<name>       an image's configuration and layers (StoredImage as JSON); percent-encoded
 //   images/<name>@<id>  the same for an older version that containers may still use
 //   agents/<id>/        a copy of an agent's notes of the images in use (image_use.h)
-//   agents/<dev>-<ino>  a link to the notes themselves; earlier releases have only this
+//   agents/<dev>-<ino>  a link to the notes themselves; an agent may have only this
 //   has-private         is there once a task's own logins have been used (pull.c)
 //   pruned              the store's mark; each prune replaces it
 //   staging/            parts being made or deleted, and the claims of running pulls

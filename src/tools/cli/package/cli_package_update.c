@@ -100,29 +100,6 @@ static int wait_for_all(struct cli *cli, const char *id, const struct json_tree 
     }
 }
 
-// Copies the newest options to all apps, since earlier releases read them from any one. A sick
-// package is skipped, because that deployment would not end. So is an autoscaled app: a deployment
-// holds its number, and waits for instances that drain or find no room.
-static int spread_options(struct cli *cli, const struct json_tree *installed, struct error *err)
-{
-    struct json_tree *json, *answer = NULL,
-                            *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    const char *options = cli_json_text(cli, json_tree_get(installed, "options"));
-    if (strcmp(json_tree_text(installed, "state"), "running") != 0)
-        return 0;
-    int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
-        if (cli_package_has(installed, json_tree_text(app, "id")) &&
-            !json_tree_has(app, "autoscale") &&
-            strcmp(cli_package_label(app, PACKAGE_OPTIONS_LABEL), options) != 0)
-            json_tree_add(changes, cli_package_relabel(cli, installed, app));
-    // The change itself is done, so a refusal here is no failure.
-    (void)send_changes(cli, changes, "", &answer, NULL);
-    return answer != NULL ? cli_app_wait(cli, json_tree_text(answer, "deploymentId"), err) : 0;
-}
-
 // ---- updating ----
 
 struct update {
@@ -409,8 +386,6 @@ int cli_package_update(struct cli *cli, struct error *err)
     if (r == 0)
         r = cli_app_check(cli, "/v2/groups", cli_json_text(cli, u.group),
                           json_tree_text(answer, "version"), err);
-    if (r == 0)
-        r = spread_options(cli, after, err);
     if (r != 0)
         return r;
     const char *state = json_tree_text(after, "state");
@@ -441,9 +416,7 @@ static int set_number(struct cli *cli, const struct json_tree *installed, const 
     if (r == 0 && !json_tree_has(app, "autoscale"))
         r = cli_app_check(cli, "/v2/apps", cli_json_text(cli, changes),
                           json_tree_text(answer, "version"), err);
-    if (r == 0)
-        r = cli_package_find_installed(cli, json_tree_text(installed, "id"), &installed, err);
-    return r == 0 ? spread_options(cli, installed, err) : r;
+    return r;
 }
 
 static int check_number(const struct json_tree *app, const char *package, uint64_t number,

@@ -3,7 +3,7 @@
 // Asks the executors of a run's tasks for their time limit and their use, and gives them a new
 // limit (model/task_message.h).
 //
-// Messages may get lost, and earlier releases ignore these. So only an answer counts. A request
+// Messages may get lost, and an executor may ignore these. So only an answer counts. A request
 // that lacks one gets a provisional reply, and the shell repeats the request for a while. A new
 // limit is sent until the executor has named it, also after a restart. Answers are not stored.
 //

@@ -4,7 +4,7 @@
 
 #include "marathon/agents/nodes.h"
 
-// The sbatch of earlier releases names a partition only by this label, and by a constraint.
+// If sbatch has no list of partitions, it names one only by this label, and by a constraint.
 #define SLURM_LABEL "slurm.partition"
 
 enum { NAMES_SIZE_MAX = 255 };
