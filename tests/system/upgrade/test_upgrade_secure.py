@@ -176,6 +176,7 @@ def go_back(site):
         node.door.stop()
         daemon = node.master or node.agent
         node.door.programs = daemon.programs = site.old
+        daemon.flags.pop("masters", None)  # It lists only those that had joined before. The package takes them from the roster.
         node.start_door()
         daemon.start()
     secure.masters.wait_whole()
@@ -207,7 +208,7 @@ def test_a_majority_migrates_and_the_copies_lead_back(secure, programs):
         site.reinstall(node, BIN)
         secure.masters.wait_whole()
     site.check()
-    secure.mesos("admin", "user", "remove", "user1", "--yes")
+    secure.mesos("admin", "user", "remove", "user1")
     secure.wait_for_roster()
 
     go_back(site)
