@@ -67,7 +67,7 @@ def test_all_masters_are_lost(lab):
     before = r1.check(LIST_ETC)
     status, said = r1.run("mesos cluster restore --yes small.tar")
     assert status != 0 and "Make room" in said and r1.check(LIST_ETC) == before, said
-    reader.follow("Restore the cluster")
+    reader.follow("Restore the cluster", "Let users in")
     assert r1.check("cat " + RULE) == "777\n"
     assert r1.check("cd /etc/mesos; stat -c '%a %U:%G' private for-daemon linked").splitlines() == [
         "750 root:mesos", "640 root:mesos", "600 root:root"]

@@ -78,6 +78,7 @@ def test_all_machines_are_lost(lab, tmp_path):
     r1.check("rm /etc/ssh/ssh_config.d/lab.conf")  # it accepts any host key
     assert len(reader.steps[-2].commands.replace("\\\n", "").splitlines()) == 6
     reader.follow("After the loss of all machines")
+    r1.check("mesos user confirm --yes")
     assert ask(r1, DIGEST) == rows
 
     # The status names the volume that no app mounts. Its node was a master.

@@ -223,11 +223,6 @@ bool access_take_lost_roster(struct access *a, const Meseta__Roster__Roster *los
 // ---- the hold on logins after a restore (hold.c) ----
 
 bool access_is_held(const struct access *a, const Meseta__Roster__Roster__Account *account);
-// Whether the hold needs a lost roster, even one without any change since the backup.
-bool access_wants_roster(const struct access *a);
-// Ends the hold if the cluster knows enough, and returns whether it has. The keys of `returned` are
-// the machines with a registered agent.
-bool access_review_hold(struct access *a, const struct map *returned);
 
 // ---- projects (projects.c) ----
 

@@ -81,7 +81,7 @@ int access_change_settings(struct access *a, const Meseta__Access__Settings *set
     }
     cluster.has_is_closing = cluster.is_closing = settings->is_closing && cluster.is_locking;
     if (settings->ends_hold)
-        cluster.hold = NULL;
+        cluster.has_holds_logins = cluster.holds_logins = false;
     if (settings->has_lifetime_seconds)
         cluster.lifetime_seconds = settings->lifetime_seconds;
     int r = access_check_lifetime(cluster.lifetime_seconds, err);

@@ -80,7 +80,6 @@ void access_note_secret(struct access *a, const char *owner, const char *name, b
 void access_begin_hold(struct access *a);
 // Marks the secrets of held accounts in the roster. The copies are in the arena.
 void access_show_hold(const struct access *a, struct arena *arena, Meseta__Roster__Roster *roster);
-void access_note_roster(struct access *a); // a node has shown one that is no older than the backup
 
 // groups.c
 // Gives a group that role, and its users what follows from that. The role "none" removes it.

@@ -357,13 +357,11 @@ size_t access_repeat_removals(struct access *a, const Meseta__Roster__Roster *la
 
 bool access_take_lost_roster(struct access *a, const Meseta__Roster__Roster *lost)
 {
-    // A roster since the restore could undo what an admin has granted again.
-    if (!access_cluster(a)->has_lost_version || lost->version < access_cluster(a)->lost_version ||
-        !is_of_lost_masters(a, lost))
-        return false;
-    access_note_roster(a);
     Meseta__Access__Cluster cluster = *access_cluster(a);
-    if (lost->version == cluster.lost_version)
+    if (!cluster.has_lost_version || lost->version <= cluster.lost_version)
+        return false;
+    // A roster since the restore could undo what an admin has granted again.
+    if (!is_of_lost_masters(a, lost))
         return false;
     cluster.lost_version = lost->version;
     // The restored rosters pass it, whatever the clocks say: an equal version means equal content.

@@ -190,8 +190,7 @@
       "mesos cluster authority")                                                                   \
     K(LOGINS_HELD, "logins_held", WARNING, "cluster",                                              \
       "The restored users cannot log in, since some may have been removed after the backup.",      \
-      "Bring back or remove each agent of the backup. Or remove those who have left, and run "     \
-      "`mesos user confirm`.",                                                                     \
+      "Remove those who have left, and run `mesos user confirm`.", \
       "mesos user list")                                                                           \
     K(ALERT_FAILED, "alert_failed", WARNING, "cluster",                                            \
       "Alerts are not delivered: {1}. The leading master keeps them, and tries again.",            \

@@ -143,6 +143,7 @@ def test_bad_backups_are_refused_and_a_good_one_brings_the_nodes_back(secure):
     wait_for(r1.launch_service(work_dir=r1.service_dir).serves, 30, "the service")
     wait_for(lambda: [task["id"] for task in r1.service.tasks("web")] == tasks, 30, "the task of before")
     assert "earlier" in secure.mesos("admin", "usage", "--by=name")
+    secure.mesos("admin", "user", "confirm", "--yes")
     assert secure.mesos("ann", "app", "list", "-q").split() == ["/web"]
     secure.mesos("ann", "job", "submit", "--wait", "--sandbox", "--cpus=0.1", "--secret=KEY", "--", "sh", "-c", 'test "$KEY" = saved')
 
@@ -213,6 +214,7 @@ def test_a_restore_revives_nobody_and_believes_no_forged_removal(secure):
     roster = secure.masters.ask("GET", "/meseta/roster").json()
     assert read_roles(roster) == {"ada": "admin", "ann": "member", "bob": "none", "vic": "viewer", "kept": "member", "ci": "none",
                                   "renewed": "member"}
+    secure.mesos("admin", "user", "confirm", "--yes")
     wait_for(lambda: try_logins() == [200, 401, 401], 30, "the end of the hold")
     assert roster["projects"][0]["accounts"] == ["ada"]
     assert sorted(secure.mesos("admin", "machine", "list", "-q").split()) == ["a1", "a2", "r1"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who gets in after a restore: the traces of later removals count, and logins are held while nobody knows."""
+"""Who gets in after a restore: the traces of later removals count, and logins are held until an admin confirms them."""
 
 import json
 import os
@@ -141,7 +141,20 @@ def test_logins_are_held_until_an_admin_confirms(secure):
     wait_for(lambda: not story.is_held(), 30, "the end of the warning")
 
 
-def test_logins_are_held_until_every_agent_has_returned(secure):
+def test_a_rehearsal_removes_nobody(secure):
+    story = Story(secure, agents=0)
+    lose(secure["m1"])
+    story.restore()
+    wait_for(story.r1.launch_service(work_dir=story.r1.service_dir).serves, 30, "the service")
+    story.remove()
+    story.save("saved/removal-r1.tar")
+    os.mkdir(secure.cluster.path("saved/other"))
+    os.mkfifo(secure.cluster.path("saved/other/registry.db"))
+    said = Target(secure, "r2").restore(story.older, "--check")
+    assert read_names(said.stdout, "Users:") == {"ann", "bob", "ci", "kept"} and "removal-r1.tar is newer" in said.stderr
+
+
+def test_an_agent_that_was_off_lets_nobody_in(secure):
     story = Story(secure, agents=2)
     m1, a1, a2 = secure.machines
     a1.agent.stop()
@@ -156,6 +169,8 @@ def test_logins_are_held_until_every_agent_has_returned(secure):
     wait_for(story.is_held, 30, "the warning")
     assert story.list_admitted() == set()
     a2.agent.start()
+    secure.wait_registered(a2.agent)
+    story.confirm()
     story.wait_for_admitted("ann", "kept")
     story.check_removals()
 

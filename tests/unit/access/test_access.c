@@ -668,27 +668,16 @@ static bool is_held(const char *name)
     return access_is_held(a, access_get(a, ACCESS_ACCOUNTS, name));
 }
 
-static void test_a_hold_needs_a_roster_and_an_agent(void **state)
+static void test_no_roster_ends_a_hold(void **state)
 {
     (void)state;
-    struct map none = MAP_INIT, all = MAP_INIT;
-    MAP_FOREACH (access_table(a, ACCESS_MACHINES), entry)
-        map_put(&all, entry->key, a);
     put_login("ci", NULL, "old");
     const Meseta__Roster__Roster *saved = copy_roster();
-    Meseta__Roster__Roster older = *saved;
-    older.version--;
     restore("m2");
-    assert_false(access_take_lost_roster(a, &older));
-    assert_false(access_review_hold(a, &all));
-    assert_false(access_take_lost_roster(a, saved)); // it has no removal, but shows that
-    assert_false(access_review_hold(a, &none));
-    assert_true(is_held("ci"));
+    assert_false(access_take_lost_roster(a, saved));
     assert_int_equal(access_repeat_removals(a, copy_roster(), now, NULL, NULL), 0);
-    assert_true(access_review_hold(a, &all));
-    assert_false(is_held("ci"));
+    assert_true(is_held("ci"));
     expect_account("ci", "member", "old");
-    map_free(&all);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -725,7 +714,7 @@ int main(void)
         TEST(test_grants_since_a_restore_outlast_a_lost_roster),
         TEST(test_a_grant_yields_to_a_later_removal),
         TEST(test_a_lost_roster_with_the_restored_version_counts),
-        TEST(test_a_hold_needs_a_roster_and_an_agent),
+        TEST(test_no_roster_ends_a_hold),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -78,7 +78,7 @@ export default {
   authority_exposed: ['Um master que foi removido conhece a chave da CA do cluster.',
     'Traga uma nova da sua organização com `mesos cluster authority replace --certificate=FILE --key=FILE`. Com --own o cluster cria a própria, que os clientes que só confiam na sua organização recusam.'],
   logins_held: ['Os usuários restaurados não podem entrar, pois alguns podem ter sido removidos depois do backup.',
-    'Traga de volta ou remova cada agente do backup. Ou remova quem saiu e execute `mesos user confirm`.'],
+    'Remova quem saiu e execute `mesos user confirm`.'],
   alert_failed: ['Os alertas não são entregues: {1}. O master líder os guarda e tenta de novo.',
     'Corrija o programa ou o webhook da configuração `alert`. O log do master líder tem a saída de um programa.'],
   setting_overridden: ['O mesos-{1} em {0} tem flags locais que se sobrepõem às configurações do cluster: {2}.',

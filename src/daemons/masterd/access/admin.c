@@ -516,7 +516,7 @@ static void serve_accounts(void *ctx, struct http_request *r)
         put_table(s, open_answer(&answer), "accounts", ACCESS_ACCOUNTS, put_account);
         put_table(s, &answer.w, "groups", ACCESS_GROUPS, put_group);
         put_table(s, &answer.w, "laptops", ACCESS_LAPTOPS, put_laptop);
-        if (access_cluster(s->core)->hold != NULL)
+        if (access_cluster(s->core)->holds_logins)
             json_key_bool(&answer.w, "has_hold", true);
         send_answer(s, r, &answer);
     }

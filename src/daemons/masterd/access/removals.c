@@ -71,20 +71,6 @@ void access_give_up_removed_agents(struct master_access *s)
             master_machine_revoke(m, owner->value, env_now(s->server->env), ignore_agent, NULL);
 }
 
-void access_tend_hold(struct master_access *s)
-{
-    struct master *m = s->server->core;
-    struct map returned = MAP_INIT;
-    if (access_cluster(s->core)->hold == NULL)
-        return;
-    MAP_FOREACH (&m->agent_owners, owner)
-        if (map_has(&m->agents, owner->key))
-            map_put(&returned, owner->value, m);
-    if (access_review_hold(s->core, &returned))
-        log_info("All agents of the backup are back or removed, so the restored logins count");
-    map_free(&returned);
-}
-
 static bool is_signed(struct master_access *s, struct arena *arena,
                       const Meseta__Roster__Roster *roster)
 {
@@ -114,9 +100,8 @@ static void serve_removals(void *ctx, struct http_request *r)
         if (access_take_lost_roster(s->core, lost) &&
             access_repeat_removals(s->core, lost, access_now(s), on_removal, s->server) > 0)
             api_audit(r, "repeat the removals since the backup", NULL);
-        // The door asks the other nodes only for newer rosters.
-        uint64_t seen = access_wants_roster(s->core) ? 0 : access_cluster(s->core)->lost_version;
-        buf_printf(&answer, "{\"version\":%llu}", (unsigned long long)seen);
+        buf_printf(&answer, "{\"version\":%llu}",
+                   (unsigned long long)access_cluster(s->core)->lost_version);
         access_respond(s, r, &answer);
     } else {
         http_respond_text(r, 400, "No master of this cluster has signed the roster");

@@ -79,7 +79,7 @@ void master_access_judge(const struct master_server *server, struct instant now)
     };
     if (signer->is_exposed || signer->expires - now.wall / NS_PER_S <= WARNING_S)
         troubles_raise(server->core->troubles, &trouble, now);
-    if (access_cluster(s->core)->hold != NULL)
+    if (access_cluster(s->core)->holds_logins)
         troubles_raise(server->core->troubles,
                        &(struct trouble){.kind = TROUBLE_LOGINS_HELD, .subject = "cluster"}, now);
     access_settings_judge(s, now);
@@ -363,7 +363,6 @@ static void do_chores(struct timer *timer, struct instant now)
         return;
     access_tidy(s->core, access_now(s), watch_clock(s, now));
     access_tend_groups(s);
-    access_tend_hold(s);
     access_tend_seats(s);
     access_tend_authority(s);
     access_settings_tend(s);

@@ -171,7 +171,6 @@ void access_put_signed_roster(struct master_access *s, struct buf *out); // as J
 void access_repeat_own_removals(struct master_access *s);
 // For a new leader, which must not wait for the agents of nodes that the restore has removed.
 void access_give_up_removed_agents(struct master_access *s);
-void access_tend_hold(struct master_access *s); // ends the hold on logins; once a second
 
 // ---- seats.c ----
 

@@ -440,10 +440,9 @@ const struct cli_command cli_user_commands[] = {
      .run = run_user_add},
     {.name = "user confirm",
      .summary = "After a restore, let the backup's users and service accounts log in.",
-     .help = "It lists them, and asks. First remove those who have left since the backup. `mesos "
-             "user add` admits a single user.",
+     .help = "It lists them, and asks. First remove those who have left since the backup.",
      .flags = {YES},
-     .examples = {{"user confirm", "when the nodes of the backup do not return"}},
+     .examples = {{"user confirm", "the last step of a restore"}},
      .has_output = true,
      .run = run_user_confirm},
     {.name = "user invite",

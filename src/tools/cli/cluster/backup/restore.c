@@ -463,19 +463,10 @@ static int start(const struct restore *a, struct error *err)
 
 static void tell_hold(const struct restore *a)
 {
-    struct json_tree *json;
-    struct error ignored;
-    bool has_ended =
-        a->starts &&
-        cli_access_ask(a->cli, "GET", "/meseta/accounts", NULL, &json, &ignored) == 0 &&
-        !json_tree_is_true(json, "has_hold");
     if (list_users(a) == NULL)
         return;
-    if (!has_ended)
-        cli_say(a->cli,
-                "The users above cannot log in yet, since some may have been removed after the "
-                "backup. Once all other nodes have returned, the cluster knows. If there are none, "
-                "or some stay away, remove those who have left, and run: sudo mesos user confirm");
+    cli_say(a->cli, "The users above cannot log in yet. Remove the users, nodes and secrets that "
+                    "have gone since the backup, and run: sudo mesos user confirm");
     cli_say(a->cli, "Laptops must log in again.");
 }
 
@@ -515,17 +506,20 @@ static int restore(struct restore *a, struct error *err)
     if ((r = contents_read(cli->words[0], cli->arena, &a->contents, err)) != 0)
         return cli_wrap(err, r == -EACCES ? CLI_ERROR_DENIED : CLI_ERROR_FAILED, "%s is refused",
                         cli->words[0]);
-    traces_repeat(cli, cli->words[0], &a->contents, &a->gone);
+    a->mark = arena_printf(cli->arena, "%s %lld\n", c->registry.cluster.id,
+                           (long long)c->registry.content.taken_at);
+    if (!cli_has_flag(cli, "check") && (r = find_interrupted(a, err)) < 0)
+        return r;
+    const bool is_staged = r > 0; // so further traces would come too late
+    if (!is_staged)
+        traces_repeat(cli, cli->words[0], &a->contents, &a->gone);
     describe(a);
     if (cli_has_flag(cli, "check")) {
         cli_story_note("done", "checked");
         return 0;
     }
-    a->mark = arena_printf(cli->arena, "%s %lld\n", c->registry.cluster.id,
-                           (long long)c->registry.content.taken_at);
     (void)umask(022);
-    r = find_interrupted(a, err);
-    if (r < 0 || (r == 0 && (r = become_master(a, err)) != 0))
+    if (!is_staged && (r = become_master(a, err)) != 0)
         return r;
     if ((r = unstage(a, a->work_dir, PART_REGISTRY, err)) == 0 &&
         (r = unstage(a, a->work_dir, USAGE_FILE, err)) == 0 &&

@@ -5,9 +5,9 @@
 //
 //   - in a backup beside the given one, or in the directory of the scheduled backups. Anybody may
 //     have put a file there, so it must have the cluster's secret key of permits;
-//   - in a member's directory that `mesos cluster leave` has set aside. Only root makes those, so a
-//     master in common is enough.
+//   - in a member's directory that `mesos cluster leave` has set aside, which only root can do.
 //
+// It must have a master in common with the backup, or else it may be a rehearsal's.
 // Each trace counts, and not only the newest, since a roster forgets revoked keys after a while.
 
 #include <dirent.h>
@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "access/access.h"
 #include "base/mem.h"
@@ -54,12 +55,23 @@ static void repeat(struct search *s, const char *path, const Meseta__Roster__Ros
                                      s);
 }
 
+static bool shares_master(const struct search *s, const struct roster *roster)
+{
+    WIRE_FOREACH (roster_message(roster), masters, master)
+        if (roster_find_master(s->restored->roster, master->key) != NULL)
+            return true;
+    return false;
+}
+
 static void read_backup(struct search *s, const char *directory, const char *name)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_CONTENTS struct contents other = CONTENTS_INIT;
     const char *path = arena_printf(arena, "%s/%s", directory, name);
     struct error why;
+    struct stat file;
+    if (stat(path, &file) < 0 || !S_ISREG(file.st_mode))
+        return;
     if (contents_read(path, arena, &other, &why) != 0) {
         if (text_starts_with(name, "removal-") || text_starts_with(name, "scheduled-"))
             fprintf(stderr, "Warning: %s may have later removals, but %s\n", cli_clean(arena, path),
@@ -69,17 +81,18 @@ static void read_backup(struct search *s, const char *directory, const char *nam
     if (strcmp(successor_find_permit_key(arena, other.access),
                successor_find_permit_key(arena, s->restored->access)) != 0)
         return;
+    if (!shares_master(s, other.roster)) {
+        if (other.registry.content.taken_at > s->restored->registry.content.taken_at)
+            fprintf(stderr,
+                    "Warning: %s is newer, but has other masters, as after a rehearsal. Its "
+                    "removals are not repeated.\n",
+                    cli_clean(arena, path));
+        return;
+    }
     // Either may be the newer, since they were not saved at one moment.
     const Meseta__Roster__Roster stored = access_make_roster(other.access, arena);
     repeat(s, path, &stored);
     repeat(s, path, roster_message(other.roster));
-}
-
-// Devices and pipes stay closed.
-static int may_be_backup(const struct dirent *entry)
-{
-    return entry->d_name[0] != '.' && (entry->d_type == DT_REG || entry->d_type == DT_DIR ||
-                                       entry->d_type == DT_LNK || entry->d_type == DT_UNKNOWN);
 }
 
 static void search_directory(struct search *s, const char *path)
@@ -90,7 +103,7 @@ static void search_directory(struct search *s, const char *path)
     if (realpath(path, directory) != NULL) {
         if (map_put(&s->directories, directory, s) != NULL)
             return;
-        count = scandir(directory, &entries, may_be_backup, alphasort);
+        count = scandir(directory, &entries, NULL, alphasort);
     }
     if (count < 0) {
         if (errno != ENOENT)
@@ -108,12 +121,9 @@ static void search_directory(struct search *s, const char *path)
 static void read_folder(struct search *s, const char *folder)
 {
     struct roster *roster;
-    bool shares_master = false;
     if (membership_read_roster(folder, &roster, NULL) != 0)
         return;
-    WIRE_FOREACH (roster_message(roster), masters, master)
-        shares_master |= roster_find_master(s->restored->roster, master->key) != NULL;
-    if (shares_master)
+    if (shares_master(s, roster))
         repeat(s, folder, roster_message(roster));
     roster_free(roster);
 }

@@ -182,6 +182,11 @@ static int bring_rosters(struct cli *cli, const struct address *leader,
                       "The master has not taken %s; type the command again", path);
             return TRY_LATER;
         }
+        if (reply.status != 200 && reply.status != 400 && reply.status != 404)
+            fprintf(
+                stderr,
+                "Warning: the master refuses %s (status %d), so it repeats no removal from it.\n",
+                path, (int)reply.status);
     }
     return 0;
 }
