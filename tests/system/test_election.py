@@ -340,7 +340,7 @@ def test_a_write_of_a_deposed_leader_is_refused(cluster, zk):
         assert "Registered agent" not in master.read_log()
         entries = [e for b in client.children("/mesos/log_replicas/meseta/entries")
                    for e in client.children("/mesos/log_replicas/meseta/entries/" + b)]
-        assert entries == [zookeeper.CLUSTER_ENTRY]
+        assert sorted(entries) == zookeeper.FIRST_ENTRIES
     master.restart()
     cluster.wait_registered(agent, wait_leader([master]), 20)
 
@@ -361,7 +361,7 @@ def test_a_write_whose_fate_is_unknown_is_done_once(cluster, zk, what):
             assert after == before + 1
             root = "/mesos/log_replicas/meseta/entries"
             entries = [e for b in client.children(root) for e in client.children(root + "/" + b)]
-            assert sorted(entries) == ["agents%2F" + cluster.find_registration(agent, master)["id"], zookeeper.CLUSTER_ENTRY]
+            assert sorted(entries) == ["agents%2F" + cluster.find_registration(agent, master)["id"], *zookeeper.FIRST_ENTRIES]
         assert is_leader(master)
         agent.stop(signal.SIGUSR1)
         master.stop()

@@ -133,7 +133,7 @@ class World:
             with open(path, encoding="ascii") as file:
                 assert file.read() == "started\n"
         assert self.elected() == [self.leader]
-        assert self.registry()[1] == sorted("agents%2F" + agent_id for agent_id in self.ids) + [zookeeper.CLUSTER_ENTRY]
+        assert self.registry()[1] == sorted("agents%2F" + agent_id for agent_id in self.ids) + zookeeper.FIRST_ENTRIES
 
     def restart(self):
         """All that ended is started again."""
@@ -183,7 +183,7 @@ class World:
         wait_for(lambda: self.leader.metrics()["master/slaves_unreachable"] == AGENTS, 30, "the agents to be unreachable")
         for task in self.tasks:
             self.scheduler.wait_update(task, "TASK_UNREACHABLE")
-        assert self.registry()[1] == [zookeeper.CLUSTER_ENTRY] + sorted("unreachable%2F" + agent_id for agent_id in self.ids)
+        assert self.registry()[1] == zookeeper.FIRST_ENTRIES + sorted("unreachable%2F" + agent_id for agent_id in self.ids)
         self.network.heal()
 
     def stop_leader(self):

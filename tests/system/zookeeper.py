@@ -21,7 +21,7 @@ from harness import find_port, wait_for
 JARS = ["/usr/share/java/" + name for name in ("zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")]
 # Debian's releases can lose changes when their servers are killed or cut off again and again (docs/mesos/backup.md).
 NEWER_JARS = [os.path.join(harness.ROOT, "tests/system/jvm/jars", name + "-3.9.6.jar") for name in ("zookeeper", "zookeeper-jute")]
-CLUSTER_ENTRY = "capabilities%2FAGENT_UPDATE"  # the registry keeps the cluster's id there
+FIRST_ENTRIES = ["capabilities%2FAGENT_UPDATE", "schema"]  # Each registry has these, for the cluster's id and its format.
 LOG = """log4j.rootLogger=WARN, console
 log4j.appender.console=org.apache.log4j.ConsoleAppender
 log4j.appender.console.layout=org.apache.log4j.PatternLayout
