@@ -57,6 +57,11 @@ def mock_daemon(answers, number=None):
             server.shutdown()
 
 
+def describe_standby(version):
+    """The answers of a mesos-marathon that forwards /v2/info to a leader of today."""
+    return {"/v2/info": {"buildref": "meseta-0.7.0"}, "/v1/openapi.json": {"info": {"version": version}, "paths": "x" * 400_000}}
+
+
 def wait_verdict(daemon, mock, is_served):
     wait_for(lambda: mock.frames or REMEDY in daemon.read_log(), 20, daemon.read_log)
     assert mock.frames == is_served and (REMEDY in daemon.read_log()) != is_served
@@ -105,8 +110,7 @@ def test_an_agent_leaves_a_much_newer_master(cluster):
 
 
 @pytest.mark.parametrize("answers, is_served", [({"/version": {"meseta_version": "0.5.0"}}, False),
-                                                ({"/v2/info": {"buildref": "meseta-0.5.0"}}, False),
-                                                ({"/v2/info": {"buildref": "meseta-0.6.0"}}, True)])
+                                                (describe_standby("0.5.0"), False), (describe_standby("0.6.0"), True)])
 def test_a_member_of_a_group_asks_another(cluster, answers, is_served):
     port = find_port()
     with mock_daemon(answers) as mock:

@@ -27,9 +27,12 @@ unsigned protocol_of_answer(const char *json, size_t size)
     const char *build = json_tree_text(tree, "buildref");
     const char *release = text_starts_with(build, mark) ? build + strlen(mark)
                                                         : json_tree_text(tree, "meseta_version");
-    return release[0] != '\0' && strverscmp(release, PROTOCOL_PREVIOUS_RELEASE) < 0
-               ? PROTOCOL_TOO_OLD
-               : PROTOCOL_NONE;
+    if (release[0] == '\0')
+        release = json_tree_text(json_tree_get(tree, "info"), "version");
+    if (release[0] == '\0')
+        return PROTOCOL_NONE;
+    return strverscmp(release, PROTOCOL_PREVIOUS_RELEASE) < 0 ? PROTOCOL_TOO_OLD
+                                                              : PROTOCOL_PREVIOUS;
 }
 
 int protocol_check(unsigned number, const char *peer, const char *self, struct error *err)

@@ -18,15 +18,18 @@
 #define PROTOCOL_HEADER "Meseta-Protocol"
 #define PROTOCOL_TEXT "7"
 #define PROTOCOL_PREVIOUS_RELEASE "0.6.0"
-enum { PROTOCOL_NONE = 0, PROTOCOL_TOO_OLD = 5, PROTOCOL_OWN = 7 };
+enum { PROTOCOL_NONE = 0, PROTOCOL_TOO_OLD = 5, PROTOCOL_PREVIOUS = 6, PROTOCOL_OWN = 7 };
 
-// Masters and agents name their release at the first path, and mesos-marathon at the second.
+// Masters and agents name their release at the first path. A mesos-marathon names its leader's at
+// the second, and its own at the third, also while no member of its group leads.
 #define PROTOCOL_DAEMON_PATH "/version"
 #define PROTOCOL_SERVICE_PATH "/v2/info"
+#define PROTOCOL_MEMBER_PATH "/v1/openapi.json"
 
 // Returns the number in a PROTOCOL_HEADER, or PROTOCOL_NONE for NULL and for any other text.
 unsigned protocol_of_header(const char *value);
-// Returns PROTOCOL_TOO_OLD if an answer of those paths names such a release, else PROTOCOL_NONE.
+// Returns the number of the release that an answer of those paths names: PROTOCOL_TOO_OLD or
+// PROTOCOL_PREVIOUS. Mesos and Marathon name none, and get PROTOCOL_NONE.
 unsigned protocol_of_answer(const char *json, size_t size);
 // Returns -EPROTONOSUPPORT unless this program works with that number. `peer` and `self` name both
 // sides in the error, such as "the agent". PROTOCOL_NONE passes.

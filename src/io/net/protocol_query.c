@@ -8,7 +8,7 @@
 
 #define QUERY_TIMEOUT_NS (3 * NS_PER_S)
 
-enum { ANSWER_SIZE_MAX = 64 * 1024 };
+enum { ANSWER_SIZE_MAX = 1024 * 1024 };
 
 struct protocol_query {
     struct env *env;
@@ -31,7 +31,7 @@ static void ask(struct protocol_query *q)
 {
     const struct http_call_options options = {
         .method = "GET",
-        .target = q->asks_service ? PROTOCOL_SERVICE_PATH : PROTOCOL_DAEMON_PATH,
+        .target = q->asks_service ? PROTOCOL_MEMBER_PATH : PROTOCOL_DAEMON_PATH,
         .timeout_ns = QUERY_TIMEOUT_NS,
     };
     http_client_ask(q->client, &options, &q->answer, on_answer, q);
