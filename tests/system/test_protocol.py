@@ -32,7 +32,7 @@ def mock_daemon(answers, number=None):
 
         def do_GET(self):
             is_link = self.path.endswith("/link")
-            body = json.dumps(answers.get(self.path, {})).encode()
+            body = json.dumps(answers[self.path]).encode() if self.path in answers else b""
             self.send_response(101 if is_link else 200 if self.path in answers else 404)
             if number is not None:
                 self.send_header("Meseta-Protocol", number)
@@ -124,6 +124,22 @@ def test_a_command_asks_a_service_without_a_number(cluster, build, is_served):
     with FakeService(answers, protocol="") as service:
         done = Cli(cluster).run(["ingress", "list", service.flag])
     assert (done.returncode, REMEDY.encode() in done.stderr) == ((0, False) if is_served else (FAILED, True)), done.stderr
+
+
+@pytest.mark.parametrize("command, path", [("ingress list", "/v2/ingress"), ("volume list", "/v2/volumes"), ("job info 7", None)])
+@pytest.mark.parametrize("build", ["62f0c48", "meseta-0.6.0"])
+def test_a_command_names_the_route_that_marathon_lacks(cluster, command, path, build):
+    with FakeService({"GET /v2/info": [{"buildref": build}]}, protocol="") as service:
+        done = Cli(cluster).run([*command.split(), service.flag])
+    expected = f"{path or ''}. This command needs Meseta's mesos-marathon"
+    assert done.returncode != 0 and (expected.encode() in done.stderr) == (build == "62f0c48"), done.stderr
+
+
+@pytest.mark.parametrize("version", [{"version": "1.11.0"}, {"meseta_version": "0.6.0"}])
+def test_a_command_names_the_route_that_mesos_lacks(cluster, version):
+    with mock_daemon({"/version": version}) as mock:
+        done = Cli(cluster).run(["usage", "--master=" + mock.address])
+    assert done.returncode != 0 and (b"This command needs Meseta's master" in done.stderr) == ("version" in version), done.stderr
 
 
 def test_a_command_asks_no_further_if_it_gets_a_number(cluster):

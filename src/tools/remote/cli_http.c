@@ -463,9 +463,12 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
         usleep(PAUSE_US);
     }
     // The masters check their agents, and a door's socket leads to a service on another machine.
-    if (r < 0 || known != NULL || address->is_agent || address_is_socket(address))
+    if (r < 0 || address->is_agent || address_is_socket(address))
         return r;
-    unsigned number = ret_answer->protocol ?: ask_protocol(cli, request);
+    unsigned number = known != NULL ? *known : ret_answer->protocol ?: ask_protocol(cli, request);
+    ret_answer->protocol = number;
+    if (known != NULL)
+        return 0;
     map_put(&cli->http->protocols, server, mem_dup(&number, sizeof(number)));
     struct error refusal;
     if (protocol_check(number, server, "this command", &refusal) == 0)

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "net/protocol.h"
 #include "net/tls.h"
 #include "remote/cli_installed.h"
 #include "remote/cli_login_token.h"
@@ -196,6 +197,13 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
     } else {
         r = ask_around(cli, request, ret_answer, err);
     }
+    // Apache's master explains a 404 unless it lacks the route.
+    if (r == 0 && ret_answer->status == 404 && ret_answer->size == 0 &&
+        ret_answer->protocol == PROTOCOL_NONE && !address_is_socket(&cli->leader))
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "The master at %s:%u has no %.*s. This command needs Meseta's master",
+                         cli->leader.host, cli->leader.port, (int)strcspn(request->target, "?"),
+                         request->target);
     return r != 0 ? r : cli_http_check(ret_answer, "The master", CLI_MASTER_LOGIN, err);
 }
 

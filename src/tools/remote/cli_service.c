@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "membership/membership_client.h"
+#include "net/protocol.h"
 #include "net/tls.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
@@ -242,6 +243,18 @@ static int ask_leader(struct cli *cli, struct cli_request *request, struct cli_a
 
 // ---- requests ----
 
+// Whether Marathon or Metronome has routes below the target's first two parts.
+static bool is_known_to_marathon(const char *target)
+{
+    static const char *const roots[] = {
+        "/v2/apps", "/v2/deployments", "/v2/groups", "/v2/info", "/v2/leader",
+        "/v2/pods", "/v2/queue",       "/v2/tasks",  "/v1/jobs", "/v1/scheduled-jobs"};
+    for (size_t i = 0; i < ARRAY_COUNT(roots); i++)
+        if (text_starts_with(target, roots[i]))
+            return true;
+    return false;
+}
+
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
                 struct json_tree **ret_json, struct error *err)
 {
@@ -277,6 +290,12 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     const char *quote = answer.warning != NULL ? strchr(answer.warning, '"') : NULL;
     if (quote != NULL && (answer.status >= 300 || text_starts_with(target, "/v1/")))
         cli_app_print_warning(cli, arena_strndup(cli->arena, quote + 1, strcspn(quote + 1, "\"")));
+    bool is_marathon = answer.protocol == PROTOCOL_NONE && !address_is_socket(address);
+    if (answer.status == 404 && is_marathon && !is_known_to_marathon(target))
+        return error_set(
+            err, CLI_ERROR_NOT_FOUND,
+            "The service at %s:%u has no %.*s. This command needs Meseta's mesos-marathon",
+            address->host, address->port, (int)strcspn(target, "?"), target);
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, body != NULL, &text);

@@ -113,7 +113,7 @@ struct cli_answer {
     char *location;    // the redirect's target, in the arena; may be NULL
     char *warning;     // the header Warning, likewise
     unsigned code;     // of a refusal, from base/codes.h; 0: the server has given none
-    unsigned protocol; // of the server (net/protocol.h); 0: it has given none
+    unsigned protocol; // of the server (net/protocol.h); Mesos and Marathon have 0
     const char *body;
     size_t size;    // `body` is followed by a NUL
     bool has_begun; // on_data was called, so a retry would repeat data
