@@ -16,7 +16,6 @@ enum {
     TEXT_MAX = 64 * 1024, // attributes are shorter
     STEP_SIZE = 8,
     WORKSPACE_MIN = 64, // ints; PCRE2 asks for 20 at least
-    REPEAT_MAX = 1000,  // as RE2
     MATCH_CALLS_MAX = 1000,
 };
 

@@ -5,15 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-struct cluster_claim registry_find_cluster(const struct store_item *items, size_t count)
-{
-    struct cluster_claim claim = {0};
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(items[i].key, CLUSTER_KEY) == 0)
-            cluster_entry_decode(items[i].value, items[i].size, &claim, NULL);
-    return claim;
-}
-
 bool registry_is_blank(const struct store_item *items, size_t count)
 {
     return count == 0 || (count == 1 && strcmp(items[0].key, CLUSTER_KEY) == 0);

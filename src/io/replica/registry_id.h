@@ -7,8 +7,6 @@
 #include "model/cluster_id.h"
 #include "store/store.h"
 
-// The claim is empty if the registry has no id, or if its entry is damaged.
-struct cluster_claim registry_find_cluster(const struct store_item *items, size_t count);
 // Whether there is no entry, apart from the id that each new registry gets.
 bool registry_is_blank(const struct store_item *items, size_t count);
 // The claim of a registry.db; empty if that is missing or cannot be read. It blocks.

@@ -33,10 +33,9 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
 
 // ---- images (cli_app_image.c) ----
 
-const char *cli_app_image(const struct json_tree *app);         // its name, or ""
-const char *cli_app_digest(const struct json_tree *app);        // of its tag; NULL: none is known
-const char *cli_app_configured_at(const struct json_tree *app); // its last change of definition
-bool cli_app_has_data(const struct json_tree *app);             // in a named or a persistent volume
+const char *cli_app_image(const struct json_tree *app);  // its name, or ""
+const char *cli_app_digest(const struct json_tree *app); // of its tag; NULL: none is known
+bool cli_app_has_data(const struct json_tree *app);      // in a named or a persistent volume
 enum cli_lookup_need {
     CLI_LOOKUP_REQUIRED,   // a failure is an error
     CLI_LOOKUP_WANTED,     // a failure is a warning, and gives NULL

@@ -32,11 +32,6 @@ const char *cli_app_digest(const struct json_tree *app)
     return strchr(cli_app_image(app), '@') == NULL ? digest : NULL;
 }
 
-const char *cli_app_configured_at(const struct json_tree *app)
-{
-    return json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
-}
-
 int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err)
 {
     const char *path = cli_app_path(cli, "/v2/images", json_tree_text(app, "id"), "");
