@@ -30,6 +30,7 @@
 
 #include "contain.h"
 #include "container/output_handover.h"
+#include "env/clock.h"
 #include "output_copy.h"
 #include "supervise.h"
 
@@ -223,17 +224,10 @@ static int be_task(void *argument)
 
 // ---- the parent ----
 
-static int64_t read_clock(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
-}
-
 // Waits until the descriptor is readable. False: the deadline has passed.
 static bool await(int fd, int64_t deadline)
 {
-    int64_t left = deadline - read_clock();
+    int64_t left = deadline - env_read_clock(CLOCK_MONOTONIC);
     struct timespec timeout = {.tv_nsec = left > 0 ? (long)left : 0};
     return ppoll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, &timeout, NULL) > 0;
 }
@@ -299,7 +293,7 @@ char *contain_start_task(struct order_reader reader, const char *order_start,
         return NULL;
     task.user = user;
     supervise_note_task(ORDER_TASK_BEGUN, 0, 0);
-    int64_t began = read_clock();
+    int64_t began = env_read_clock(CLOCK_MONOTONIC);
     int pidfd, status = -1;
     pid_t pid = start(&task, began, &pidfd);
     if (pid < 0) {

@@ -25,6 +25,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/clock.h"
 
 enum {
     ID_TEXT_SIZE = 16,
@@ -47,18 +48,11 @@ struct getent {
     FILE *output; // reads `text`; NULL if getent has failed, or has printed nothing
 };
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 // Returns 0 or an errno code.
 static int read_in_time(int fd, struct buf *text)
 {
-    int64_t deadline = now_ms() + GETENT_MS;
-    for (int64_t left; (left = deadline - now_ms()) > 0;) {
+    int64_t deadline = env_read_ms() + GETENT_MS;
+    for (int64_t left; (left = deadline - env_read_ms()) > 0;) {
         char piece[4096];
         int ready = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)left);
         if (ready == 0)

@@ -9,13 +9,12 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "dashboard/internal.h"
+#include "env/clock.h"
 #include "model/task_state.h"
 
 int64_t dashboard_cpu_ns(void)
 {
-    struct timespec time;
-    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time) == 0);
-    return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
+    return env_read_clock(CLOCK_THREAD_CPUTIME_ID);
 }
 
 enum { TIMED_STEP = 16 }; // time one step in 16: reading the clock costs as much as a step

@@ -14,22 +14,17 @@
 #include "container/container.h"
 #include "container/order_write.h"
 #include "container/pause.h"
-
-static int64_t read_clock(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
-}
+#include "env/clock.h"
 
 int64_t lease_read_clock(const struct containerizer *c)
 {
-    return c->driver != NULL ? read_clock() : 0;
+    return c->driver != NULL ? env_read_clock(CLOCK_BOOTTIME) : 0;
 }
 
 static bool is_paused(const struct container *container)
 {
-    return container != NULL && container->lease_end != 0 && container->lease_end <= read_clock() &&
+    return container != NULL && container->lease_end != 0 &&
+           container->lease_end <= env_read_clock(CLOCK_BOOTTIME) &&
            container->state != CONTAINER_DESTROYING;
 }
 
@@ -107,7 +102,7 @@ void lease_begin(struct container *container)
     struct containerizer *c = container->owner;
     if (c->driver == NULL || container->spec->is_docker)
         return;
-    container->lease_end = c->lease_end != 0 ? c->lease_end : read_clock();
+    container->lease_end = c->lease_end != 0 ? c->lease_end : env_read_clock(CLOCK_BOOTTIME);
     watch(c);
 }
 
@@ -147,7 +142,7 @@ void lease_renew(struct containerizer *c, int64_t end)
 int64_t lease_resume(struct containerizer *c, const char *container_id)
 {
     struct container *container = map_get(&c->containers, container_id);
-    int64_t now = read_clock();
+    int64_t now = env_read_clock(CLOCK_BOOTTIME);
     if (!is_paused(container) || c->lease_end <= now || pause_holds_back(container))
         return 0;
     int64_t paused_ns = now - container->lease_end;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "env/clock.h"
 #include "env/env_internal.h"
 
 #define LONG_NS (100 * NS_PER_MS) // longer turns are logged

@@ -22,16 +22,10 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "env/clock.h"
 #include "env/env_internal.h"
 
 // ---- clocks and randomness ----
-
-int64_t env_read_clock(clockid_t clock)
-{
-    struct timespec ts;
-    CHECK(clock_gettime(clock, &ts) == 0);
-    return (int64_t)ts.tv_sec * NS_PER_S + ts.tv_nsec;
-}
 
 struct instant env_refresh_now(struct env *env)
 {

@@ -73,7 +73,6 @@ struct env {
     struct timer thread_retry; // set while creating a thread fails
 };
 
-int64_t env_read_clock(clockid_t clock); // ns
 void env_signals_close(struct env *env); // runs the loop until all closed handles are freed
 void env_busy_begin(struct env *env);    // the loop is about to run
 void env_busy_end_turn(struct env *env);

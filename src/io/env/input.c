@@ -11,6 +11,7 @@
 // The clock thus advances by LATE_NS whenever all waiting input has been read once. A dead peer is
 // found even by a process that never catches up.
 
+#include "env/clock.h"
 #include "env/env_internal.h"
 
 #define LATE_NS (100 * NS_PER_MS)

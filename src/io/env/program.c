@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "env/clock.h"
 #include "env/env_internal.h"
 
 enum { FDS_MAX = 8, READ_STEP = 16 * 1024, FILE_SIZE_MAX = 16 << 20, KILL_WAIT_MS = 1000 };

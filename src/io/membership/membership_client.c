@@ -16,6 +16,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/clock.h"
 #include "membership/door_pass.h"
 #include "membership/laptop.h"
 #include "membership/membership.h"
@@ -215,9 +216,7 @@ static int get_machines_trust(const char *folder, struct tls_trust **ret_trust, 
 // Reads a clock that goes on while the laptop sleeps, and that nobody sets.
 static int64_t read_boot_clock(void)
 {
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return time_from_s(now.tv_sec) + now.tv_nsec;
+    return env_read_clock(CLOCK_BOOTTIME);
 }
 
 // A failure is kept for a moment too. Otherwise each waiting handshake would wait for the masters.

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "env/clock.h"
 
 #define ERASE "\r\033[K"
 #define NEWS_S 2.0       // between two plain lines, and before the first
@@ -119,9 +120,7 @@ static struct {
 
 static double read_clock(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)env_read_clock(CLOCK_MONOTONIC) / NS_PER_S;
 }
 
 // Returns 0 unless a line can be redrawn. A command in the background must not draw over a prompt.

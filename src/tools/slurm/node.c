@@ -23,6 +23,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "container/output_handover.h"
+#include "env/clock.h"
 #include "env/task_process.h"
 #include "model/preemption.h"
 #include "model/task_message.h"
@@ -332,16 +333,9 @@ static void send_signal(struct node *node, enum slurm_target target, int signal)
     node_signal_groups(&groups, true, signal);
 }
 
-int64_t node_now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 bool node_is_in_grace(const struct node *node)
 {
-    return node_now_ms() < node->grace_ends_ms;
+    return env_read_ms() < node->grace_ends_ms;
 }
 
 static void terminate(struct node *node, bool is_out_of_time)
@@ -357,7 +351,7 @@ static void terminate(struct node *node, bool is_out_of_time)
     node_steps_tell(node, what);
     node->terminate_ms = 0;
     node->is_ending = true;
-    node->grace_ends_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+    node->grace_ends_ms = env_read_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
     node_steps_refuse_waiting(node);
     if (!is_out_of_time)
         node_steps_break(node);
@@ -393,7 +387,7 @@ static bool warn_of_preemption(struct node *node)
         return false;
     send_signal(node, target, signal);
     node->terminate_ms =
-        node_now_ms() + 1000 * (int64_t)(node->preemption_grace_s - SLURM_PREEMPTION_TERM_S);
+        env_read_ms() + 1000 * (int64_t)(node->preemption_grace_s - SLURM_PREEMPTION_TERM_S);
     node->is_ending = node->rank > 0; // no further order comes when the script has ended
     return true;
 }
@@ -401,7 +395,7 @@ static bool warn_of_preemption(struct node *node)
 // A second SIGTERM for the same end could interrupt a program that saves its work.
 static void take_sigterm(struct node *node, bool is_out_of_time)
 {
-    bool is_echo = node_now_ms() < node->echo_ends_ms;
+    bool is_echo = env_read_ms() < node->echo_ends_ms;
     node->echo_ends_ms = 0;
     node->is_out_of_time |= is_out_of_time;
     if (!is_echo && (is_out_of_time || !warn_of_preemption(node)))
@@ -452,7 +446,7 @@ static void take_signals(struct node *node, int fd, bool may_call)
         take_sigterm(node, false);
     if (has_exits) // only now, so that a step which that SIGTERM has ended counts as cancelled
         reap(node);
-    if (node->terminate_ms != 0 && node_now_ms() >= node->terminate_ms)
+    if (node->terminate_ms != 0 && env_read_ms() >= node->terminate_ms)
         terminate(node, false);
 }
 
@@ -524,7 +518,7 @@ static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
     int warning = (int)words_get_number(&node->spec, "signal");
-    int64_t start_ms = node_now_ms();
+    int64_t start_ms = env_read_ms();
     struct node_memory memory = node_memory_find(node->arena);
     bool is_young = memory.folder != NULL;
     node_firewall_expect(&node->firewall);
@@ -544,7 +538,7 @@ static void serve(struct node *node, int signals, int listener)
         node_steps_run(node, items + ARRAY_COUNT(own));
         take_signals(node, signals, accepts);
         follow_other_node(node);
-        if (node->kill_ms > 0 && node_now_ms() >= node->kill_ms)
+        if (node->kill_ms > 0 && env_read_ms() >= node->kill_ms)
             task_process_signal_all(SIGKILL, NULL);
         if (is_young && !node->is_over)
             node_memory_watch(&memory);
@@ -560,7 +554,7 @@ static void serve(struct node *node, int signals, int listener)
             close(fd);
         else if (fd >= 0)
             node_steps_add(node, fd, NODE_STEP);
-        if (warning != 0 && node_now_ms() >= start_ms + 1000 * find_warning_time(node)) {
+        if (warning != 0 && env_read_ms() >= start_ms + 1000 * find_warning_time(node)) {
             send_signal(node, words_get_number(&node->spec, "signal_to"), warning);
             warning = 0;
         }

@@ -59,7 +59,6 @@ struct node {
 };
 
 int slurm_node_main(void);
-int64_t node_now_ms(void);
 bool node_is_in_grace(const struct node *node); // all have just had SIGTERM for the job's end
 // Prepares a child for exec: signals, limits, a session of its own, and the work directory.
 void node_enter_child(const struct node *node, const struct words *spec, const int fds[3]);

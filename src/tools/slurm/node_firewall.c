@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "env/clock.h"
 #include "slurm/node.h"
 
 // Linux tries a connection for two minutes, so even the longest pause misses none.
@@ -55,7 +56,7 @@ static const char *find_unanswered(struct arena *arena, struct launch_ports port
 
 void node_firewall_expect(struct node_firewall *firewall)
 {
-    int64_t soon_ms = node_now_ms() + PAUSE_MIN_MS;
+    int64_t soon_ms = env_read_ms() + PAUSE_MIN_MS;
     firewall->pause_ms = PAUSE_MIN_MS;
     if (firewall->next_ms == 0 || firewall->next_ms > soon_ms)
         firewall->next_ms = soon_ms;
@@ -64,9 +65,9 @@ void node_firewall_expect(struct node_firewall *firewall)
 const char *node_firewall_look(struct node *node)
 {
     struct node_firewall *firewall = &node->firewall;
-    if (firewall->ports.first == 0 || firewall->has_told || node_now_ms() < firewall->next_ms)
+    if (firewall->ports.first == 0 || firewall->has_told || env_read_ms() < firewall->next_ms)
         return NULL;
-    firewall->next_ms = node_now_ms() + firewall->pause_ms;
+    firewall->next_ms = env_read_ms() + firewall->pause_ms;
     firewall->pause_ms =
         2 * firewall->pause_ms < PAUSE_MAX_MS ? 2 * firewall->pause_ms : PAUSE_MAX_MS;
     const char *address = find_unanswered(node->arena, firewall->ports);

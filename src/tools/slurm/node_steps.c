@@ -19,6 +19,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "env/clock.h"
 #include "slurm/node.h"
 #include "slurm/pmi.h"
 
@@ -91,7 +92,7 @@ static void warn_tasks(const struct node *node, struct node_step *step)
 {
     if (step->kill_ms > 0)
         return;
-    step->kill_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+    step->kill_ms = env_read_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
     if (node_is_in_grace(node))
         return;
     list_tasks(step, &step->warned);
@@ -439,7 +440,7 @@ static void take_frame(struct node *node, struct node_step *step, const struct s
         node->hears_of_end |= frame->task != SLURM_BREAK_LOST_NODE;
         // The executor knows nothing of this end.
         if (frame->task == SLURM_BREAK_LOST_DAEMON && node->kill_ms == 0)
-            node->kill_ms = node_now_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
+            node->kill_ms = env_read_ms() + 1000 * (int64_t)SLURM_KILL_WAIT_S;
     } else if (frame->type == SLURM_END) {
         node->hears_of_end = true;
         node->is_out_of_time |= frame->task == 1;
@@ -511,7 +512,7 @@ static bool outlives_link(const struct node *node, struct node_step *step)
         return false;
     slurm_link_close(&step->link);
     warn_tasks(node, step);
-    return node_now_ms() < step->kill_ms;
+    return env_read_ms() < step->kill_ms;
 }
 
 void node_steps_add(struct node *node, int fd, enum node_role role)

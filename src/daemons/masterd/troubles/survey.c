@@ -9,6 +9,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/clock.h"
 #include "masterd/access/secure.h"
 #include "masterd/flags.h"
 #include "masterd/identity.h"
@@ -22,14 +23,6 @@
 enum { PAUSE_PER_WORK = 50 };
 
 // ---- surveys ----
-
-// Returns this thread's CPU time, so that a busy node does not make a survey look costly.
-static int64_t processor_ns(void)
-{
-    struct timespec used;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return used.tv_sec * NS_PER_S + used.tv_nsec;
-}
 
 static void judge_leader(struct master_troubles *t, struct instant now)
 {
@@ -74,7 +67,7 @@ static void go_on(struct env_hook *hook, struct instant now)
     struct master_server *server = t->server;
     if (server->failed)
         return;
-    int64_t began = processor_ns();
+    int64_t began = env_read_clock(CLOCK_THREAD_CPUTIME_ID);
     bool is_done = !server->recovered;
     for (bool goes_on = !is_done; goes_on; goes_on = !is_done && !env_piece_is_over())
         is_done = master_survey_step(server->core, &t->survey, now);
@@ -91,7 +84,7 @@ static void go_on(struct env_hook *hook, struct instant now)
         troubles_find_causes(t->set, name_node, server);
         troubles_alerts_review(t, now);
     }
-    t->spent_ns += processor_ns() - began;
+    t->spent_ns += env_read_clock(CLOCK_THREAD_CPUTIME_ID) - began;
     if (!is_done) {
         env_in_background(server->env, hook);
         return;

@@ -34,6 +34,7 @@
 #include "base/mem.h"
 #include "container/archive/pack.h"
 #include "container/archive/staging.h"
+#include "env/clock.h"
 
 enum {
     SETTLING_S = 2, // exceeds the granularity of timestamps, and the time of a direct write
@@ -177,22 +178,15 @@ static int run_pass(struct moment *m)
     return 0;
 }
 
-static int64_t read_clock_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 // Runs passes while they get shorter. The pause then has to copy only what changed during the last.
 static int catch_up(struct moment *m)
 {
     int r = run_pass(m);
     m->stages_cold = staging_has_room(&m->staging, m->cold_bytes + m->cold_bytes / 8);
     for (int64_t former = INT64_MAX; r == 0;) {
-        int64_t began = read_clock_ms();
+        int64_t began = env_read_ms();
         r = run_pass(m);
-        int64_t took = read_clock_ms() - began;
+        int64_t took = env_read_ms() - began;
         if (took < SHORT_PASS_MS || took > former - former / 4)
             break;
         former = took;

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/clock.h"
 #include "membership/membership.h"
 #include "net/protocol.h"
 #include "replica/backup.h"
@@ -97,9 +98,7 @@ struct write {
 // A lease must run out while the machine is suspended, which the loop's clock does not count.
 static int64_t clock_now(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
+    return env_read_clock(CLOCK_BOOTTIME);
 }
 
 static void touch(struct member *m)

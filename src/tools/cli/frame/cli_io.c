@@ -25,6 +25,7 @@
 #include "base/timer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/cli_lines.h"
+#include "env/clock.h"
 #include "remote/cli_curl.h"
 #include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
@@ -211,20 +212,13 @@ static size_t give_input(char *data, size_t size, size_t count, void *ctx)
     return now;
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static void send_input(struct io *io, Mesos__V1__Agent__Call__AttachContainerInput *body)
 {
     const void *packed;
     size_t size = wire_pack(
         &AGENT_CALL(ATTACH_CONTAINER_INPUT, .attach_container_input = body)->base, &packed);
     recordio_put(&io->to_send, packed, size);
-    io->sent_at_ms = now_ms();
+    io->sent_at_ms = env_read_ms();
     resume_input(io);
 }
 
@@ -298,7 +292,7 @@ static void end_terminal(struct io *io)
     static const char keys[] = {KEY_CTRL_D, KEY_CTRL_D};
     send_data(io, keys, sizeof(keys));
     io->end_pause_ms = io->end_pause_ms > 0 ? 2 * io->end_pause_ms : END_PAUSE_MS;
-    io->end_again_at_ms = now_ms() + io->end_pause_ms;
+    io->end_again_at_ms = env_read_ms() + io->end_pause_ms;
 }
 
 static void end_input(struct io *io)
@@ -477,7 +471,7 @@ static void finish_input(struct io *io)
     else if (status == 401 || status == 403)
         fail(io, CLI_ERROR_DENIED, "The agent takes no input for the container from this user");
     else if (status == 0)
-        io->broken_at_ms = now_ms();
+        io->broken_at_ms = env_read_ms();
 }
 
 // libcurl doesn't report an error status or a closed connection while the upload is paused, so
@@ -574,7 +568,7 @@ static void take_signals(struct io *io)
 // Checks the timeouts: no response from the agent, or a broken input connection.
 static void look_at_clock(struct io *io)
 {
-    int64_t now = now_ms();
+    int64_t now = env_read_ms();
     if (io->output_has_ended || io->err.code != 0)
         return;
     if (cli_curl_status(io->output) == 0 && now - io->began_at_ms >= ANSWER_MS)
@@ -608,9 +602,9 @@ static void turn(struct io *io)
     if (reads)
         wait[count++] = (struct curl_waitfd){.fd = STDIN_FILENO, .events = CURL_WAIT_POLLIN};
     curl_multi_poll(io->multi, wait, count, TURN_MS, NULL);
-    if (io->input != NULL && !io->input_has_ended && now_ms() - io->sent_at_ms >= HEARTBEAT_MS)
+    if (io->input != NULL && !io->input_has_ended && env_read_ms() - io->sent_at_ms >= HEARTBEAT_MS)
         send_heartbeat(io);
-    if (io->end_again_at_ms != 0 && !io->input_has_ended && now_ms() >= io->end_again_at_ms)
+    if (io->end_again_at_ms != 0 && !io->input_has_ended && env_read_ms() >= io->end_again_at_ms)
         end_terminal(io);
     take_signals(io);
     if (reads && wait[count - 1].revents != 0 && !io->is_given_up)
@@ -640,7 +634,7 @@ int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_i
     CHECK(io.multi != NULL);
     recordio_reader_init(&io.records, RECORD_SIZE_MAX);
     enter(&io);
-    io.began_at_ms = now_ms();
+    io.began_at_ms = env_read_ms();
     begin_output(&io);
     while (!is_over(&io))
         turn(&io);
