@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/words.h"
 #include "marathon/apps/apps.h"
 #include "marathon/batch/jobs/runs.h"
 #include "marathon/instances/queue.h"
@@ -27,11 +28,6 @@ void roles_free(struct marathon *m)
     mem_free(m->roles->told);
 }
 
-static int compare(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret_roles)
 {
     struct map found = MAP_INIT;
@@ -45,7 +41,7 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     MAP_FOREACH (&found, entry)
         roles[count++] = arena_strdup(arena, entry->key);
     map_free(&found);
-    qsort(roles, count, sizeof(*roles), compare);
+    qsort(roles, count, sizeof(*roles), words_compare);
     *ret_roles = roles;
     return count;
 }

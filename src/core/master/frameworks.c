@@ -16,17 +16,13 @@
 
 #include "allocator/constraints.h"
 #include "base/codes.h"
+#include "base/words.h"
 #include "master/internal.h"
 #include "master/silence.h"
 
 #define RECOVERED_PATIENCE_NS (600 * NS_PER_S)
 
 // ---- checks ----
-
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 const char *master_join_texts(struct arena *arena, const char *const *texts, size_t count)
 {
@@ -51,7 +47,7 @@ static const char *list_strangers(struct arena *arena, const char *const *texts,
     map_free(&found);
     if (stranger_count == 0)
         return NULL;
-    qsort(strangers, stranger_count, sizeof(*strangers), compare_texts);
+    qsort(strangers, stranger_count, sizeof(*strangers), words_compare);
     return arena_printf(arena, "{ %s }", master_join_texts(arena, strangers, stranger_count));
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "model/resource_entry.h"
 #include "model/validate.h"
 #include "wire/wire.h"
@@ -56,11 +57,6 @@ static int validate_ranges(const Mesos__V1__Resource *m, struct error *err)
     return 0;
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int validate_set(const Mesos__V1__Resource *m, struct error *err)
 {
     if (m->scalar != NULL || m->ranges != NULL || m->set == NULL)
@@ -69,7 +65,7 @@ static int validate_set(const Mesos__V1__Resource *m, struct error *err)
     if (count < 2)
         return 0;
     char **items AUTO_FREE = mem_dup(m->set->item, count * sizeof(items[0]));
-    qsort(items, count, sizeof(items[0]), compare_texts);
+    qsort(items, count, sizeof(items[0]), words_compare);
     for (size_t i = 1; i < count; i++)
         if (strcmp(items[i - 1], items[i]) == 0)
             return error_set(err, -EINVAL, "Invalid set resource: duplicated elements");

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/words.h"
 
 // ---- scalars ----
 
@@ -214,11 +215,6 @@ void ranges_put_text(const struct ranges *r, struct buf *out)
 
 // ---- sets ----
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static uint32_t text_set_count(const struct text_set *s)
 {
     return s != NULL ? s->count : 0;
@@ -252,7 +248,7 @@ struct text_set *text_set_new(const char *const *items, size_t count)
         return NULL;
     const char **sorted = mem_alloc(count * sizeof(sorted[0]));
     memcpy(sorted, items, count * sizeof(sorted[0]));
-    qsort(sorted, count, sizeof(sorted[0]), compare_texts);
+    qsort(sorted, count, sizeof(sorted[0]), words_compare);
     size_t kept = 1;
     for (size_t i = 1; i < count; i++)
         if (strcmp(sorted[i], sorted[kept - 1]) != 0)

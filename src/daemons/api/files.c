@@ -28,6 +28,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "model/project.h"
 #include "wire/wire.h"
 
@@ -580,11 +581,6 @@ static void stat_volume(struct api_file_look *l, const char *root, const char *n
         (void)stat(volume, st);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 // The names in the directory, sorted; the caller frees each and the array.
 static size_t list_names(int directory, char ***ret_names)
 {
@@ -609,7 +605,7 @@ static size_t list_names(int directory, char ***ret_names)
     if (dir != NULL)
         closedir(dir);
     if (count > 0)
-        qsort(names, count, sizeof(*names), compare_names);
+        qsort(names, count, sizeof(*names), words_compare);
     *ret_names = names;
     return count;
 }

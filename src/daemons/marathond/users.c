@@ -8,30 +8,21 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/words.h"
 #include "marathond/internal.h"
-
-static bool is_listed(const char *list, const char *name)
-{
-    for (const char *at = list; *at != '\0'; at += strspn(at, LIST_SEPARATORS)) {
-        size_t size = strcspn(at, LIST_SEPARATORS);
-        if (size > 0 && size == strlen(name) && strncmp(at, name, size) == 0)
-            return true;
-        at += size;
-    }
-    return false;
-}
 
 bool users_may_write(const struct marathon_server *server, const struct http_request *r)
 {
     const char *list = server->flags->http_writers, *name = api_principal(r)->name;
     // A request without a user has passed the gate by other means.
-    return list == NULL || name == NULL || is_listed(list, name);
+    return list == NULL || name == NULL || words_have_between(list, LIST_SEPARATORS, name);
 }
 
 static bool is_submitter(const struct marathon_server *server, const char *name)
 {
     const char *list = server->flags->http_submitters;
-    return list != NULL && (strcmp(list, "*") == 0 || is_listed(list, name));
+    return list != NULL &&
+           (strcmp(list, "*") == 0 || words_have_between(list, LIST_SEPARATORS, name));
 }
 
 // The core checks what such a user submits, and whose runs they change.

@@ -18,6 +18,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "container/cgroup_driver.h"
 #include "container/cgroup_mounts.h"
 #include "env/env.h"
@@ -145,7 +146,7 @@ static bool has_enabled(const char *path, const char *controllers)
     if (file_read(path, CGROUP_STAT_SIZE, &enabled, NULL, NULL) < 0)
         return false;
     for (char *rest = wanted, *word; (word = strsep(&rest, " ")) != NULL;)
-        if (!cgroup_has_word(enabled, " \n", word + 1))
+        if (!words_have_between(enabled, " \n", word + 1))
             return false;
     return true;
 }

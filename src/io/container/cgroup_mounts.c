@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 
 enum { MOUNTINFO_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -48,19 +49,6 @@ static bool offer(char **place, const char *mount, const char *preferred)
     return true;
 }
 
-bool cgroup_has_word(const char *words, const char *separators, const char *word)
-{
-    size_t size = strlen(word);
-    for (const char *at = words; *at != '\0';) {
-        size_t length = strcspn(at, separators);
-        if (length == size && strncmp(at, word, size) == 0)
-            return true;
-        at += length;
-        at += strspn(at, separators);
-    }
-    return false;
-}
-
 static void take_line(struct cgroup_mounts *mounts, char *line, const char *preferred)
 {
     char *tail = strstr(line, " - ");
@@ -83,13 +71,13 @@ static void take_line(struct cgroup_mounts *mounts, char *line, const char *pref
     if (strcmp(type, "cgroup2") == 0) {
         if (offer(&mounts->v2, mount, preferred)) {
             mounts->v2_is_closed =
-                text_starts_with(root, "/..") && cgroup_has_word(options, ",", "nsdelegate");
+                text_starts_with(root, "/..") && words_have_between(options, ",", "nsdelegate");
         }
     } else if (strcmp(type, "cgroup") == 0) {
-        if (cgroup_has_word(options, ",", "name=systemd"))
+        if (words_have_between(options, ",", "name=systemd"))
             offer(&mounts->systemd, mount, preferred);
         for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
-            if (cgroup_has_word(options, ",", cgroup_controller_names[i]))
+            if (words_have_between(options, ",", cgroup_controller_names[i]))
                 offer(&mounts->v1[i], mount, preferred);
     }
 }
@@ -112,8 +100,8 @@ static int read_controllers(struct cgroup_mounts *mounts, const char *directory,
     if (code < 0)
         return code;
     for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
-        mounts->v2_has[i] = cgroup_has_word(controllers, " \n", cgroup_controller_names[i]);
-    mounts->v2_has[CGROUP_BLKIO] = cgroup_has_word(controllers, " \n", "io");
+        mounts->v2_has[i] = words_have_between(controllers, " \n", cgroup_controller_names[i]);
+    mounts->v2_has[CGROUP_BLKIO] = words_have_between(controllers, " \n", "io");
     // Version 2 has these functions built in, without a controller.
     static const int others[] = {CGROUP_FREEZER, CGROUP_CPUACCT, CGROUP_DEVICES, CGROUP_PERF_EVENT};
     for (size_t i = 0; i < ARRAY_COUNT(others); i++)

@@ -23,8 +23,6 @@ int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, stru
 // The same, from a text.
 void cgroup_mounts_parse(struct cgroup_mounts *mounts, char *mountinfo, const char *preferred);
 void cgroup_mounts_free(struct cgroup_mounts *mounts);
-// Whether a list of controllers or options holds the word.
-bool cgroup_has_word(const char *words, const char *separators, const char *word);
 
 // For an agent without root: leaves only version 2, and the controllers that it may use in the
 // cgroup `delegated`. Fails if one of `wanted` is not among them.

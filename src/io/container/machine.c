@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/words.h"
 #include "container/cgroup_mounts.h"
 #include "container/container.h"
 #include "container/scope.h"
@@ -106,9 +107,9 @@ static void fit_into_own_cgroups(struct size *size, const struct cgroup_mounts *
             continue;
         if (controllers[0] == '\0')
             fit_into(size, mounts->v2, path);
-        if (cgroup_has_word(controllers, ",", "memory"))
+        if (words_have_between(controllers, ",", "memory"))
             fit_into(size, mounts->v1[CGROUP_MEMORY], path);
-        if (cgroup_has_word(controllers, ",", "cpu"))
+        if (words_have_between(controllers, ",", "cpu"))
             fit_into(size, mounts->v1[CGROUP_CPU], path);
     }
 }

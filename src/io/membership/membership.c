@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/variables.h"
 #include "membership/locking.h"
 #include "net/tls_session.h"
 
@@ -26,10 +27,10 @@ static bool has_roster(const char *folder)
 
 static char *find_folder(char *const environment[])
 {
-    const char *named = tls_find_variable(environment, MEMBERSHIP_VARIABLE);
+    const char *named = variables_get(environment, MEMBERSHIP_VARIABLE);
     if (named != NULL)
         return named[0] != '\0' ? mem_strdup(named) : NULL;
-    const char *home = tls_find_variable(environment, "HOME");
+    const char *home = variables_get(environment, "HOME");
     AUTO_FREE char *own = home != NULL ? mem_printf("%s/" MEMBERSHIP_IN_HOME, home) : NULL;
     if (own != NULL && has_roster(own))
         return TAKE_PTR(own);

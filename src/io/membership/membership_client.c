@@ -16,6 +16,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/variables.h"
 #include "env/clock.h"
 #include "membership/door_pass.h"
 #include "membership/laptop.h"
@@ -114,7 +115,7 @@ int membership_start_client(char *const environment[], const struct address *add
     if (tls_is_on() && !membership_is_used())
         return 0; // a daemon, or a program that has chosen other settings
     AUTO_FREE char *folder = membership_find(environment);
-    bool is_named = tls_find_variable(environment, MEMBERSHIP_VARIABLE) != NULL;
+    bool is_named = variables_get(environment, MEMBERSHIP_VARIABLE) != NULL;
     if (folder == NULL || (count == 0 && !is_named))
         return 0;
     struct roster *roster;

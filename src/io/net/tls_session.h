@@ -43,7 +43,6 @@ struct tls_goal tls_goal_copy(const struct tls_goal *goal);
 void tls_goal_free(struct tls_goal *goal);
 
 // ---- tls.c, tls_settings.c ----
-const char *tls_find_variable(char *const environment[], const char *name); // NULL: it is not set
 bool tls_is_on(void);
 bool tls_takes_plain(void); // plain connections are accepted and tried
 // Like tls_settings_read(), starting from the defaults.

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/variables.h"
 #include "net/tls_session.h"
 
 #define PREFIX "LIBPROCESS_"
@@ -66,15 +67,6 @@ static const struct flag_table table = {tls_flag_rows, TLS_FLAG_COUNT};
 
 // ---- the environment ----
 
-const char *tls_find_variable(char *const environment[], const char *name)
-{
-    size_t size = strlen(name);
-    for (; environment != NULL && *environment != NULL; environment++)
-        if (strncmp(*environment, name, size) == 0 && (*environment)[size] == '=')
-            return *environment + size + 1;
-    return NULL;
-}
-
 static void variable_name(const char *prefix, const char *flag, char ret_name[VARIABLE_SIZE_MAX])
 {
     size_t size = strlen(prefix);
@@ -92,7 +84,7 @@ static const char *find_value(char *const environment[], const char *prefix, con
     const char *names[] = {row->name, row->alias};
     for (size_t i = 0; i < ARRAY_COUNT(names) && names[i] != NULL; i++) {
         variable_name(prefix, names[i], ret_name);
-        const char *value = tls_find_variable(environment, ret_name);
+        const char *value = variables_get(environment, ret_name);
         if (value != NULL && (value[0] != '\0' || !(row->options & FLAG_NOT_EMPTY)))
             return value;
     }
@@ -232,10 +224,10 @@ int tls_settings_read_client(struct tls_settings *settings, char *const environm
     static const char *const executor[] = {TLS_EXECUTOR_PREFIX, NULL};
     set_defaults(settings);
     int r;
-    if (tls_find_variable(environment, ON_NAME) == NULL &&
-        tls_find_variable(environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED") != NULL) {
+    if (variables_get(environment, ON_NAME) == NULL &&
+        variables_get(environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED") != NULL) {
         settings->server_name =
-            mem_strdup(tls_find_variable(environment, TLS_EXECUTOR_PREFIX "SSL_SERVER_NAME"));
+            mem_strdup(variables_get(environment, TLS_EXECUTOR_PREFIX "SSL_SERVER_NAME"));
         r = read_settings(settings, NULL, environment, executor, err);
     } else {
         bool given[TLS_FLAG_COUNT] = {is_wanted && !tls_is_turned_on(environment)};

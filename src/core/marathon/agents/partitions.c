@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/holding.h"
 #include "marathon/state/user_list.h"
@@ -224,11 +225,6 @@ bool partition_exists(const struct marathon *m, const char *name)
     return exists;
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 const char **partitions_list(const struct marathon *m, struct arena *arena)
 {
     struct map names = MAP_INIT;
@@ -240,7 +236,7 @@ const char **partitions_list(const struct marathon *m, struct arena *arena)
     MAP_FOREACH (&names, entry)
         list[count++] = arena_strdup(arena, entry->key);
     map_free(&names);
-    qsort((void *)(list + 1), count - 1, sizeof(*list), compare_names);
+    qsort((void *)(list + 1), count - 1, sizeof(*list), words_compare);
     return list;
 }
 

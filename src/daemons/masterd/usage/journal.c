@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "store/ended_rows.h"
 
 #define PREFIX "usage-rows."
@@ -167,11 +168,6 @@ static int recover_file(const char *file, const char *path, const struct ended_l
     return r;
 }
 
-static int compare_paths(const void *left, const void *right)
-{
-    return strcmp(*(char *const *)left, *(char *const *)right);
-}
-
 // Appends the paths of the files that other processes have left, as `char *` into the arena.
 static void list_left_files(const char *path, const char *own, struct arena *arena, struct buf *out)
 {
@@ -199,7 +195,7 @@ int journal_recover(const char *path, const char *own, const struct ended_limits
     size_t count = list.size / sizeof(*files);
     if (count == 0)
         return 0;
-    qsort((void *)files, count, sizeof(*files), compare_paths);
+    qsort((void *)files, count, sizeof(*files), words_compare);
     int r = journal_check_room(path, err);
     for (size_t i = 0; r == 0 && i < count; i++)
         r = recover_file(files[i], path, limits, now_ms, err);

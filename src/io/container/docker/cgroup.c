@@ -9,6 +9,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/words.h"
 
 enum { TABLE_SIZE_MAX = 64 * 1024 };
 
@@ -45,7 +46,7 @@ static void take_line(struct docker_cgroup *place, const struct cgroup_mounts *m
     if (is_v2 && *names == '\0' && mounts->v2 != NULL)
         add(place, mounts->v2, path, CGROUP_FREEZER);
     for (int i = CGROUP_CPU; !is_v2 && i < CGROUP_CONTROLLER_COUNT; i++)
-        if (mounts->v1[i] != NULL && cgroup_has_word(names, ",", cgroup_controller_names[i]))
+        if (mounts->v1[i] != NULL && words_have_between(names, ",", cgroup_controller_names[i]))
             add(place, mounts->v1[i], path, i);
     place->driver.ops = is_v2 ? &cgroup_v2_ops : &cgroup_v1_ops;
 }

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
+#include "base/words.h"
 #include "replica/zookeeper/election.h"
 #include "replica/zookeeper/peers.h"
 #include "replica/zookeeper/zk.h"
@@ -63,18 +64,13 @@ static void read_next(struct listing *l)
     zk_touch(l->zk);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static void on_names(int rc, const struct String_vector *names, const void *data)
 {
     struct listing *l = (struct listing *)(uintptr_t)data;
     if (!is_usable(l, rc))
         return;
     if (rc == ZOK && names->count > 0) {
-        qsort(names->data, (size_t)names->count, sizeof(names->data[0]), compare_names);
+        qsort(names->data, (size_t)names->count, sizeof(names->data[0]), words_compare);
         peers_set_names(&l->peers, names);
     }
     read_next(l);

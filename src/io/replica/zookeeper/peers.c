@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/mem.h"
+#include "base/words.h"
 #include "replica/zookeeper/election.h"
 #include "wire/wire.h"
 
@@ -111,11 +112,6 @@ const char *peers_find_owned(const struct map *peers, int64_t session)
     return NULL;
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 void peers_walk(const struct map *peers,
                 void (*visit)(void *ctx, const char *address, bool is_mesos), void *ctx)
 {
@@ -123,7 +119,7 @@ void peers_walk(const struct map *peers,
     size_t count = 0;
     MAP_FOREACH (peers, entry)
         names[count++] = entry->key;
-    qsort(names, count, sizeof(*names), compare_names);
+    qsort(names, count, sizeof(*names), words_compare);
     for (size_t i = 0; i < count; i++) {
         const struct peer *peer = map_get(peers, names[i]);
         if (peer->address != NULL)

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/words.h"
 
 #define URGENT_NS (3 * NS_PER_S)
 #define ROUTINE_NS (60 * NS_PER_S)
@@ -37,11 +38,6 @@ struct zk_servers {
     struct timer again;
     struct timer grace; // runs from the first result until the last
 };
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
 
 // Rebuilds the list of all addresses. Returns true if it has changed.
 static bool join_addresses(struct zk_servers *s)
@@ -90,7 +86,7 @@ static char *write_addresses(const struct server *server, const struct addrinfo 
             texts[count++] = mem_printf("%s:%u", ip, (unsigned)server->port);
     }
     AUTO_BUF struct buf all = BUF_INIT;
-    qsort(texts, count, sizeof(texts[0]), compare);
+    qsort(texts, count, sizeof(texts[0]), words_compare);
     for (size_t i = 0; i < count; i++) {
         buf_printf(&all, "%s%s", i > 0 ? "," : "", texts[i]);
         mem_free(texts[i]);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "auth/roster.h"
+#include "base/words.h"
 #include "marathon/batch/jobs/run_partition.h"
 #include "marathon/batch/queue/accounts.h"
 #include "marathon/batch/queue/groups.h"
@@ -119,11 +120,6 @@ void queue_refuse_missing(struct rest_call *c, const char *what, const char *lis
                           what, c->id, list);
 }
 
-static int compare_texts(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 // Returns the map's keys, sorted, in a list that ends with NULL.
 static const char **sort_keys(struct rest_call *c, const struct map *map)
 {
@@ -131,7 +127,7 @@ static const char **sort_keys(struct rest_call *c, const struct map *map)
     size_t count = 0;
     MAP_FOREACH (map, entry)
         keys[count++] = entry->key;
-    qsort((void *)keys, count, sizeof(*keys), compare_texts);
+    qsort((void *)keys, count, sizeof(*keys), words_compare);
     return keys;
 }
 
