@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "model/account_label.h"
 
@@ -88,12 +89,6 @@ size_t agent_gc_list_results(const struct agent *agent, struct arena *arena,
 
 // ---- entries ----
 
-static const char *find_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash != NULL ? slash + 1 : path;
-}
-
 static char *entry_run(struct gc_entry *entry)
 {
     return entry->names + strlen(entry->names) + 1;
@@ -101,7 +96,7 @@ static char *entry_run(struct gc_entry *entry)
 
 static struct gc_entry *gc_find(const struct agent_gc *gc, const char *path)
 {
-    const char *name = find_name(path);
+    const char *name = path_last_part(path);
     const struct gc_folder *folder = map_get_n(&gc->folders, path, (size_t)(name - path));
     return folder != NULL ? map_get(&folder->entries, name) : NULL;
 }
@@ -126,7 +121,7 @@ static void gc_drop(struct agent_gc *gc, struct gc_entry *entry)
 static struct gc_entry *gc_add(struct agent_gc *gc, struct list *next, const char *path,
                                const char *run, int64_t deadline)
 {
-    const char *name = find_name(path);
+    const char *name = path_last_part(path);
     size_t folder_size = (size_t)(name - path), name_size = strlen(name) + 1;
     struct gc_folder *folder = map_get_n(&gc->folders, path, folder_size);
     if (folder == NULL) {
@@ -180,7 +175,7 @@ static struct gc_entry *gc_split(struct agent_gc *gc, struct gc_entry *entry)
 // Returns the entry that stands for the path as its run, or NULL.
 static struct gc_entry *gc_find_holder(const struct agent_gc *gc, const char *path)
 {
-    const char *name = find_name(path);
+    const char *name = path_last_part(path);
     size_t size = (size_t)(name - path);
     if (*name == '\0' || size < strlen(RUNS) || !text_starts_with(name - strlen(RUNS), RUNS))
         return NULL;

@@ -50,12 +50,6 @@ void quantities_add_all(struct quantities *q, const struct quantities *other, in
         quantities_add(q, other->list[i].name, sign * other->list[i].amount);
 }
 
-bool role_is_within(const char *role, const char *root)
-{
-    size_t size = strlen(root);
-    return strncmp(role, root, size) == 0 && (role[size] == '\0' || role[size] == '/');
-}
-
 void quantities_add_resources(struct quantities *q, const struct resources *r)
 {
     for (size_t i = 0; i < resources_count(r); i++) {

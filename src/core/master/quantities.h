@@ -44,4 +44,3 @@ bool quantities_contain(const struct quantities *whole, const struct quantities 
 bool quantities_are_within(const struct quantities *part, const struct quantities *limits);
 // "cpus:1; mem:32"; "{}" when empty. In the arena.
 const char *quantities_text(const struct quantities *q);
-bool role_is_within(const char *role, const char *root); // `root` itself or a descendant

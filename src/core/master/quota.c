@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/path.h"
 #include "master/internal.h"
 #include "master/quantities.h"
 
@@ -264,7 +265,7 @@ static void rescind_for(struct master *m, const config_t *config, const struct m
         struct offer *o = entry->value;
         if (quantities_are_within(own, &limits))
             break;
-        if (role_is_within(o->role, config->role))
+        if (path_is_within(o->role, config->role))
             rescind(o, held);
     }
     struct quantities possible = QUANTITIES_IN(m->scratch);
@@ -273,7 +274,7 @@ static void rescind_for(struct master *m, const config_t *config, const struct m
         struct offer *o = entry->value;
         if (quantities_contain(&possible, &guarantees))
             break;
-        if (role_is_within(o->role, config->role))
+        if (path_is_within(o->role, config->role))
             continue;
         quantities_add_resources(&possible, o->resources);
         rescind(o, held);

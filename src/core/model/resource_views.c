@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "model/resource_entry.h"
 
 bool role_is_below(const char *role, const char *parent)
 {
-    size_t size = strlen(parent);
-    return strncmp(role, parent, size) == 0 && role[size] == '/';
+    return path_is_below(role, parent);
 }
 
 static bool is_unreserved(const struct resource_entry *entry, const void *ctx)

@@ -27,6 +27,7 @@
 #include "api/file_volumes.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "model/project.h"
@@ -168,14 +169,6 @@ static bool has_found(struct api_file_look *l)
     return status == 0;
 }
 
-// Whether the canonical `path` is `root` or lies beneath it.
-static bool is_beneath(const char *path, const char *root)
-{
-    size_t size = strlen(root);
-    return strncmp(path, root, size) == 0 &&
-           (path[size] == '\0' || path[size] == '/' || (size > 0 && root[size - 1] == '/'));
-}
-
 // Finds the attached path that is the longest prefix. `ret_rest` points into `key`.
 static const struct attached *find_attached(const struct api_common *common, const char *key,
                                             const char **ret_rest)
@@ -210,7 +203,7 @@ static bool find_root(const struct attached *a, const char *rest, char ret_root[
     }
     AUTO_FREE char *unit = mem_printf("%s/%.*s", a->real_path, (int)size, rest);
     if (a->unit_depth == 0 || depth < a->unit_depth || realpath(unit, ret_root) == NULL ||
-        !is_beneath(ret_root, a->real_path)) {
+        !path_is_in_directory(ret_root, a->real_path)) {
         snprintf(ret_root, PATH_MAX, "%s", a->real_path);
         return false;
     }
@@ -274,7 +267,7 @@ static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
     }
     if (!is_unit) // it may have been made meanwhile
         find_root(a, rest, ret_root);
-    if (!is_beneath(ret_path, ret_root))
+    if (!path_is_in_directory(ret_path, ret_root))
         return refuse(err, 400, "'%s' is inaccessible", path);
     return 0;
 }
@@ -562,7 +555,8 @@ static int stat_entry(int directory, const char *directory_path, const char *roo
         char target[PATH_MAX];
         AUTO_FREE char *path = mem_printf("%s/%s", directory_path, name);
         struct stat st;
-        if (realpath(path, target) != NULL && is_beneath(target, root) && lstat(target, &st) == 0)
+        if (realpath(path, target) != NULL && path_is_in_directory(target, root) &&
+            lstat(target, &st) == 0)
             *ret_stat = st;
     }
     return 0;

@@ -21,6 +21,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "env/env.h"
 
@@ -66,16 +67,9 @@ char *disk_mount_point(const char *path)
     return mem_strdup(real);
 }
 
-static bool is_at_or_below(const char *path, const char *top)
-{
-    size_t size = strlen(top);
-    return text_starts_with(path, top) &&
-           (path[size] == '\0' || path[size] == '/' || text_ends_with(top, "/"));
-}
-
 bool disk_was_unmounted(const char *before, const char *now)
 {
-    return is_at_or_below(before, now) && strcmp(before, now) != 0;
+    return path_is_in_directory(before, now) && strcmp(before, now) != 0;
 }
 
 bool disk_awaits_mount(const char *path)
@@ -89,7 +83,7 @@ bool disk_awaits_mount(const char *path)
         path = real;
     bool awaits = false;
     while (!awaits && getmntent_r(table, &row, line, sizeof(line)) != NULL) {
-        awaits = strlen(row.mnt_dir) > 1 && is_at_or_below(path, row.mnt_dir) &&
+        awaits = strlen(row.mnt_dir) > 1 && path_is_in_directory(path, row.mnt_dir) &&
                  hasmntopt(&row, "noauto") == NULL && !is_mount_point(row.mnt_dir);
     }
     endmntent(table);

@@ -18,6 +18,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "container/cgroup_driver.h"
@@ -124,11 +125,6 @@ void inherited_leave_cgroups(const char *hierarchy, const char *path)
         closedir(dir);
 }
 
-static bool is_within(const char *path, const char *folder)
-{
-    return text_starts_with(path, folder) && strchr("/", path[strlen(folder)]) != NULL;
-}
-
 struct places {
     const char *work_dir, *id;
     char *runtime, *roots;
@@ -141,9 +137,9 @@ static bool is_mount_of(const struct places *places, const char *point)
     AUTO_FREE char *standalones = mem_printf("%s/containers", places->work_dir);
     AUTO_FREE char *standalone = inherited_path(standalones, places->id);
     AUTO_FREE char *run = inherited_path("/runs", places->id);
-    const char *found = is_within(point, executors) ? strstr(point, run) : NULL;
-    return (found != NULL && is_within(found, run)) || is_within(point, standalone) ||
-           is_within(point, places->runtime) || is_within(point, places->roots);
+    const char *found = path_is_within(point, executors) ? strstr(point, run) : NULL;
+    return (found != NULL && path_is_within(found, run)) || path_is_within(point, standalone) ||
+           path_is_within(point, places->runtime) || path_is_within(point, places->roots);
 }
 
 static void unmount_all(const struct places *places)

@@ -28,6 +28,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "env/env.h"
 #include "env/line_queue.h"
@@ -128,16 +129,11 @@ static char *put_stamp(char *at)
     return at + last.thread_size;
 }
 
-static const char *name_of(const char *file)
-{
-    const char *slash = strrchr(file, '/');
-    return slash != NULL ? slash + 1 : file;
-}
-
 // Writes "accept.c:248] ".
 static char *put_place(char *at, const char *file, int line)
 {
-    return at + snprintf(at, LOG_NAME_SIZE + 16, "%.*s:%d] ", LOG_NAME_SIZE, name_of(file), line);
+    return at +
+           snprintf(at, LOG_NAME_SIZE + 16, "%.*s:%d] ", LOG_NAME_SIZE, path_last_part(file), line);
 }
 
 // Appends a JSON string. Bytes that are not UTF-8 become U+FFFD.
@@ -349,7 +345,7 @@ static void sink(void *ctx, enum log_level level, const char *file, int line, co
     if (log_file.is_json) {
         struct buf out AUTO_BUF = BUF_INIT;
         buf_puts(&out, priority_of(level));
-        put_json(&out, level, name_of(file), line, text);
+        put_json(&out, level, path_last_part(file), line, text);
         write_line(severity_of(level), out.data, out.size);
         return;
     }

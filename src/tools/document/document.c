@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "document/document_parts.h"
 #include "wire/json_scan.h"
@@ -190,12 +191,6 @@ struct field_search {
     unsigned line, count;
 };
 
-static const char *last_part(const char *id)
-{
-    const char *slash = strrchr(id, '/');
-    return slash != NULL ? slash + 1 : id;
-}
-
 static void search_field(struct field_search *s, const struct json_tree *at)
 {
     static const char *const lists[] = {"apps", "pods", "groups"};
@@ -206,7 +201,7 @@ static void search_field(struct field_search *s, const struct json_tree *at)
         return;
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         search_field(s, json_tree_get(at, lists[i]));
-    if (s->name != NULL && strcmp(last_part(json_tree_text(at, "id")), s->name) != 0)
+    if (s->name != NULL && strcmp(path_last_part(json_tree_text(at, "id")), s->name) != 0)
         return;
     const char *rest = s->path;
     const struct json_tree *found = follow(at, &rest);
@@ -218,7 +213,7 @@ static void search_field(struct field_search *s, const struct json_tree *at)
 
 unsigned document_find_field(const struct document *document, const char *id, const char *path)
 {
-    struct field_search search = {.name = id != NULL ? last_part(id) : NULL, .path = path};
+    struct field_search search = {.name = id != NULL ? path_last_part(id) : NULL, .path = path};
     search_field(&search, document->root);
     return search.count == 1 ? search.line : 0;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/path.h"
 #include "base/text.h"
 #include "model/value.h"
 #include "proto/master.pb-c.h"
@@ -31,8 +32,7 @@ struct room *room_free(struct room *room)
 
 bool room_is_in(const char *role, const char *parent)
 {
-    size_t size = strlen(parent);
-    return strncmp(role, parent, size) == 0 && (role[size] == '\0' || role[size] == '/');
+    return path_is_within(role, parent);
 }
 
 struct amounts room_lack(const struct room_role *role)

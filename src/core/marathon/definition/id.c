@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/path.h"
 
 // Words of a-z, 0-9 and hyphens, joined by dots; no hyphen at either end of a word.
 static bool is_segment(const char *s, size_t size)
@@ -92,10 +93,7 @@ const char *id_top(struct arena *arena, const char *id)
 
 bool id_is_in(const char *id, const char *group)
 {
-    size_t size = strlen(group);
-    if (size == 1)
-        return true; // the root
-    return strncmp(id, group, size) == 0 && (id[size] == '/' || id[size] == '\0');
+    return strlen(group) == 1 || path_is_within(id, group); // the root has all
 }
 
 char *id_join(struct arena *arena, const char *id, char sign)

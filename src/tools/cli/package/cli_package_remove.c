@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/cli_story.h"
@@ -69,20 +70,15 @@ static void add_parts(struct cli *cli, const struct json_tree *installed,
         add_parts(cli, installed, below, shared, parts);
 }
 
-static bool is_in_group(const char *id, const char *group)
-{
-    return text_starts_with(id, group) && id[strlen(group)] == '/';
-}
-
 static bool needs(const struct part *user, const struct part *used)
 {
     // Other apps may use a database without declaring that.
     if (used->has_data && used->dependencies->count == 0 && !user->has_data)
         return true;
     JSON_TREE_FOREACH (user->dependencies, one) {
-        if (one->text == NULL || is_in_group(user->id, one->text))
+        if (one->text == NULL || path_is_below(user->id, one->text))
             continue; // the service ignores a dependency on the app's own group
-        if (strcmp(one->text, used->id) == 0 || is_in_group(used->id, one->text))
+        if (strcmp(one->text, used->id) == 0 || path_is_below(used->id, one->text))
             return true;
     }
     return false;
@@ -152,7 +148,7 @@ static int wait_for_begun(struct cli *cli, const char *group, const struct parts
         return r;
     JSON_TREE_FOREACH (deployments, deployment) {
         const char *id = find_only_id(deployment);
-        if (id != NULL && is_in_group(id, group) && is_ending(parts, deployment, id))
+        if (id != NULL && path_is_below(id, group) && is_ending(parts, deployment, id))
             add_ending(cli, endings, id, json_tree_text(deployment, "id"));
     }
     return cli_package_wait_for_ends(cli, endings, err);

@@ -5,13 +5,8 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "cli/task/cli_task.h"
-
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash != NULL ? slash + 1 : path;
-}
 
 static void put_files(struct cli *cli, const struct json_tree *files)
 {
@@ -23,7 +18,7 @@ static void put_files(struct cli *cli, const struct json_tree *files)
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (files, file) {
         const char *mode = json_tree_text(file, "mode");
-        const char *name = base_name(json_tree_text(file, "path"));
+        const char *name = path_last_part(json_tree_text(file, "path"));
         cli_table_add(table, mode);
         cli_table_add(table, json_tree_text(file, "uid"));
         cli_table_add(table, cli_text_bytes(cli->arena, (uint64_t)json_tree_number(file, "size")));
@@ -65,7 +60,7 @@ int cli_task_files(struct cli *cli, struct error *err)
         return 0;
     }
     JSON_TREE_FOREACH (files, file) {
-        cli_print("%s\n", base_name(json_tree_text(file, "path")));
+        cli_print("%s\n", path_last_part(json_tree_text(file, "path")));
     }
     return 0;
 }

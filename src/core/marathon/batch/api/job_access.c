@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "auth/roster.h"
+#include "base/path.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/state/asker.h"
 #include "model/job_access.h"
@@ -50,19 +51,14 @@ static const struct instance *find_running(const struct marathon *m, const char 
     return is_overdue(i, now_ms) ? NULL : i;
 }
 
-static bool is_at(const char *path, const char *root)
-{
-    return text_starts_with(path, root) && strchr("/", path[strlen(root)]) != NULL;
-}
-
 // Whether a job may use this path. rest_runs.c and the functions below limit it within /v1/runs.
 static bool opens(const struct marathon_request *request)
 {
     bool is_reading = strcmp(request->method, "GET") == 0;
-    if (is_at(request->path, "/v1/runs"))
+    if (path_is_within(request->path, "/v1/runs"))
         return true;
     return is_reading && !request->job.is_confined &&
-           (is_at(request->path, "/v1/queue") || strcmp(request->path, "/v2/info") == 0);
+           (path_is_within(request->path, "/v1/queue") || strcmp(request->path, "/v2/info") == 0);
 }
 
 // A job whose user is no member has only the rights of a login that has submitted it.
@@ -99,7 +95,7 @@ int marathon_admit_job(const struct marathon *m, const char *node, const char *h
     set_rights(m, i, request, arena);
     if (opens(request))
         return 0;
-    if (is_at(request->path, "/v1/queue") && request->job.is_confined)
+    if (path_is_within(request->path, "/v1/queue") && request->job.is_confined)
         return error_set(err, -EACCES, "%s", tell_confinement(request));
     return error_set(err, -EACCES,
                      "On the node '%s', a job may use only the queue, and not %s %.100s. Work on "
