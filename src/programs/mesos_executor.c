@@ -29,6 +29,7 @@
 #include "env/log_redirect.h"
 #include "env/task_process.h"
 #include "executor_flags.h"
+#include "model/find.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
@@ -258,11 +259,7 @@ static void terminate_all(struct command_executor *e)
 
 static bool has_variable(const Mesos__V1__CommandInfo *command, const char *name, const char *value)
 {
-    const Mesos__V1__Environment *environment = command != NULL ? command->environment : NULL;
-    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++)
-        if (strcmp(environment->variables[i]->name, name) == 0)
-            return text_is_equal(environment->variables[i]->value, value);
-    return false;
+    return text_is_equal(command_find_value(command, name), value);
 }
 
 // A second kill can only shorten the grace period.

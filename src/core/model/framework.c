@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "model/find.h"
+
 unsigned framework_capabilities(const Mesos__V1__FrameworkInfo *info)
 {
     unsigned bits = 0;
@@ -35,8 +37,5 @@ size_t framework_roles(const Mesos__V1__FrameworkInfo *info, struct arena *arena
 
 bool framework_is_service(const Mesos__V1__FrameworkInfo *info)
 {
-    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
-        if (strcmp(info->labels->labels[i]->key, FRAMEWORK_SERVICE_LABEL) == 0)
-            return true;
-    return false;
+    return labels_find(info->labels, FRAMEWORK_SERVICE_LABEL) != NULL;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "model/find.h"
 #include "wire/wire.h"
 
 static void add(char **arguments, size_t *count, char *const *more, size_t more_count)
@@ -18,13 +19,8 @@ static void add(char **arguments, size_t *count, char *const *more, size_t more_
 // An option is no program, so it still goes to the image's.
 static bool names_program(const Mesos__V1__CommandInfo *command)
 {
-    if (command->n_arguments == 0 || command->arguments[0][0] == '-')
-        return false;
-    const Mesos__V1__Environment *all = command->environment;
-    for (size_t i = 0; all != NULL && i < all->n_variables; i++)
-        if (strcmp(all->variables[i]->name, IMAGE_CMD_VARIABLE) == 0)
-            return text_is_equal(all->variables[i]->value, IMAGE_CMD_REPLACE);
-    return false;
+    return command->n_arguments > 0 && command->arguments[0][0] != '-' &&
+           text_is_equal(command_find_value(command, IMAGE_CMD_VARIABLE), IMAGE_CMD_REPLACE);
 }
 
 // The command's arguments replace the image's. If the image has no entry point, its first argument

@@ -12,6 +12,7 @@
 #include "container/network/networks.h"
 #include "env/program.h"
 #include "membership/membership.h"
+#include "model/find.h"
 #include "model/id_range.h"
 #include "wire/shape.h"
 #include "wire/wire.h"
@@ -41,11 +42,9 @@ struct port_guard {
 
 static bool is_guarded(const struct agent_task *task)
 {
-    WIRE_FOREACH (task->info->labels, labels, label)
-        if (strcmp(label->key, "MESOS_PACKAGE") == 0)
-            return text_is_equal(label->value, "spark") || text_is_equal(label->value, "hadoop") ||
-                   text_is_equal(label->value, "zookeeper");
-    return false;
+    const char *package = labels_find_value(task->info->labels, "MESOS_PACKAGE");
+    return text_is_equal(package, "spark") || text_is_equal(package, "hadoop") ||
+           text_is_equal(package, "zookeeper");
 }
 
 static void add_ports(Meseta__PortGuard__Node *own, uint64_t first, uint64_t last,

@@ -8,6 +8,7 @@
 #include "dashboard/internal.h"
 #include "master/services.h"
 #include "masterd/views/sight.h"
+#include "model/find.h"
 #include "model/framework.h"
 #include "model/site_label.h"
 #include "wire/wire.h"
@@ -303,10 +304,7 @@ static bool is_service(const struct framework *f)
 
 static bool has_given_url(const Mesos__V1__FrameworkInfo *info)
 {
-    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
-        if (strcmp(info->labels->labels[i]->key, FRAMEWORK_GIVEN_URL_LABEL) == 0)
-            return true;
-    return false;
+    return labels_find(info->labels, FRAMEWORK_GIVEN_URL_LABEL) != NULL;
 }
 
 static void put_service(struct json_writer *w, const struct framework *f)

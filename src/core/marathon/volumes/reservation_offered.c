@@ -8,6 +8,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
+#include "model/find.h"
 #include "model/published_port.h"
 #include "model/volume_labels.h"
 
@@ -25,11 +26,7 @@ Mesos__V1__Labels *reservation_get_labels(const Mesos__V1__Resource *resource)
 
 const char *reservation_find_label(const Mesos__V1__Resource *resource, const char *key)
 {
-    const Mesos__V1__Labels *labels = reservation_get_labels(resource);
-    for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
-        if (strcmp(labels->labels[i]->key, key) == 0)
-            return labels->labels[i]->value;
-    return NULL;
+    return labels_find_value(reservation_get_labels(resource), key);
 }
 
 bool reservation_has(const Mesos__V1__Resource *resource)

@@ -25,6 +25,7 @@
 #include "base/text.h"
 #include "base/variables.h"
 #include "model/contact.h"
+#include "model/find.h"
 #include "net/tls.h"
 #include "wire/wire.h"
 
@@ -115,12 +116,7 @@ static const char *find_socket(const struct agent_daemon *d, bool is_mounted)
 
 static bool follows_framework(const struct agent_executor *e)
 {
-    const Mesos__V1__CommandInfo *command = e->info->command;
-    const Mesos__V1__Environment *environment = command != NULL ? command->environment : NULL;
-    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++)
-        if (strcmp(environment->variables[i]->name, CONTACT_FRAMEWORK) == 0)
-            return true;
-    return false;
+    return command_find_variable(e->info->command, CONTACT_FRAMEWORK) != NULL;
 }
 
 // A failure leaves the task with what it knew before, so it is only logged.

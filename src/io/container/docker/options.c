@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "container/process.h"
+#include "model/find.h"
 #include "model/volume_labels.h"
 #include "model/volume_path.h"
 #include "proto/network.pb-c.h"
@@ -328,27 +329,13 @@ static const char *find_network(const Mesos__V1__ContainerInfo *info, struct err
     }
 }
 
-// Whether that host port is among the task's resources.
-static bool has_port(const Mesos__V1__TaskInfo *task, uint64_t port)
-{
-    for (size_t i = 0; i < task->n_resources; i++) {
-        const Mesos__V1__Resource *resource = task->resources[i];
-        if (strcmp(resource->name, "ports") != 0 || resource->ranges == NULL)
-            continue;
-        for (size_t j = 0; j < resource->ranges->n_range; j++)
-            if (resource->ranges->range[j]->begin <= port &&
-                port <= resource->ranges->range[j]->end)
-                return true;
-    }
-    return false;
-}
-
 static int put_ports(struct words *w, const struct docker_options *o, struct error *err)
 {
     const DockerInfo *docker = o->container->docker;
     for (size_t i = 0; i < docker->n_port_mappings; i++) {
         const Mesos__V1__ContainerInfo__DockerInfo__PortMapping *mapping = docker->port_mappings[i];
-        if (o->task != NULL && !has_port(o->task, mapping->host_port)) {
+        if (o->task != NULL && !resources_list_has_port(o->task->resources, o->task->n_resources,
+                                                        mapping->host_port)) {
             return error_set(err, -EINVAL, "Port [%u] not included in resources",
                              mapping->host_port);
         }

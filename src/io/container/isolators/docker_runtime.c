@@ -16,6 +16,7 @@
 #include "container/order_write.h"
 #include "env/machine.h"
 #include "model/contact.h"
+#include "model/find.h"
 #include "model/image_runtime.h"
 #include "model/volume_path.h"
 #include "net/tls.h"
@@ -35,17 +36,6 @@ static int check(struct container *container, struct error *err)
 
 // ---- the environment ----
 
-static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable)
-{
-    size_t count = command->environment != NULL ? command->environment->n_variables : 0;
-    for (size_t i = 0; i < count; i++) {
-        const char *name = command->environment->variables[i]->name;
-        if (strlen(name) == strcspn(variable, "=") && strncmp(name, variable, strlen(name)) == 0)
-            return true;
-    }
-    return false;
-}
-
 // The image's variables override the agent's, and the command's own override both. But an image may
 // not name the files that show_authorities mounts.
 static void complete_environment(struct container *container, const char *sandbox)
@@ -54,7 +44,8 @@ static void complete_environment(struct container *container, const char *sandbo
     const Meseta__ImageRuntime *runtime = container->image->runtime;
     char **of_image = arena_calloc(spec->arena, runtime->n_env + 1, sizeof(*of_image));
     for (size_t i = 0, count = 0; i < runtime->n_env; i++)
-        if (strchr(runtime->env[i], '=') != NULL && !is_given(spec->command, runtime->env[i]) &&
+        if (strchr(runtime->env[i], '=') != NULL &&
+            command_find_variable(spec->command, runtime->env[i]) == NULL &&
             !text_starts_with(runtime->env[i], TLS_EXECUTOR_PREFIX "SSL_CA_"))
             of_image[count++] = arena_strdup(spec->arena, runtime->env[i]);
     spec->environment = variables_merge(spec->arena, spec->environment, of_image);

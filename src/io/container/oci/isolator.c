@@ -18,6 +18,7 @@
 #include "container/oci/oci.h"
 #include "container/order_write.h"
 #include "model/file_bundle.h"
+#include "model/find.h"
 #include "model/id_range.h"
 #include "model/image_runtime.h"
 #include "model/oci_rules.h"
@@ -152,18 +153,6 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
 
 // ---- the environment ----
 
-static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable)
-{
-    size_t count = command->environment != NULL ? command->environment->n_variables : 0;
-    size_t size = strcspn(variable, "=");
-    for (size_t i = 0; i < count; i++) {
-        const char *name = command->environment->variables[i]->name;
-        if (strlen(name) == size && strncmp(name, variable, size) == 0)
-            return true;
-    }
-    return false;
-}
-
 // Whether a variable is only the executor's. With its token, a program could run on the host.
 static bool is_of_host(const char *variable)
 {
@@ -179,7 +168,7 @@ static const char *find_value(const struct container *container, const char *nam
     const struct container_spec *spec = container->spec;
     const Meseta__ImageRuntime *runtime = container->image->runtime;
     const char *start = arena_printf(spec->arena, "%s=", name), *value = NULL;
-    if (is_given(spec->command, start))
+    if (command_find_variable(spec->command, start) != NULL)
         return variables_get(spec->environment, name);
     for (size_t i = 0; i < runtime->n_env; i++)
         if (text_starts_with(runtime->env[i], start))
@@ -205,7 +194,7 @@ static void put_login(const struct container *container, struct buf *order)
         {"HOME", container->user->home}, {"USER", spec->user}, {"LOGNAME", spec->user}};
     for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
         const char *pair = arena_printf(spec->arena, "%s=%s", pairs[i][0], pairs[i][1]);
-        if (!is_given(spec->command, pair))
+        if (command_find_variable(spec->command, pair) == NULL)
             order_put_text(order, ORDER_OCI_VARIABLE, pair);
     }
 }
@@ -218,7 +207,7 @@ static void keep_for_executor(struct container_spec *spec)
     if (spec->environment == NULL)
         return;
     for (char **at = spec->environment; *at != NULL; at++)
-        if (is_of_host(*at) || !is_given(spec->command, *at))
+        if (is_of_host(*at) || command_find_variable(spec->command, *at) == NULL)
             spec->environment[kept++] = *at;
     spec->environment[kept] = NULL;
 }
@@ -234,7 +223,7 @@ void oci_put_variables(struct container *container, struct buf *order)
                 order_put_text(order, ORDER_OCI_VARIABLE, runtime->env[i]);
     }
     for (char **at = spec->environment; at != NULL && *at != NULL; at++)
-        if (is_given(spec->command, *at) || !is_of_host(*at))
+        if (command_find_variable(spec->command, *at) != NULL || !is_of_host(*at))
             order_put_text(order, ORDER_OCI_VARIABLE, *at);
     AUTO_FREE char *sandbox =
         mem_printf("MESOS_SANDBOX=%s", container->owner->options.sandbox_directory);

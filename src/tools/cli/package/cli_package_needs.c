@@ -12,6 +12,7 @@
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "marathon/definition/constraint.h"
+#include "model/find.h"
 #include "remote/cli_curl.h"
 
 #define SLACK 0.0005 // amounts have three decimals
@@ -102,19 +103,6 @@ static bool is_large_enough(const struct json_tree *app, const package_agent *ag
            cli_agent_total(agent, "disk") + SLACK >= disk_of(app);
 }
 
-static bool offers_port(const package_agent *agent, uint64_t port)
-{
-    for (size_t i = 0; i < agent->n_total_resources; i++) {
-        const Mesos__V1__Resource *one = agent->total_resources[i];
-        if (one->ranges == NULL || strcmp(one->name, "ports") != 0)
-            continue;
-        for (size_t n = 0; n < one->ranges->n_range; n++)
-            if (one->ranges->range[n]->begin <= port && port <= one->ranges->range[n]->end)
-                return true;
-    }
-    return false;
-}
-
 // Returns a fixed port of the app that the agent does not offer, or 0. A NULL agent offers none.
 static int64_t find_lacking_port(const struct json_tree *app, const package_agent *agent)
 {
@@ -122,7 +110,9 @@ static int64_t find_lacking_port(const struct json_tree *app, const package_agen
         return 0;
     JSON_TREE_FOREACH (json_tree_get(app, "portDefinitions"), one) {
         int64_t port = json_tree_integer(one, "port");
-        if (port > 0 && (agent == NULL || !offers_port(agent, (uint64_t)port)))
+        if (port > 0 &&
+            (agent == NULL || !resources_list_has_port(agent->total_resources,
+                                                       agent->n_total_resources, (uint64_t)port)))
             return port;
     }
     return 0;
