@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads protobuf without a message type: varints and raw fields.
+// Protobuf without a message type: varints and raw fields.
 
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
+
+#include "base/buf.h"
 
 struct wire_varint {
     const uint8_t *next; // NULL: it is cut off, or longer than ten bytes
@@ -24,6 +26,13 @@ static inline const uint8_t *wire_take_varint(const uint8_t *at, const uint8_t *
     struct wire_varint varint = wire_take_long_varint(at, end);
     *ret_value = varint.value;
     return varint.next;
+}
+
+static inline void wire_append_varint(struct buf *out, uint64_t value)
+{
+    for (; value >= 0x80; value >>= 7)
+        buf_putc(out, (char)(value | 0x80));
+    buf_putc(out, (char)value);
 }
 
 struct wire_field {

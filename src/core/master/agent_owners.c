@@ -47,21 +47,14 @@ void master_owners_free(struct master *m)
     map_free(&m->agent_owners);
 }
 
-static void put_varint(struct buf *out, size_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        buf_putc(out, (char)(value | 0x80));
-    buf_putc(out, (char)value);
-}
-
 struct master_item master_owner_add(struct master *m, struct master_item item, const char *machine)
 {
     if (machine == NULL)
         return item;
     AUTO_BUF struct buf value = BUF_INIT;
     buf_append(&value, item.value, item.size);
-    put_varint(&value, TAG);
-    put_varint(&value, strlen(machine));
+    wire_append_varint(&value, TAG);
+    wire_append_varint(&value, strlen(machine));
     buf_puts(&value, machine);
     item.value = arena_dup(m->scratch, value.data, value.size);
     item.size = value.size;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "wire/raw.h"
 #include "wire/wire.h"
 
 enum {
@@ -52,18 +53,11 @@ void rope_put_end(struct rope *r)
     }
 }
 
-static void put_varint(struct buf *out, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        buf_putc(out, (char)(value | 0x80));
-    buf_putc(out, (char)value);
-}
-
 void rope_put_field_head(struct buf *out, unsigned field, size_t size)
 {
     enum { LENGTH_DELIMITED = 2 };
-    put_varint(out, (uint64_t)field << 3 | LENGTH_DELIMITED);
-    put_varint(out, size);
+    wire_append_varint(out, (uint64_t)field << 3 | LENGTH_DELIMITED);
+    wire_append_varint(out, size);
 }
 
 void rope_put_message(struct rope *r, enum content_type type, unsigned field,

@@ -226,13 +226,6 @@ static Mesos__V1__FrameworkInfo *find_framework_info(const Meseta__Link__ToAgent
                                          : NULL;
 }
 
-static void put_varint(struct buf *out, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        buf_putc(out, (char)(value | 0x80));
-    buf_putc(out, (char)value);
-}
-
 // Encodes the message with an empty FrameworkInfo, and sends the shared bytes in its place. Without
 // this, each queued launch would hold a copy of up to 4 MiB.
 static int send_sharing(struct agent_channel *c, const Meseta__Link__ToAgent *message,
@@ -255,9 +248,9 @@ static int send_sharing(struct agent_channel *c, const Meseta__Link__ToAgent *me
     const uint8_t *tail = body.data + 2;
     AUTO_BUF struct buf info_head = BUF_INIT;
     buf_putc(&info_head, INFO_TAG);
-    put_varint(&info_head, packed->size);
-    put_varint(&head, body.id << 3 | BYTES);
-    put_varint(&head, info_head.size + packed->size + body.size - 2);
+    wire_append_varint(&info_head, packed->size);
+    wire_append_varint(&head, body.id << 3 | BYTES);
+    wire_append_varint(&head, info_head.size + packed->size + body.size - 2);
     buf_append(&head, info_head.data, info_head.size);
     if (must_hold(c, message))
         return frame_hold(c, &head, packed, tail, (size_t)(end - tail));

@@ -8,17 +8,10 @@
 
 enum { RAW_VARINT = 0, RAW_BYTES = 2 };
 
-static void put_varint(struct buf *out, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        buf_putc(out, (char)(value | 0x80));
-    buf_putc(out, (char)value);
-}
-
 void raw_put(struct buf *out, unsigned field, const void *data, size_t size)
 {
-    put_varint(out, (uint64_t)field << 3 | RAW_BYTES);
-    put_varint(out, size);
+    wire_append_varint(out, (uint64_t)field << 3 | RAW_BYTES);
+    wire_append_varint(out, size);
     if (size > 0)
         buf_append(out, data, size);
 }
@@ -27,7 +20,7 @@ enum { LENGTH_SIZE = 5 };
 
 size_t raw_begin(struct buf *out, unsigned field)
 {
-    put_varint(out, (uint64_t)field << 3 | RAW_BYTES);
+    wire_append_varint(out, (uint64_t)field << 3 | RAW_BYTES);
     buf_append(out, "\x80\x80\x80\x80\0", LENGTH_SIZE);
     return out->size;
 }
@@ -46,8 +39,8 @@ void raw_put_text(struct buf *out, unsigned field, const char *text)
 
 void raw_put_number(struct buf *out, unsigned field, uint64_t value)
 {
-    put_varint(out, (uint64_t)field << 3 | RAW_VARINT);
-    put_varint(out, value);
+    wire_append_varint(out, (uint64_t)field << 3 | RAW_VARINT);
+    wire_append_varint(out, value);
 }
 
 // Finds the last field with this number and wire type. Stops at malformed bytes.
