@@ -16,30 +16,27 @@
 
 bool task_has_grace_at_oom(const Mesos__V1__CommandInfo *command)
 {
-    return command != NULL &&
-           text_is_equal(command_find_value(command, TASK_GRACE_AT_OOM_VARIABLE), "1");
+    return text_is_equal(command_find_value(command, TASK_GRACE_AT_OOM_VARIABLE), "1");
 }
 
 bool task_has_lease(const Mesos__V1__CommandInfo *command)
 {
-    return command != NULL && command_find_value(command, LEASE_VARIABLE) != NULL;
+    return command_find_value(command, LEASE_VARIABLE) != NULL;
 }
 
 bool task_has_own_output(const Mesos__V1__CommandInfo *command)
 {
-    return command != NULL && command_find_value(command, TASK_OUTPUT_VARIABLE) != NULL;
+    return command_find_value(command, TASK_OUTPUT_VARIABLE) != NULL;
 }
 
 bool task_has_grace_at_limit(const Mesos__V1__CommandInfo *command)
 {
-    return command != NULL &&
-           text_is_equal(command_find_value(command, "MESOS_GRACE_AT_LIMIT"), "1");
+    return text_is_equal(command_find_value(command, "MESOS_GRACE_AT_LIMIT"), "1");
 }
 
 bool task_waits_for_start(const Mesos__V1__CommandInfo *command)
 {
-    return command != NULL &&
-           text_is_equal(command_find_value(command, TASK_MESSAGE_VARIABLE), "message");
+    return text_is_equal(command_find_value(command, TASK_MESSAGE_VARIABLE), "message");
 }
 
 const char *task_start_check(const Mesos__V1__CommandInfo *command)

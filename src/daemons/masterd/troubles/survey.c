@@ -67,6 +67,7 @@ static void go_on(struct env_hook *hook, struct instant now)
     struct master_server *server = t->server;
     if (server->failed)
         return;
+    // This thread's CPU time counts, so that a busy node does not make a survey look costly.
     int64_t began = env_read_clock(CLOCK_THREAD_CPUTIME_ID);
     bool is_done = !server->recovered;
     for (bool goes_on = !is_done; goes_on; goes_on = !is_done && !env_piece_is_over())
