@@ -18,6 +18,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "contain_oci.h"
 #include "container/image_attributes.h"
 
@@ -79,10 +80,9 @@ void contain_remove_tree(int fd, const char *name)
 
 static void clear_directory(int fd)
 {
-    DIR *dir = contain_open_list(fd);
+    AUTO_DIR DIR *dir = contain_open_list(fd);
     for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;)
         contain_remove_tree(fd, entry->d_name);
-    closedir(dir);
 }
 
 // ".wh.." and ".wh..." would name the directory itself and its parent.
@@ -100,7 +100,7 @@ static void take_hidden(int from, int to)
         clear_directory(to);
     else if (faccessat(from, WHITEOUT_ALL, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         clear_directory(to);
-    DIR *dir = contain_open_list(from);
+    AUTO_DIR DIR *dir = contain_open_list(from);
     for (struct dirent *entry; (entry = contain_read_list(dir)) != NULL;) {
         struct stat there;
         if (is_whiteout_file(entry->d_name))
@@ -110,7 +110,6 @@ static void take_hidden(int from, int to)
                  there.st_rdev == 0)
             contain_remove_tree(to, entry->d_name);
     }
-    closedir(dir);
 }
 
 // ---- copying files ----

@@ -4,7 +4,6 @@
 // share them. Everything writable holds the host's ids, and is never idmapped: through such a
 // mount, the container could make a setuid program of the host's root.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -25,6 +24,7 @@
 
 #include <linux/mount.h>
 
+#include "base/directory.h"
 #include "contain_oci.h"
 #include "container/sandbox_open.h"
 
@@ -194,13 +194,12 @@ static bool needs_filling(int volume)
 {
     if (faccessat(volume, COPIED, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return true;
-    DIR *dir = contain_open_list(volume);
+    AUTO_DIR DIR *dir = contain_open_list(volume);
     struct dirent *entry;
     do
         entry = contain_read_list(dir);
     while (entry != NULL &&
            (strcmp(entry->d_name, "lost+found") == 0 || strcmp(entry->d_name, COPYING) == 0));
-    closedir(dir);
     return entry == NULL;
 }
 

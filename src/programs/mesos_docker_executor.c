@@ -5,7 +5,6 @@
 // (container/docker/docker.h). It runs on the host as the agent's user, and needs only the engine's
 // socket.
 
-#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -259,14 +259,12 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
 // hanging checks would fill the container.
 static void end_in_container(const char *variable)
 {
-    DIR *dir = opendir("/proc");
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir("/proc");
+    DIRECTORY_FOREACH (dir, entry) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
         if (pid > 0 && process_has_variable(pid, variable, false))
             (void)kill(pid, SIGKILL);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static void cancel_look(struct look *look)

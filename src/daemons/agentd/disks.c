@@ -10,7 +10,6 @@
 // If it has a volume already, it stays in use, and is reported as *open*. An admin may change
 // that parent, so such a disk is checked each second.
 
-#include <dirent.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -18,6 +17,7 @@
 #include "agentd/daemon.h"
 #include "agentd/health/gpus.h"
 #include "agentd/troubles.h"
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/disk_marks.h"
@@ -87,10 +87,8 @@ static int describe_stray(struct error *err)
 
 static void find_strays(struct disk_check *check, const char *folder, int depth)
 {
-    DIR *stream = map_has(&check->volumes, folder) ? NULL : opendir(folder);
-    if (stream == NULL)
-        return;
-    for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = map_has(&check->volumes, folder) ? NULL : opendir(folder);
+    DIRECTORY_FOREACH (stream, entry) {
         if (volume_is_foreign_name(entry->d_name))
             continue;
         if (depth == VOLUME_DEPTH) {
@@ -100,7 +98,6 @@ static void find_strays(struct disk_check *check, const char *folder, int depth)
         AUTO_FREE char *inner = mem_printf("%s/%s", folder, entry->d_name);
         find_strays(check, inner, depth + 1);
     }
-    closedir(stream);
 }
 
 // A MOUNT disk with a stray must not be offered: a new volume would get the data, and destroy them.

@@ -8,7 +8,6 @@
 // There may be very many, on a slow disk. So a thread lists them all, and the loop passes the
 // unknown ones to the core, a few at a time.
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +15,7 @@
 
 #include "agentd/daemon.h"
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/mem.h"
 
 // The directories between an agent's directory and a run, by depth.
@@ -61,20 +61,14 @@ static int64_t add_at(struct agent_leftovers *l, const char *path, size_t depth)
 // is trash.
 static int64_t add_inner(struct agent_leftovers *l, const char *folder, size_t depth)
 {
-    DIR *stream = opendir(folder);
-    if (stream == NULL)
-        return 0;
+    AUTO_DIR DIR *stream = opendir(folder);
     int64_t newest = 0;
-    for (struct dirent *entry; (entry = readdir(stream)) != NULL;) {
-        bool is_special = depth == 0
-                              ? entry->d_name[0] == '.'
-                              : strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
-        if (!is_special) {
+    DIRECTORY_FOREACH (stream, entry) {
+        if (depth > 0 || entry->d_name[0] != '.') {
             AUTO_FREE char *inner = mem_printf("%s/%s", folder, entry->d_name);
             newest = later(newest, add_at(l, inner, depth));
         }
     }
-    closedir(stream);
     return newest;
 }
 

@@ -10,7 +10,6 @@
 // After a failure the next start tries anew. A start in an open cluster deletes the file.
 // Until <work_dir>/meta/parents_closed exists, running tasks may rely on a parent that was open.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -84,14 +84,12 @@ static void close_volume(struct closing *c, const char *path)
 static void walk(struct closing *c, const char *folder, const char *const *steps,
                  void (*visit)(struct closing *c, const char *path))
 {
-    DIR *stream = opendir(folder);
+    AUTO_DIR DIR *stream = opendir(folder);
     if (stream == NULL) {
         fail(c, folder);
         return;
     }
-    for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
+    DIRECTORY_FOREACH (stream, entry) {
         AUTO_FREE char *path =
             mem_printf("%s/%s%s", folder, entry->d_name, steps[0] != NULL ? steps[0] : "");
         if (steps[0] != NULL)
@@ -99,7 +97,6 @@ static void walk(struct closing *c, const char *folder, const char *const *steps
         else
             visit(c, path);
     }
-    closedir(stream);
 }
 
 static void add_owner(struct buf *users, const char *path)

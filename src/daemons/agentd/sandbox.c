@@ -5,7 +5,6 @@
 // directory. Trash that is left when the agent exits is swept by the next agent. On a disk that is
 // too full even for the move, that thread deletes the path where it is.
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 
 #include "agentd/daemon.h"
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -51,13 +51,10 @@ struct removal {
 
 static void remove_entries(struct removal *removal, const char *folder, const char *prefix)
 {
-    DIR *dir = opendir(folder);
-    if (dir == NULL)
-        return;
-    for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         const char *name = entry->d_name;
-        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && text_starts_with(name, prefix) &&
-            !text_starts_with(name, removal->mark)) {
+        if (text_starts_with(name, prefix) && !text_starts_with(name, removal->mark)) {
             AUTO_FREE char *path = mem_printf("%s/%s", folder, name);
             int r = path_remove_tree(path, &removal->err);
             if (r < 0) {
@@ -68,7 +65,6 @@ static void remove_entries(struct removal *removal, const char *folder, const ch
             }
         }
     }
-    closedir(dir);
 }
 
 static void sweep(struct removal *removal)

@@ -5,7 +5,6 @@
 // it is deleted, together with any trash that an earlier agent left there. Nothing is done on a
 // disk that lacks its mark (container/disk_marks.h).
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -172,17 +172,14 @@ struct volume_removal {
 // Deletes the trash that earlier agent processes left.
 static void remove_strays(const struct volume_removal *removal)
 {
-    DIR *dir = opendir(removal->base);
-    if (dir == NULL)
-        return;
-    for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(removal->base);
+    DIRECTORY_FOREACH (dir, entry) {
         if (text_starts_with(entry->d_name, removal->prefix) &&
             !text_starts_with(entry->d_name, removal->own)) {
             AUTO_FREE char *stray = mem_printf("%s/%s", removal->base, entry->d_name);
             path_remove_tree(stray, NULL);
         }
     }
-    closedir(dir);
 }
 
 static void remove_on_thread(struct env_work *work)
@@ -224,17 +221,15 @@ static int empty_into(const char *path, const char *prefix, const char *trash, s
     bool has_trash = mkdir(trash, TRASH_MODE) == 0;
     if (!has_trash && errno != ENOSPC && errno != EDQUOT)
         return error_errno(err, -errno, "Failed to create '%s'", trash);
-    DIR *dir = opendir(path);
+    AUTO_DIR DIR *dir = opendir(path);
     if (dir == NULL)
         return error_errno(err, -errno, "Failed to open '%s'", path);
     int r = 0;
     unsigned count = 0;
-    for (struct dirent *entry; r == 0 && (entry = readdir(dir)) != NULL;) {
+    for (const struct dirent *entry; r == 0 && (entry = directory_next(dir)) != NULL;) {
         const char *name = entry->d_name;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0 ||
-            text_starts_with(name, prefix)) {
+        if (strcmp(name, "lost+found") == 0 || text_starts_with(name, prefix))
             continue;
-        }
         AUTO_FREE char *from = mem_printf("%s/%s", path, name);
         AUTO_FREE char *to = has_trash
                                  ? mem_printf("%s/%s", trash, name)
@@ -244,7 +239,6 @@ static int empty_into(const char *path, const char *prefix, const char *trash, s
         if (code < 0)
             r = error_errno(err, code, "Failed to move '%s' away", from);
     }
-    closedir(dir);
     return r;
 }
 

@@ -5,7 +5,6 @@
 
 #include "door/caller.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <limits.h>
@@ -18,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -92,20 +92,16 @@ static bool search(struct buf *path, uint64_t cgroup, unsigned depth)
     struct stat status;
     if (stat(path->data, &status) == 0 && status.st_ino == cgroup)
         return true;
-    DIR *directory = depth < DEPTH_MAX ? opendir(path->data) : NULL;
-    if (directory == NULL)
-        return false;
+    AUTO_DIR DIR *directory = depth < DEPTH_MAX ? opendir(path->data) : NULL;
     bool is_found = false;
     size_t size = path->size;
-    for (const struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;) {
-        if (entry->d_type != DT_DIR || strcmp(entry->d_name, ".") == 0 ||
-            strcmp(entry->d_name, "..") == 0)
+    for (const struct dirent *entry; !is_found && (entry = directory_next(directory)) != NULL;) {
+        if (entry->d_type != DT_DIR)
             continue;
         path->size = size;
         buf_printf(path, "/%s", entry->d_name);
         is_found = search(path, cgroup, depth + 1);
     }
-    closedir(directory);
     return is_found;
 }
 

@@ -2,10 +2,10 @@
 //
 // Loads this machine's time zones for jobs, before the loop starts.
 
-#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -19,7 +19,7 @@ static size_t load(struct marathon *core, const char *root, const char *name, un
     AUTO_FREE char *path = mem_printf("%s/%s", root, name);
     AUTO_FREE char *data = NULL;
     size_t size = 0, count = 0;
-    DIR *directory = depth < DEPTH_MAX ? opendir(path) : NULL;
+    AUTO_DIR DIR *directory = depth < DEPTH_MAX ? opendir(path) : NULL;
     if (directory == NULL) {
         struct error err;
         if (file_read(path, FILE_SIZE_MAX, &data, &size, &err) < 0 || size < 4 ||
@@ -30,7 +30,7 @@ static size_t load(struct marathon *core, const char *root, const char *name, un
         log_warning("Time zone %s is not known to jobs: %s", name, err.text);
         return 0;
     }
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+    DIRECTORY_FOREACH (directory, entry) {
         // These two directories repeat all zones.
         bool is_other = strcmp(entry->d_name, "posix") == 0 || strcmp(entry->d_name, "right") == 0;
         if (entry->d_name[0] == '.' || (depth == 0 && is_other))
@@ -39,7 +39,6 @@ static size_t load(struct marathon *core, const char *root, const char *name, un
             depth > 0 ? mem_printf("%s/%s", name, entry->d_name) : mem_strdup(entry->d_name);
         count += load(core, root, below, depth + 1);
     }
-    closedir(directory);
     return count;
 }
 

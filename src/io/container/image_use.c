@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -67,8 +68,8 @@ bool image_use_has_root(const char *place)
 static void list_place(const char *places, const char *container_id, image_use_fn *found, void *ctx)
 {
     AUTO_FREE char *place = mem_printf("%s/%s", places, container_id);
-    DIR *dir = opendir(place);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(place);
+    DIRECTORY_FOREACH (dir, entry) {
         char target[PATH_MAX];
         ssize_t size = readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
         target[size > 0 ? size : 0] = '\0';
@@ -79,19 +80,16 @@ static void list_place(const char *places, const char *container_id, image_use_f
             found(ctx, use, target, slash + 1);
         }
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 int image_use_list(const char *places, image_use_fn *found, void *ctx)
 {
-    DIR *dir = opendir(places);
+    AUTO_DIR DIR *dir = opendir(places);
     if (dir == NULL)
         return -errno;
-    for (struct dirent *entry; (entry = readdir(dir)) != NULL;)
+    DIRECTORY_FOREACH (dir, entry)
         if (entry->d_name[0] != '.')
             list_place(places, entry->d_name, found, ctx);
-    closedir(dir);
     return 0;
 }
 

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -252,8 +253,8 @@ static void sweep(struct containerizer *c, const char *base, const char *name, b
 {
     struct uuid uuid;
     AUTO_FREE char *folder = mem_printf("%s/%s", base, name);
-    DIR *dir = opendir(folder);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         if (strchr(entry->d_name, '.') != NULL || map_has(&c->containers, entry->d_name) ||
             (needs_uuid && !uuid_parse(entry->d_name, &uuid)))
             continue;
@@ -263,8 +264,6 @@ static void sweep(struct containerizer *c, const char *base, const char *name, b
         container->cgroup = c->driver != NULL ? cgroup_adopt(c->driver, entry->d_name) : NULL;
         container_begin_destroy(container);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 void containerizer_sweep_inherited(struct containerizer *c)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "container/parent_acl.h"
@@ -68,7 +69,7 @@ int places_admit(const char *parent, const char *user, bool is_among_strangers, 
 // Closes the ended runs of an executor, whose id may now go to another user.
 static int close_earlier_runs(const char *runs, const char *own, struct error *err)
 {
-    DIR *dir = opendir(runs);
+    AUTO_DIR DIR *dir = opendir(runs);
     if (dir == NULL)
         return error_errno(err, -errno, "Failed to open '%s'", runs);
     int code = 0;
@@ -80,7 +81,6 @@ static int close_earlier_runs(const char *runs, const char *own, struct error *e
             (there.st_mode & 077) != 0 && fchmodat(dirfd(dir), name, 0700, 0) < 0)
             code = error_errno(err, -errno, "Failed to close '%s/%s'", runs, name);
     }
-    closedir(dir);
     return code;
 }
 

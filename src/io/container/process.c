@@ -2,7 +2,6 @@
 
 #include "container/process.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 
@@ -73,9 +73,9 @@ bool process_find_birth(pid_t pid, char ret_birth[PROCESS_BIRTH_SIZE])
 size_t process_list_children(pid_t pid, pid_t *ret_children, size_t room)
 {
     AUTO_FREE char *folder = mem_printf("/proc/%d/task", (int)pid);
-    DIR *threads = opendir(folder);
+    AUTO_DIR DIR *threads = opendir(folder);
     size_t count = 0;
-    for (struct dirent *thread; threads != NULL && (thread = readdir(threads)) != NULL;) {
+    DIRECTORY_FOREACH (threads, thread) {
         AUTO_FREE char *path = mem_printf("%s/%s/children", folder, thread->d_name);
         AUTO_FREE char *text = NULL;
         if (file_read(path, ENVIRONMENT_SIZE_MAX, &text, NULL, NULL) < 0)
@@ -84,7 +84,5 @@ size_t process_list_children(pid_t pid, pid_t *ret_children, size_t room)
         for (char *at = text; count < room && (child = strtol(at, &at, 10)) > 0;)
             ret_children[count++] = (pid_t)child;
     }
-    if (threads != NULL)
-        closedir(threads);
     return count;
 }

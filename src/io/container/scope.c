@@ -5,7 +5,6 @@
 
 #include "container/scope.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -306,8 +306,8 @@ static void move_process(void *ctx, pid_t pid)
 static void move_descendants(struct move *move, pid_t pid)
 {
     AUTO_FREE char *threads = mem_printf("/proc/%d/task", (int)pid);
-    DIR *dir = opendir(threads);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(threads);
+    DIRECTORY_FOREACH (dir, entry) {
         AUTO_FREE char *path = mem_printf("%s/%s/children", threads, entry->d_name);
         AUTO_FREE char *children = NULL;
         if (file_read(path, 1 << 20, &children, NULL, NULL) < 0)
@@ -320,8 +320,6 @@ static void move_descendants(struct move *move, pid_t pid)
             move_descendants(move, (pid_t)child);
         }
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 // Moves a container. Its first process moves last, so the next agent resumes an interrupted move.

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -180,13 +181,12 @@ bool volume_is_foreign_name(const char *name)
 
 int volume_has_content(const char *path, bool *ret_has_content, struct error *err)
 {
-    DIR *dir = opendir(path);
+    AUTO_DIR DIR *dir = opendir(path);
     if (dir == NULL)
         return error_errno(err, -errno, "Failed to open '%s'", path);
     const struct dirent *entry;
     while ((entry = readdir(dir)) != NULL && volume_is_foreign_name(entry->d_name)) {
     }
     *ret_has_content = entry != NULL;
-    closedir(dir);
     return 0;
 }

@@ -11,7 +11,6 @@
 // that hangs holds up neither the loop nor the other. For the journal and the system log, a line
 // on standard error begins with its priority, which they take off.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -25,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -385,10 +385,10 @@ static bool is_in_use(const char *name)
 // Removes the oldest logs of earlier starts: a service that cannot start makes thousands a day.
 static void remove_oldest(const char *program, const char *directory, int severity)
 {
-    DIR *dir = opendir(directory);
+    AUTO_DIR DIR *dir = opendir(directory);
     char **names = NULL;
     size_t count = 0;
-    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+    DIRECTORY_FOREACH (dir, e) {
         if (is_log(e->d_name, program, severity)) {
             names = mem_realloc(names, (count + 1) * sizeof(names[0]));
             names[count++] = mem_strdup(e->d_name);
@@ -403,8 +403,6 @@ static void remove_oldest(const char *program, const char *directory, int severi
         mem_free(names[i]);
     }
     mem_free(names);
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static int open_file(int severity, struct error *err)

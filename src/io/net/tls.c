@@ -3,7 +3,6 @@
 // The TLS settings and files in use. OpenSSL counts references to the SSL_CTX, so a reload can
 // replace it while connections still use the old one.
 
-#include <dirent.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "env/service.h"
@@ -156,8 +156,8 @@ static int load_certificate(const struct tls_settings *s, SSL_CTX *context, stru
 // ahead, so that peers with known authorities do not depend on its disk.
 static void load_directory(SSL_CTX *context, const char *directory)
 {
-    DIR *stream = opendir(directory);
-    for (const struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = opendir(directory);
+    DIRECTORY_FOREACH (stream, entry) {
         const char *name = entry->d_name; // `openssl rehash` makes names like 1a2b3c4d.0
         if (strspn(name, "0123456789abcdef") == 8 && name[8] == '.' && name[9] != '\0' &&
             name[9 + strspn(name + 9, "0123456789")] == '\0') {
@@ -165,8 +165,6 @@ static void load_directory(SSL_CTX *context, const char *directory)
             (void)SSL_CTX_load_verify_file(context, path);
         }
     }
-    if (stream != NULL)
-        closedir(stream);
 }
 
 static int load_authorities(const struct tls_settings *s, SSL_CTX *context, struct error *err)

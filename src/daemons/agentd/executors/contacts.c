@@ -11,7 +11,6 @@
 // The launch of an ordinary task makes no folder. Nothing here is synced, since a power loss ends
 // the executors too.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "agentd/executors/stream.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -313,16 +313,14 @@ void agent_contacts_forget(struct agent_daemon *d, const char *container_id)
 void agent_contacts_sweep(struct agent_daemon *d)
 {
     AUTO_FREE char *path = folder_path(d, "");
-    DIR *stream = opendir(path);
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = opendir(path);
+    DIRECTORY_FOREACH (stream, entry) {
         const char *name = entry->d_name;
         if (map_has(&d->agent->containers, name))
             get_contact(d, name);
         else if (strchr(name, '.') == NULL)
             remove_folder(d, name);
     }
-    if (stream != NULL)
-        closedir(stream);
 }
 
 void agent_contacts_free(struct agent_daemon *d)

@@ -9,7 +9,6 @@
 // these ids in a MESOS_ variable, as part of the path of its sandbox or its runtime directory. That
 // holds for both launchers and for Docker, and unlike a pid file it is not fooled by a reboot.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -31,8 +31,8 @@ enum { ENVIRONMENT_SIZE_MAX = 8 << 20 };
 static bool list_ids(const char *folder, struct map *ids)
 {
     bool has_lock = false;
-    DIR *stream = opendir(folder);
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = opendir(folder);
+    DIRECTORY_FOREACH (stream, entry) {
         struct stat info;
         AUTO_CLOSE int fd =
             openat(dirfd(stream), entry->d_name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -43,8 +43,6 @@ static bool list_ids(const char *folder, struct map *ids)
         else if (flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK)
             has_lock = true;
     }
-    if (stream != NULL)
-        closedir(stream);
     return has_lock;
 }
 
@@ -77,14 +75,12 @@ static bool process_names_id(const char *pid, const struct map *ids)
 static long find_process(const struct map *ids)
 {
     long pid = 0;
-    DIR *stream = opendir("/proc");
-    for (struct dirent *entry; stream != NULL && pid == 0 && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = opendir("/proc");
+    for (const struct dirent *entry; pid == 0 && (entry = directory_next(stream)) != NULL;) {
         long number = strtol(entry->d_name, NULL, 10);
         if (number > 0 && process_names_id(entry->d_name, ids))
             pid = number;
     }
-    if (stream != NULL)
-        closedir(stream);
     return pid;
 }
 

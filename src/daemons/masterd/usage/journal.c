@@ -8,7 +8,6 @@
 
 #include "masterd/usage/journal.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -172,17 +172,14 @@ static int recover_file(const char *file, const char *path, const struct ended_l
 static void list_left_files(const char *path, const char *own, struct arena *arena, struct buf *out)
 {
     AUTO_FREE char *folder = folder_of(path);
-    DIR *dir = opendir(folder);
-    if (dir == NULL)
-        return;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         if (!text_starts_with(entry->d_name, PREFIX))
             continue;
         char *file = arena_printf(arena, "%s/%s", folder, entry->d_name);
         if (!text_starts_with(file, own))
             buf_append(out, (const void *)&file, sizeof(file));
     }
-    closedir(dir);
 }
 
 int journal_recover(const char *path, const char *own, const struct ended_limits *limits,

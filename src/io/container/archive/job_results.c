@@ -3,7 +3,6 @@
 // Unpacks a job's results into a private directory, and then moves each file to its place. The
 // archive never meets the user's own files, and the moves go by descriptors.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "container/archive/job_files.h"
@@ -131,14 +131,14 @@ static int place_directory(struct merging *m, const struct level *at, const char
 // Closes `from_fd`.
 static int merge(struct merging *m, const struct level *at)
 {
-    DIR *dir = at->from_fd >= 0 ? fdopendir(at->from_fd) : NULL;
+    AUTO_DIR DIR *dir = at->from_fd >= 0 ? fdopendir(at->from_fd) : NULL;
     if (dir == NULL)
         return fail_at(m, at, "");
     int r = 0;
-    for (const struct dirent *entry; r == 0 && (entry = readdir(dir)) != NULL;) {
+    for (const struct dirent *entry; r == 0 && (entry = directory_next(dir)) != NULL;) {
         const char *name = entry->d_name;
         struct stat file;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, RECORD) == 0)
+        if (strcmp(name, RECORD) == 0)
             continue;
         if (fstatat(at->from_fd, name, &file, AT_SYMLINK_NOFOLLOW) < 0)
             r = fail_at(m, at, name);
@@ -150,7 +150,6 @@ static int merge(struct merging *m, const struct level *at)
             snprintf(m->tally->first_unreadable, sizeof(m->tally->first_unreadable), "%.150s%.100s",
                      at->path, name);
     }
-    closedir(dir);
     return r;
 }
 

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -150,12 +151,10 @@ int job_store_put(const char *path, int in_fd, uint64_t size, struct error *err)
     int r = path_make_directories(parent, 0700, err);
     if (r < 0)
         return r;
-    DIR *dir = opendir(parent);
+    AUTO_DIR DIR *dir = opendir(parent);
     if (dir == NULL)
         return error_errno(err, -errno, "Failed to open '%s'", parent);
-    r = put_into(dir, path, in_fd, size, err);
-    closedir(dir);
-    return r;
+    return put_into(dir, path, in_fd, size, err);
 }
 
 static int fail_to_open(struct error *err)

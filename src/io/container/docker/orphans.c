@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <string.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -54,10 +55,8 @@ static size_t remove_listed(struct docker_engine *engine, const struct map *sand
 // `below` names the directory to enter under each entry of `folder`. It ends with NULL.
 static void list_runs(const char *folder, const char *const *below, struct map *ids)
 {
-    DIR *dir = opendir(folder);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         if (*below == NULL) {
             map_put(ids, entry->d_name, ids);
             continue;
@@ -65,8 +64,6 @@ static void list_runs(const char *folder, const char *const *below, struct map *
         AUTO_FREE char *inner = mem_printf("%s/%s/%s", folder, entry->d_name, *below);
         list_runs(inner, below + 1, ids);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static void *find_sandboxes(const char *work_dir, uint64_t how, struct error *err)

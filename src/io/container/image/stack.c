@@ -2,7 +2,6 @@
 
 #include "container/image/stack.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -11,6 +10,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -65,13 +65,10 @@ static size_t count_visible(const char *const *versions, size_t count)
 
 static void list_directories(const char *path, struct map *names)
 {
-    DIR *dir = opendir(path);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;)
-        if ((entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN) &&
-            strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+    AUTO_DIR DIR *dir = opendir(path);
+    DIRECTORY_FOREACH (dir, entry)
+        if (entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN)
             map_put(names, entry->d_name, NULL);
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static bool look_alike(const char *a, const char *b)

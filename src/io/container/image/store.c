@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -95,14 +96,12 @@ static int check_place(const char *path, struct error *err)
 static void clear_staging(const char *path)
 {
     AUTO_FREE char *folder = mem_printf("%s/staging", path);
-    DIR *dir = opendir(folder);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         AUTO_FREE char *one = mem_printf("%s/%s", folder, entry->d_name);
         if (entry->d_name[0] != '.')
             path_remove_tree(one, NULL);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static bool lock(int fd, const char *path)
@@ -491,14 +490,12 @@ int image_store_add_agent(const struct image_store *store, const char *places, s
 static void walk_uses(const struct image_store *store, image_use_fn *found, void *ctx)
 {
     AUTO_FREE char *folder = mem_printf("%s/agents", store->path);
-    DIR *dir = opendir(folder);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         AUTO_FREE char *places = mem_printf("%s/%s", folder, entry->d_name);
         if (entry->d_name[0] != '.' && image_use_list(places, found, ctx) == -ENOENT)
             unlink(places); // that agent's work directory is gone
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 struct count {
@@ -553,8 +550,8 @@ static void keep(void *ctx, const char *use, const char *id, const char *name)
 static void keep_claims(struct kept *kept)
 {
     AUTO_FREE char *folder = mem_printf("%s/staging", kept->store->path);
-    DIR *dir = opendir(folder);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         AUTO_FREE char *path = mem_printf("%s/%s", folder, entry->d_name);
         AUTO_FREE char *text = NULL;
         size_t size;
@@ -573,8 +570,6 @@ static void keep_claims(struct kept *kept)
             map_put(&kept->parts, name, kept);
         }
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 // Moves everything that is not kept to staging/, which is quicker than deleting it.
@@ -591,24 +586,20 @@ static void take_others(const struct image_store *store, const char *folder, con
                         int *result, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/%s", store->path, folder);
-    DIR *dir = opendir(path);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(path);
+    DIRECTORY_FOREACH (dir, entry) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         bool is_layer = strcmp(folder, "layers") == 0;
         // A damaged layer stays as long as the one that replaced it.
         const char *key = is_layer
                               ? arena_strndup(arena, entry->d_name, strcspn(entry->d_name, "."))
                               : entry->d_name;
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            map_has(kept, key) || (is_layer && is_mesos_layer(store, entry->d_name, arena))) {
+        if (map_has(kept, key) || (is_layer && is_mesos_layer(store, entry->d_name, arena)))
             continue;
-        }
         AUTO_FREE char *one = mem_printf("%s/%s", path, entry->d_name);
         if (rename(one, image_store_stage(store, arena)) < 0)
             *result = error_errno(err, -errno, "Failed to remove '%s'", one);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 int image_store_prune(const struct image_store *store, const char *const *names, size_t name_count,

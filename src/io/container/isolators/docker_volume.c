@@ -7,13 +7,13 @@
 // containers wait. Each use is recorded before the mount, in
 // <docker_volume_checkpoint_dir>/CONTAINER/NUMBER, so that a later agent can unmount what is left.
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -413,8 +413,8 @@ static docker_volume_t *read_record(struct arena *arena, const char *path)
 static void take_over(struct containerizer *c, const char *id, struct container *container)
 {
     AUTO_FREE char *folder = mem_printf("%s/%s", c->driver_volumes->folder, id);
-    DIR *stream = opendir(folder);
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = opendir(folder);
+    DIRECTORY_FOREACH (stream, entry) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         char *path = mem_printf("%s/%s", folder, entry->d_name);
         const docker_volume_t *used = entry->d_name[0] != '.' ? read_record(arena, path) : NULL;
@@ -429,8 +429,6 @@ static void take_over(struct containerizer *c, const char *id, struct container 
             mem_free(path);
         }
     }
-    if (stream != NULL)
-        closedir(stream);
 }
 
 static int recover(struct container *container, struct error *err)
@@ -442,16 +440,14 @@ static int recover(struct container *container, struct error *err)
 
 static void sweep(struct containerizer *c)
 {
-    DIR *stream = opendir(c->driver_volumes->folder);
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;)
+    AUTO_DIR DIR *stream = opendir(c->driver_volumes->folder);
+    DIRECTORY_FOREACH (stream, entry)
         if (entry->d_name[0] != '.') {
             // An orphan is in the list too, until it has ended.
             struct container *container = map_get(&c->containers, entry->d_name);
             if (container == NULL || list_is_empty(&container->volume_uses))
                 take_over(c, entry->d_name, container);
         }
-    if (stream != NULL)
-        closedir(stream);
 }
 
 static void forget(struct container *container)

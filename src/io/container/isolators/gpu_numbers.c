@@ -4,12 +4,12 @@
 // its GPUs, for a later agent. Without gpu/nvidia, the resource `gpus` says how many there are, and
 // nothing keeps a task from using others.
 
-#include <dirent.h>
 #include <errno.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -262,8 +262,8 @@ static int recover(struct container *container, struct error *err)
 // Deletes the records of containers that are gone. Orphans keep their GPUs until they have ended.
 static void sweep(struct containerizer *c)
 {
-    DIR *stream = c->gpus != NULL ? opendir(c->gpus->folder) : NULL;
-    for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+    AUTO_DIR DIR *stream = c->gpus != NULL ? opendir(c->gpus->folder) : NULL;
+    DIRECTORY_FOREACH (stream, entry) {
         if (entry->d_name[0] == '.')
             continue;
         struct container *container = map_get(&c->containers, entry->d_name);
@@ -273,8 +273,6 @@ static void sweep(struct containerizer *c)
         else if (container->gpus == 0)
             (void)recover(container, NULL);
     }
-    if (stream != NULL)
-        closedir(stream);
 }
 
 static void forget(struct container *container)

@@ -5,7 +5,6 @@
 // ports just before it closes its sockets, so a container must fail two scans in a row. A container
 // with its own network may listen on any port there: its sockets are not among the machine's.
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -127,8 +127,8 @@ static void look_at_process(void *ctx, pid_t pid)
     struct ports_look *look = ctx;
     char path[64], target[64];
     snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
-    DIR *dir = opendir(path);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(path);
+    DIRECTORY_FOREACH (dir, entry) {
         ssize_t size = readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
         target[size > 0 ? size : 0] = '\0';
         struct listener key = {0};
@@ -142,8 +142,6 @@ static void look_at_process(void *ctx, pid_t pid)
             look->at->ports = mem_zalloc(sizeof(*look->at->ports));
         add_port(look->at->ports, found->port);
     }
-    if (dir != NULL)
-        closedir(dir);
 }
 
 static void run(struct env_work *work)

@@ -2,7 +2,6 @@
 
 #include "container/network/networks.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -441,10 +441,8 @@ static void take_over(struct container *container, const char *folder)
 
 static void recover_folder(struct containerizer *c, const char *folder)
 {
-    DIR *dir = opendir(folder);
-    if (dir == NULL)
-        return;
-    for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    AUTO_DIR DIR *dir = opendir(folder);
+    DIRECTORY_FOREACH (dir, entry) {
         if (entry->d_name[0] == '.')
             continue;
         struct container *container = map_get(&c->containers, entry->d_name);
@@ -457,7 +455,6 @@ static void recover_folder(struct containerizer *c, const char *folder)
         if (container->network == NULL)
             take_over(container, folder);
     }
-    closedir(dir);
 }
 
 void networks_recover(struct containerizer *c)

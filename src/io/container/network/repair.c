@@ -5,7 +5,6 @@
 
 #include "container/network/repair.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sockios.h>
@@ -15,6 +14,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -230,15 +230,14 @@ int network_repair(const Meseta__NetworkOrder *order, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct repair repair = {.order = order, .arena = arena, .nat = "", .filter = ""};
-    DIR *all = opendir(order->folder);
+    AUTO_DIR DIR *all = opendir(order->folder);
     int r = 0;
     if (all == NULL)
         return 0;
     network_restore_forwarding();
-    for (struct dirent *entry; (entry = readdir(all)) != NULL;)
+    DIRECTORY_FOREACH (all, entry)
         if (entry->d_name[0] != '.' && repair_container(&repair, entry->d_name, err) != 0)
             r = -EIO;
-    closedir(all);
     return r;
 }
 
