@@ -202,8 +202,6 @@ void timers_run(struct timers *timers, struct instant now)
     } while (!run_due(timers, now) && is_full);
 }
 
-void timer_only_wakes(struct timer *timer, struct instant now)
+void timer_only_wakes(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
 }

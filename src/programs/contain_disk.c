@@ -43,10 +43,9 @@ void contain_join_project(const struct contain_root *root, int place, int upper)
 static unsigned long long copied_bytes;
 
 // Some file systems count a file's blocks only after they have written it.
-static int add_size(const char *path, const struct stat *status, int kind, struct FTW *where)
+static int add_size(const char *path, const struct stat *status, int kind, struct FTW *)
 {
     (void)path;
-    (void)where;
     if (kind == FTW_NS)
         return 0;
     unsigned long long blocks = (unsigned long long)status->st_blocks * 512;

@@ -22,10 +22,9 @@ static int run_program(char *path)
     return errno == ENOENT ? 127 : 126; // as a shell does
 }
 
-static size_t drop_body(char *data, size_t size, size_t count, void *ctx)
+static size_t drop_body(char *data, size_t size, size_t count, void *)
 {
     (void)data;
-    (void)ctx;
     return size * count;
 }
 

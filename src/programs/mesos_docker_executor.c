@@ -184,9 +184,8 @@ static void end_look(struct look *look, bool counts)
                           "The engine is away");
 }
 
-static void skip_look(struct timer *timer, struct instant now)
+static void skip_look(struct timer *timer, struct instant)
 {
-    (void)now;
     end_look(CONTAINER_OF(timer, struct look, skip_timer), false);
 }
 
@@ -341,10 +340,8 @@ static void launch(struct one_task *t)
 
 // ---- a framework's own executor ----
 
-static void on_executor_up(void *ctx, const Meseta__DockerContainer *container, const char *text)
+static void on_executor_up(void *, const Meseta__DockerContainer *, const char *text)
 {
-    (void)ctx;
-    (void)container;
     (void)text;
     log_info("The executor's container runs");
 }

@@ -181,9 +181,8 @@ static void sweep(struct command_executor *e)
     env_timer_set(e->one.env, &e->sweep_timer, SWEEP_INTERVAL_NS);
 }
 
-static void run_sweep(struct timer *timer, struct instant now)
+static void run_sweep(struct timer *timer, struct instant)
 {
-    (void)now;
     sweep(CONTAINER_OF(timer, struct command_executor, sweep_timer));
 }
 
@@ -236,9 +235,8 @@ static void run_kill(struct timer *timer, struct instant now)
 }
 
 // The ends of a stopped process's children bring us no signal, so this looks again and again.
-static void run_release(struct timer *timer, struct instant now)
+static void run_release(struct timer *timer, struct instant)
 {
-    (void)now;
     struct command_executor *e = CONTAINER_OF(timer, struct command_executor, release_timer);
     if (e->one.phase == TASK_RUNS && !task_process_release(&e->hold))
         env_timer_set(e->one.env, timer, SWEEP_INTERVAL_NS);

@@ -14,10 +14,9 @@
 
 enum { REDIRECTS_MAX = 50 };
 
-static size_t drop_body(char *data, size_t size, size_t count, void *ctx)
+static size_t drop_body(char *data, size_t size, size_t count, void *)
 {
     (void)data;
-    (void)ctx;
     return size * count;
 }
 

@@ -112,9 +112,8 @@ static void begin_end(struct local *l, int status)
     env_timer_set(l->env, &l->poll_timer, 0);
 }
 
-static void run_deadline(struct timer *timer, struct instant now)
+static void run_deadline(struct timer *timer, struct instant)
 {
-    (void)now;
     struct local *l = CONTAINER_OF(timer, struct local, deadline_timer);
     if (l->phase == LOCAL_STARTS) {
         fprintf(stderr, "Not all was ready within %d seconds; see %s/*/log\n",
@@ -255,9 +254,8 @@ static void ask(struct local *l)
                     on_end, l);
 }
 
-static void run_poll(struct timer *timer, struct instant now)
+static void run_poll(struct timer *timer, struct instant)
 {
-    (void)now;
     struct local *l = CONTAINER_OF(timer, struct local, poll_timer);
     if (l->phase == LOCAL_ENDS)
         end_now(l);

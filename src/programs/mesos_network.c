@@ -35,11 +35,10 @@
 
 enum { ORDER_SIZE_MAX = 64 << 20 };
 
-static void say(void *ctx, enum log_level level, const char *file, int line, const char *text,
+static void say(void *, enum log_level level, const char *file, int line, const char *text,
                 size_t size)
 {
     AUTO_BUF struct buf visible = BUF_INIT;
-    (void)ctx;
     (void)file;
     (void)line;
     (void)size;

@@ -134,10 +134,9 @@ static struct oci_probe *find_probe(const struct checker *checker)
     return NULL;
 }
 
-static int start_probe(void *ctx, struct checker *checker, const Mesos__V1__CommandInfo *command,
+static int start_probe(void *, struct checker *checker, const Mesos__V1__CommandInfo *command,
                        struct error *err)
 {
-    (void)ctx;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     int fd = the_task->spawner;
     int32_t pid = 0;
@@ -171,9 +170,8 @@ static struct checker *end_probe(struct oci_probe *probe, bool has_failed)
     return TAKE_PTR(probe->checker);
 }
 
-static void stop_probe(void *ctx, struct checker *checker)
+static void stop_probe(void *, struct checker *checker)
 {
-    (void)ctx;
     struct oci_probe *probe = find_probe(checker);
     task_process_kill_session(probe->pid);
     kill(probe->pid, SIGKILL); // it may not have made its session yet

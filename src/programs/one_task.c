@@ -57,9 +57,8 @@ void one_task_report_state(struct one_task *t, Mesos__V1__TaskState state)
     one_task_report(t, &status);
 }
 
-static void run_acknowledgement(struct timer *timer, struct instant now)
+static void run_acknowledgement(struct timer *timer, struct instant)
 {
-    (void)now;
     struct one_task *t = CONTAINER_OF(timer, struct one_task, acknowledgement_timer);
     log_error("Did not receive ACK for the terminal status update from the agent");
     env_stop(t->env, EXIT_FAILURE);

@@ -102,9 +102,8 @@ static void take_status(struct port_watch *watch, int status)
     env_timer_set(watch->one->env, &watch->timer, PAUSE_MAX_NS);
 }
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     take_status(ctx, status);
 }
 

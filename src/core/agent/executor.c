@@ -38,9 +38,8 @@ struct agent_executor *agent_find_executor(const struct agent *agent, const char
 
 // ---- timers ----
 
-static void on_registration_timeout(struct timer *timer, struct instant now)
+static void on_registration_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, timer);
     if (executor->state != EXECUTOR_REGISTERING)
         return;
@@ -53,9 +52,8 @@ static void on_registration_timeout(struct timer *timer, struct instant now)
                         text.data);
 }
 
-static void on_shutdown_timeout(struct timer *timer, struct instant now)
+static void on_shutdown_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, timer);
     struct agent *agent = executor->framework->agent;
     if (executor->state == EXECUTOR_TERMINATING) {

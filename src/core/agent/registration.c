@@ -335,9 +335,8 @@ static void on_registration_due(struct timer *timer, struct instant now)
     timer_set_timeout(&agent->timers, timer, now, delay + sending_ns);
 }
 
-static void on_ping_due(struct timer *timer, struct instant now)
+static void on_ping_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent *agent = CONTAINER_OF(timer, struct agent, ping);
     log_warning("No pings from master received within %.3g secs",
                 (double)agent->ping_timeout_ns / NS_PER_S);
@@ -370,9 +369,8 @@ void agent_link_opened(struct agent *agent, struct instant now)
     agent_registration_start(agent, now);
 }
 
-void agent_link_closed(struct agent *agent, struct instant now)
+void agent_link_closed(struct agent *agent, struct instant)
 {
-    (void)now;
     timer_cancel(&agent->timers, &agent->registration);
     timer_cancel(&agent->timers, &agent->ping);
     agent_forget_exits(agent);

@@ -389,9 +389,8 @@ static void filter_free(struct allocator *a, struct alloc_filter *filter)
     mem_free(filter);
 }
 
-static void filter_expire(struct timer *timer, struct instant now)
+static void filter_expire(struct timer *timer, struct instant)
 {
-    (void)now;
     struct alloc_filter *filter = CONTAINER_OF(timer, struct alloc_filter, timer);
     struct alloc_bond *bond = filter->bond;
     struct alloc_agent *agent = bond->agent;

@@ -27,15 +27,13 @@ struct pattern {
     size_t workspace_count;
 };
 
-static void *allocate(size_t size, void *ctx)
+static void *allocate(size_t size, void *)
 {
-    (void)ctx;
     return mem_alloc(size);
 }
 
-static void release(void *memory, void *ctx)
+static void release(void *memory, void *)
 {
-    (void)ctx;
     mem_free(memory);
 }
 

@@ -111,16 +111,13 @@ static bool can_be_worth(const struct allocator *a,
     return a->minimum_count == 0;
 }
 
-static int64_t left_of_role(const struct allocator *a, const struct alloc_role *role, size_t number)
+static int64_t left_of_role(const struct allocator *, const struct alloc_role *role, size_t number)
 {
-    (void)a;
     return left_of_limit(role, number);
 }
 
-static int64_t left_of_surplus(const struct allocator *a, const struct alloc_role *role,
-                               size_t number)
+static int64_t left_of_surplus(const struct allocator *a, const struct alloc_role *, size_t number)
 {
-    (void)role;
     return quota_surplus(a, number);
 }
 

@@ -372,18 +372,16 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *stub, void 
     return 0;
 }
 
-static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer **stubs, unsigned *count)
+static int fsm_snapshot(struct raft_fsm *, struct raft_buffer **stubs, unsigned *count)
 {
-    (void)fsm;
     *stubs = allocate(1, sizeof(**stubs));
     **stubs = new_stub();
     *count = 1;
     return 0;
 }
 
-static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *stub)
+static int fsm_restore(struct raft_fsm *, struct raft_buffer *stub)
 {
-    (void)fsm;
     raft_free(stub->base);
     return 0;
 }

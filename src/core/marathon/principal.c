@@ -22,9 +22,8 @@ static char *write_principal(const struct marathon *m, const char *id)
     return mem_strdup(m->options.principal);
 }
 
-static int read_principal(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_principal(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     if (m->options.roster != NULL && m->options.principal == NULL && record->size > 0)
         m->options.principal = arena_strndup(m->arena, record->bytes, record->size);
     return 0;

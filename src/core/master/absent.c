@@ -9,9 +9,8 @@
 
 enum { ASKED_MAX = 100 * 1000, ASKED_ID_SIZE_MAX = 255 };
 
-static void give_up_recovered(struct timer *timer, struct instant now)
+static void give_up_recovered(struct timer *timer, struct instant)
 {
-    (void)now;
     struct recovered_agent *r = CONTAINER_OF(timer, struct recovered_agent, timeout);
     master_removal_schedule(r->master, r->id, "agent did not reregister in time");
 }
@@ -300,9 +299,8 @@ static void forget_gone(struct master *m)
     }
 }
 
-void master_forget_agents(struct timer *timer, struct instant now)
+void master_forget_agents(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master *m = CONTAINER_OF(timer, struct master, forgetting);
     forget_unreachable(m);
     forget_gone(m);

@@ -182,9 +182,8 @@ static void consider(struct agent *a, struct map *gathered)
     }
 }
 
-void master_inverse_turn(struct timer *timer, struct instant now)
+void master_inverse_turn(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master *m = CONTAINER_OF(timer, struct master, inverse_round);
     struct map all = MAP_INIT;
     LIST_FOREACH (&m->unavailable, struct agent, unavailable, a)

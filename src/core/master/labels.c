@@ -81,9 +81,8 @@ static size_t find_label(const Mesos__V1__Labels *labels, const char *key)
 }
 
 int master_labels_load(struct master *m, const char *node, ProtobufCMessage *message,
-                       struct error *err)
+                       struct error *)
 {
-    (void)err;
     struct node_labels *labels = node_labels_new((const Mesos__V1__Labels *)message);
     if (labels != NULL)
         node_labels_free(map_put(&m->labels, node, labels));

@@ -172,9 +172,8 @@ static void make_info(struct master *m)
 }
 
 // Thousands of pings may be due at once. They are spread over several steps.
-static void count_timer(struct timers *timers, const struct timer *timer)
+static void count_timer(struct timers *timers, const struct timer *)
 {
-    (void)timer;
     CONTAINER_OF(timers, struct master, timers)->timers_run++;
 }
 

@@ -38,9 +38,8 @@ int64_t master_filters_refuse_ns(const Mesos__V1__Filters *filters)
 static void rescind(struct offer *o, int64_t refuse_ns);
 
 // Without the filter, a member's framework would get the same offer again: its share is the lowest.
-static void expire(struct timer *timer, struct instant now)
+static void expire(struct timer *timer, struct instant)
 {
-    (void)now;
     struct offer *o = CONTAINER_OF(timer, struct offer, timeout);
     rescind(o, master_member_user(o->master, o->framework->info) != NULL ? MEMBER_OFFER_NS : -1);
 }

@@ -141,9 +141,8 @@ static const char *check_feedback(const struct framework *f, const struct agent 
     return NULL;
 }
 
-static void count_resource(Mesos__V1__Resource *resource, void *ctx)
+static void count_resource(Mesos__V1__Resource *, void *ctx)
 {
-    (void)resource;
     ++*(size_t *)ctx;
 }
 

@@ -196,9 +196,8 @@ void master_operation_refuse_call(struct operation *o)
                                o->agent->id));
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     master_operation_refuse_call(CONTAINER_OF(timer, struct operation, patience));
 }
 

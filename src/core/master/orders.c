@@ -331,9 +331,8 @@ static bool may_find_target(const struct master *m, const Meseta__Registry__Orde
     return is_any_away(m) || (uintptr_t)map_get(&m->orders.teardowns, what->framework_id) > 1;
 }
 
-void master_orders_review(struct timer *timer, struct instant now)
+void master_orders_review(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master *m = CONTAINER_OF(timer, struct master, orders.review);
     MAP_FOREACH (&m->orders.by_agent, entry) {
         const char *id = entry->key;

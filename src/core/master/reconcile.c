@@ -216,9 +216,8 @@ static void go_on(struct framework *f)
         timer_set(&m->timers, &r->timer, m->now.mono + (is_waiting ? LOOK_AGAIN_NS : 1));
 }
 
-static void on_turn(struct timer *timer, struct instant now)
+static void on_turn(struct timer *timer, struct instant)
 {
-    (void)now;
     go_on(CONTAINER_OF(timer, struct reconciliation, timer)->framework);
 }
 

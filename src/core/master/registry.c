@@ -90,24 +90,21 @@ static int load_agent(struct master *m, const char *id, ProtobufCMessage *messag
 }
 
 static int load_unreachable(struct master *m, const char *id, ProtobufCMessage *message,
-                            struct error *err)
+                            struct error *)
 {
-    (void)err;
     master_unreachable_add(m, id, (const Meseta__Registry__Unreachable *)message);
     return 0;
 }
 
-static int load_gone(struct master *m, const char *id, ProtobufCMessage *message, struct error *err)
+static int load_gone(struct master *m, const char *id, ProtobufCMessage *message, struct error *)
 {
-    (void)err;
     master_gone_add(m, id, ((Mesos__V1__TimeInfo *)message)->nanoseconds);
     return 0;
 }
 
 static int load_deactivation(struct master *m, const char *id, ProtobufCMessage *message,
-                             struct error *err)
+                             struct error *)
 {
-    (void)err;
     master_deactivation_load(m, id, (Meseta__Registry__Deactivation *)message);
     return 0;
 }

@@ -115,9 +115,8 @@ static void give_up(struct master *m, size_t missing)
     m->ops->give_up(m->ctx, text.data);
 }
 
-void master_recovery_is_over(struct timer *timer, struct instant now)
+void master_recovery_is_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master *m = CONTAINER_OF(timer, struct master, recovery);
     // An agent with its own timer came back once and disconnected again. That timer decides.
     size_t missing = 0;

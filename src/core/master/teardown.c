@@ -103,9 +103,8 @@ static void go_on(struct master *m)
         timer_set(&m->timers, &m->clearing_turn, m->now.mono + 1);
 }
 
-void master_clearing_turn(struct timer *timer, struct instant now)
+void master_clearing_turn(struct timer *timer, struct instant)
 {
-    (void)now;
     go_on(CONTAINER_OF(timer, struct master, clearing_turn));
 }
 

@@ -224,9 +224,8 @@ void operation_allocate(Mesos__V1__Offer__Operation *operation, const char *role
     operation_walk(operation, allocate_resource, &a);
 }
 
-static void unallocate_resource(Mesos__V1__Resource *resource, void *ctx)
+static void unallocate_resource(Mesos__V1__Resource *resource, void *)
 {
-    (void)ctx;
     resource->allocation_info = NULL;
 }
 

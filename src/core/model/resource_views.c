@@ -239,9 +239,8 @@ static void take(struct resources *total, struct resources *remaining, struct re
     resources_free(candidates);
 }
 
-static bool is_any(const struct resource_entry *entry, const void *ctx)
+static bool is_any(const struct resource_entry *, const void *ctx)
 {
-    (void)entry;
     (void)ctx;
     return true;
 }

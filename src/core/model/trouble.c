@@ -212,9 +212,8 @@ static void show(struct trouble_entry *e)
     log_start(e);
 }
 
-static void on_waited(struct timer *timer, struct instant now)
+static void on_waited(struct timer *timer, struct instant)
 {
-    (void)now;
     show(CONTAINER_OF(timer, struct trouble_entry, wait));
 }
 

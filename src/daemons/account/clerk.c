@@ -166,9 +166,8 @@ static void *answer(void *ctx)
     return NULL;
 }
 
-static void *serve(void *ctx)
+static void *serve(void *)
 {
-    (void)ctx;
     for (;;) {
         struct errand errand;
         int r = clerk_receive(clerk.socket, &errand.request, sizeof(errand.request), &errand.reply);

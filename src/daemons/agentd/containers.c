@@ -26,10 +26,9 @@ static void on_measured(struct usage_wait *wait)
     m->answer(m->ctx, m->request);
 }
 
-static void on_client_left(void *ctx, struct http_request *r)
+static void on_client_left(void *ctx, struct http_request *)
 {
     struct measured_request *m = ctx;
-    (void)r;
     list_remove(&m->wait.link);
 }
 

@@ -104,9 +104,8 @@ static void on_work_disk(struct agent_daemon *d, const struct agent_disk *disk)
     env_timer_set(d->env, &d->disk_timer, d->flags->disk_watch_interval);
 }
 
-void agent_disk_watch(struct timer *timer, struct instant now)
+void agent_disk_watch(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, disk_timer);
     agent_disk_look(d, ENV_POOL_DISKS, d->work_dir, on_work_disk);
 }

@@ -258,9 +258,8 @@ static void check_disks(struct agent_daemon *d, enum occasion occasion)
     map_free(&checks);
 }
 
-static void on_recheck_due(struct timer *timer, struct instant now)
+static void on_recheck_due(struct timer *timer, struct instant)
 {
-    (void)now;
     check_disks(CONTAINER_OF(timer, struct agent_daemon, disk_recheck), WHILE_BROKEN);
 }
 

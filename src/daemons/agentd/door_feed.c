@@ -59,18 +59,16 @@ void door_feed_update(struct door_feed *feed)
     link_send(feed->link, FEED_STATUS_CHANNEL, status.data, status.size);
 }
 
-static void on_open(void *ctx, struct link *link)
+static void on_open(void *ctx, struct link *)
 {
-    (void)link;
     struct door_feed *feed = ctx;
     feed->is_open = true;
     feed->sent_serial = 0;
     door_feed_update(feed);
 }
 
-static void on_close(void *ctx, struct link *link, const struct error *err)
+static void on_close(void *ctx, struct link *link, const struct error *)
 {
-    (void)err;
     struct door_feed *feed = ctx;
     env_timer_set(feed->env, &feed->timer, link_refusal(link) != 0 ? REFUSED_RETRY_NS : RETRY_NS);
     feed->link = link_free(link);
@@ -142,9 +140,8 @@ static void on_attempted(struct env_work *work)
     drop_attempt(work);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct door_feed *feed = CONTAINER_OF(timer, struct door_feed, timer);
     if (feed->is_open) {
         door_feed_update(feed);

@@ -209,10 +209,9 @@ static void go_on(struct agent_daemon *d, bool is_forced)
         env_timer_set(d->env, &d->held_timer, PATIENCE_NS);
 }
 
-static void on_patience_ends(struct timer *timer, struct instant now)
+static void on_patience_ends(struct timer *timer, struct instant)
 {
     struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, held_timer);
-    (void)now;
     log_warning("A new volume's disk does not answer, or a destroyed one takes too long to go from "
                 "its place: it is not made");
     go_on(d, true);

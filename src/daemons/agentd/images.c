@@ -105,10 +105,9 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     prune(d, NULL, 0, on_pruned, images);
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct agent_images *images = CONTAINER_OF(timer, struct agent_images, timer);
-    (void)now;
     agent_disk_look(images->daemon, ENV_POOL_PLACES, images->daemon->store_dir, on_disk);
 }
 

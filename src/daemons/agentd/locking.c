@@ -106,9 +106,8 @@ static bool leave(void *ctx)
 
 // ---- afterwards ----
 
-static void reap(struct timer *timer, struct instant now)
+static void reap(struct timer *timer, struct instant)
 {
-    (void)now;
     pid_t *pids = (pid_t *)(void *)own.children.data;
     size_t kept = 0;
     for (size_t i = 0; i < own.children.size / sizeof(*pids); i++)

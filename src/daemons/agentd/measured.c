@@ -92,9 +92,8 @@ static void measure(struct agent_measured *u, bool is_second)
     containerizer_measure(u->daemon->containerizer, &u->wait);
 }
 
-static void on_second_due(struct timer *timer, struct instant now)
+static void on_second_due(struct timer *timer, struct instant)
 {
-    (void)now;
     measure(CONTAINER_OF(timer, struct agent_measured, second), true);
 }
 

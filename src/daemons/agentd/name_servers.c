@@ -45,11 +45,10 @@ static void tell_resolver(const struct name_servers *all)
     resolver_set_servers(all->containerizer, addresses.size > 0 ? addresses.data : "");
 }
 
-static void on_found(void *ctx, struct addrinfo *found, const struct error *err)
+static void on_found(void *ctx, struct addrinfo *found, const struct error *)
 {
     struct name_server *one = ctx;
     const struct addrinfo *best = found;
-    (void)err;
     one->lookup = NULL;
     for (const struct addrinfo *at = found; at != NULL && best->ai_family != AF_INET;
          at = at->ai_next)
@@ -68,11 +67,10 @@ static void forget_lookups(struct name_servers *all)
         env_lookup_forget(TAKE_PTR(all->list[i].lookup));
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct name_servers *all = CONTAINER_OF(timer, struct name_servers, timer);
     const Meseta__Roster__Roster *roster = roster_message(membership_roster());
-    (void)now;
     forget_lookups(all);
     all->count = 0;
     for (size_t i = 0; i < roster->n_masters && all->count < SERVERS_MAX; i++) {

@@ -16,9 +16,8 @@ static bool refuse(struct http_request *r, int status)
     return false;
 }
 
-bool agent_admits_route(void *ctx, struct http_request *r)
+bool agent_admits_route(void *, struct http_request *r)
 {
-    (void)ctx;
     enum action action = api_route_of(r)->action;
     if (action == ACTION_AS_EXECUTOR)
         return true;

@@ -87,9 +87,8 @@ static int check(const struct agent_flags *f, const struct agent_oversubscriptio
 
 // ---- at work ----
 
-static void estimate(struct timer *timer, struct instant now)
+static void estimate(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_oversubscription *o =
         CONTAINER_OF(timer, struct agent_oversubscription, estimating);
     agent_set_oversubscribed(o->daemon->agent, o->estimate);
@@ -97,9 +96,8 @@ static void estimate(struct timer *timer, struct instant now)
     env_timer_set(o->daemon->env, timer, o->daemon->flags->oversubscribed_resources_interval);
 }
 
-static void correct(struct timer *timer, struct instant now)
+static void correct(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_oversubscription *o =
         CONTAINER_OF(timer, struct agent_oversubscription, correcting);
     double load[3];

@@ -198,9 +198,8 @@ static void apply(struct published_ports *ports)
     save(ports);
 }
 
-static void on_retry(struct timer *timer, struct instant now)
+static void on_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     apply(CONTAINER_OF(timer, struct published_ports, retry));
 }
 

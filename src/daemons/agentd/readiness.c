@@ -62,9 +62,8 @@ static void tell(struct agent_readiness *r)
 
 // ---- a restart ----
 
-static void on_hold_over(struct timer *timer, struct instant now)
+static void on_hold_over(struct timer *timer, struct instant)
 {
-    (void)now;
     tell(CONTAINER_OF(timer, struct agent_readiness, hold));
 }
 
@@ -119,9 +118,8 @@ static void on_look(struct agent_daemon *d, const struct agent_disk *disk)
     }
 }
 
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_daemon *d = CONTAINER_OF(timer, struct agent_readiness, look)->daemon;
     agent_disk_look(d, ENV_POOL_DISKS, d->work_dir, on_look);
 }
@@ -140,9 +138,8 @@ static void probe_failed(struct agent_readiness *r, const char *text)
     tell(r);
 }
 
-static void on_probe_due(struct timer *timer, struct instant now)
+static void on_probe_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_readiness *r = CONTAINER_OF(timer, struct agent_readiness, probe);
     struct agent_daemon *d = r->daemon;
     if (*r->probe_id != '\0' || d->is_stopping || d->is_leaving)

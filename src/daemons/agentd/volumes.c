@@ -81,9 +81,8 @@ static void making_free(struct env_work *work)
 }
 
 // A CREATE checkpoints all of the agent's volumes, so a series of them is spread over turns.
-static void pass_on(struct env_hook *hook, struct instant now)
+static void pass_on(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct agent_daemon *d = CONTAINER_OF(hook, struct volume_making, hook)->daemon;
     agent_held_go_on(d);
     agent_daemon_touch(d);

@@ -70,9 +70,8 @@ void api_put_version(struct json_writer *w)
     json_key_string(w, "version", MESOS_VERSION);
 }
 
-static void handle_version(void *ctx, struct http_request *r)
+static void handle_version(void *, struct http_request *r)
 {
-    (void)ctx;
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &out);
@@ -156,9 +155,8 @@ void api_set_verbosity(struct api_common *common, int level, int64_t duration_ns
         env_timer_set(common->options.env, &common->verbosity_timer, duration_ns);
 }
 
-static void revert_verbosity(struct timer *timer, struct instant now)
+static void revert_verbosity(struct timer *timer, struct instant)
 {
-    (void)now;
     api_set_verbosity(CONTAINER_OF(timer, struct api_common, verbosity_timer), 0, 0);
 }
 
@@ -190,9 +188,8 @@ static void handle_logging_toggle(void *ctx, struct http_request *r)
 
 // ---- system ----
 
-static void handle_system_stats(void *ctx, struct http_request *r)
+static void handle_system_stats(void *, struct http_request *r)
 {
-    (void)ctx;
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &out);

@@ -98,9 +98,8 @@ bool api_members_require_leader(struct api_members *m, struct http_request *r)
     return false;
 }
 
-static void on_held_gone(void *ctx, struct http_request *r)
+static void on_held_gone(void *ctx, struct http_request *)
 {
-    (void)r;
     list_remove(&((struct waiter *)ctx)->link);
 }
 
@@ -326,9 +325,8 @@ static void recover(void *ctx, struct http_request *r)
 
 // ---- links ----
 
-static void refuse(struct timer *timer, struct instant now)
+static void refuse(struct timer *timer, struct instant)
 {
-    (void)now;
     static const struct http_header challenge = {"WWW-Authenticate", "Basic realm=\"members\""};
     struct waiter *w = CONTAINER_OF(timer, struct waiter, timer);
     list_remove(&w->link);

@@ -86,21 +86,18 @@ static void fail(struct relay *p, int status, const char *text)
 
 // ---- what the client's side tells ----
 
-static void on_client_aborts(void *ctx, struct http_request *r)
+static void on_client_aborts(void *ctx, struct http_request *)
 {
-    (void)r;
     relay_free(CHECK_CAST(relay, RELAY_MAGIC, ctx));
 }
 
-static void on_stream_closes(void *ctx, struct http_stream *s)
+static void on_stream_closes(void *ctx, struct http_stream *)
 {
-    (void)s;
     relay_free(CHECK_CAST(relay, RELAY_MAGIC, ctx));
 }
 
-static void on_stream_drained(void *ctx, struct http_stream *s)
+static void on_stream_drained(void *ctx, struct http_stream *)
 {
-    (void)s;
     struct relay *p = CHECK_CAST(relay, RELAY_MAGIC, ctx);
     note_progress(p);
     if (p->is_paused) {
@@ -109,9 +106,8 @@ static void on_stream_drained(void *ctx, struct http_stream *s)
     }
 }
 
-static void on_time_over(struct timer *timer, struct instant now)
+static void on_time_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct relay *p = CONTAINER_OF(timer, struct relay, timer);
     CHECK(p->magic == RELAY_MAGIC);
     fail(p, 504, "no progress of its answer in time");
@@ -163,9 +159,8 @@ static void on_peer_answers(void *ctx, struct http_call *call, int status)
     p->challenge = mem_strdup(http_call_header(call, "WWW-Authenticate"));
 }
 
-static void on_peer_sends(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_peer_sends(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct relay *p = CHECK_CAST(relay, RELAY_MAGIC, ctx);
     note_progress(p);
     if (p->stream == NULL) {
@@ -218,9 +213,8 @@ static void respond_held(struct relay *p)
         http_respond(p->request, p->status, p->type, p->body.data, p->body.size, headers, count);
 }
 
-static void on_peer_ends(void *ctx, struct http_call *call, const struct error *err)
+static void on_peer_ends(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct relay *p = CHECK_CAST(relay, RELAY_MAGIC, ctx);
     if (err != NULL) {
         fail(p, 502, err->text);

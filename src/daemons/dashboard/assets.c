@@ -103,9 +103,8 @@ static void on_manual_opened(struct env_work *work)
     opening_free(work);
 }
 
-static void on_client_left(void *ctx, struct http_request *r)
+static void on_client_left(void *ctx, struct http_request *)
 {
-    (void)r;
     env_work_forget(ctx);
 }
 

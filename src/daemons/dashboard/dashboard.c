@@ -450,9 +450,8 @@ static void listener_free(struct listener *l)
     mem_free(l);
 }
 
-static void on_stream_closed(void *ctx, struct http_stream *http)
+static void on_stream_closed(void *ctx, struct http_stream *)
 {
-    (void)http;
     listener_free(ctx);
 }
 
@@ -587,9 +586,8 @@ static void stream(void *ctx, struct http_request *r)
 
 // ---- signing out ----
 
-static void sign_out(void *ctx, struct http_request *r)
+static void sign_out(void *, struct http_request *r)
 {
-    (void)ctx;
     const char *realm = http_query(r, "realm");
     if (realm == NULL || (strcmp(realm, "readonly") != 0 && strcmp(realm, "readwrite") != 0)) {
         http_respond_text(r, 400, "Expecting 'realm' in query: readonly or readwrite");

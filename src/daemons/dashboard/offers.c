@@ -41,9 +41,8 @@ static struct page_key key_of(enum column column, const struct offer *o)
                                                          : o->id};
 }
 
-static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
+static void put_row(struct page *, struct json_writer *w, const void *data, size_t size)
 {
-    (void)page;
     (void)size;
     const struct offer *o = *(void *const *)data;
     json_object_open(w);

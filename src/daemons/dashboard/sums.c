@@ -78,9 +78,8 @@ static struct http_blob *finish_sums(void *made)
     return page_finish(s);
 }
 
-static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
+static void put_row(struct page *, struct json_writer *w, const void *data, size_t size)
 {
-    (void)page;
     (void)size;
     const struct group *group = data;
     json_object_open(w);

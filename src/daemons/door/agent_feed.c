@@ -65,9 +65,8 @@ static void take_status(struct agent_feed *feed, const char *text, size_t size)
     }
 }
 
-static void on_frame(void *ctx, struct link *link, uint32_t channel, const void *data, size_t size)
+static void on_frame(void *ctx, struct link *, uint32_t channel, const void *data, size_t size)
 {
-    (void)link;
     struct agent_feed *feed = ctx;
     if (channel == FEED_STATUS_CHANNEL) {
         take_status(feed, data, size);
@@ -77,16 +76,13 @@ static void on_frame(void *ctx, struct link *link, uint32_t channel, const void 
     }
 }
 
-static void on_silence(struct timer *timer, struct instant now)
+static void on_silence(struct timer *timer, struct instant)
 {
-    (void)now;
     door_rely_on_agent(CONTAINER_OF(timer, struct agent_feed, silence)->door, false);
 }
 
-static void on_close(void *ctx, struct link *link, const struct error *err)
+static void on_close(void *ctx, struct link *, const struct error *)
 {
-    (void)link;
-    (void)err;
     struct door *door = ((struct agent_feed *)ctx)->door;
     agent_feed_free(TAKE_PTR(door->feed));
     door_rely_on_agent(door, false);

@@ -199,9 +199,8 @@ static void visit(struct restore_announcer *a, struct node *node, struct instant
     http_client_ask(node->client, &options, &node->answer, on_roster, node);
 }
 
-static void remove_files(struct env_work *work)
+static void remove_files(struct env_work *)
 {
-    (void)work;
     (void)path_remove_tree(DOOR_FOLDER "/" RESTORED_FOLDER, NULL);
 }
 

@@ -67,16 +67,14 @@ static void on_head(void *ctx, struct http_call *call, int status)
     }
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct errand *e = ctx;
     buf_append(&e->answer, data, size);
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct errand *e = ctx;
     const char *text = e->answer.size > 0 ? text_trim(e->answer.data) : "";
     e->client = http_client_free(e->client);
@@ -94,9 +92,8 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     e->pause_ns = 2 * e->pause_ns < PAUSE_MAX_NS ? 2 * e->pause_ns : PAUSE_MAX_NS;
 }
 
-static void on_retry(struct timer *timer, struct instant now)
+static void on_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     static const struct http_header type = {"Content-Type", "application/json"};
     struct errand *e = CONTAINER_OF(timer, struct errand, retry);
@@ -115,9 +112,8 @@ static void on_retry(struct timer *timer, struct instant now)
     http_client_send(e->client, &options, &callbacks, e);
 }
 
-static void on_deadline(struct timer *timer, struct instant now)
+static void on_deadline(struct timer *timer, struct instant)
 {
-    (void)now;
     struct errand *e = CONTAINER_OF(timer, struct errand, deadline);
     finish(e, 0, e->why.code != 0 ? e->why.text : "no leader has answered in time");
 }

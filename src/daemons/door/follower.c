@@ -138,9 +138,8 @@ static void on_answered(void *ctx, const struct error *err)
     }
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct follower *f = CONTAINER_OF(timer, struct follower, timer);
     struct door *door = f->door;
     if (door->is_removed || door->relies_on_agent)

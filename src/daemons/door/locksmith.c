@@ -93,9 +93,8 @@ static void on_chore(struct env_work *work)
     env_timer_set(l->env, &l->timer, LOOK_NS);
 }
 
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct locksmith *l = CONTAINER_OF(timer, struct locksmith, timer);
     l->chore = mem_alloc(sizeof(*l->chore));
     *l->chore = (struct chore){.work = {.run = do_chore, .done = on_chore, .drop = drop_chore},

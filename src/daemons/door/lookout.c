@@ -46,9 +46,8 @@ static void on_answered(void *ctx, const struct error *err)
     env_timer_set(l->door->env, &l->timer, 0);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct lookout *l = CONTAINER_OF(timer, struct lookout, timer);
     const struct door *door = l->door;
     const Meseta__Roster__Roster *roster = roster_message(door->roster);

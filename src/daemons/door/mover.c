@@ -210,9 +210,8 @@ static void look_for_original(struct mover *m)
 
 // ---- life ----
 
-static void take_step(struct timer *timer, struct instant now)
+static void take_step(struct timer *timer, struct instant)
 {
-    (void)now;
     struct mover *m = CONTAINER_OF(timer, struct mover, step);
     struct door *door = m->door;
     bool was_lost = m->is_lost;

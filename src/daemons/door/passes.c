@@ -203,9 +203,8 @@ static void on_prepared(struct env_work *work)
 }
 
 // Fails the waiters, but lets the lookup go on, so a hanging lookup never takes a second thread.
-static void on_lookup_limit(struct timer *timer, struct instant now)
+static void on_lookup_limit(struct timer *timer, struct instant)
 {
-    (void)now;
     struct user *user = CONTAINER_OF(timer, struct user, lookup_limit);
     answer_all(
         user, 503,
@@ -213,9 +212,8 @@ static void on_lookup_limit(struct timer *timer, struct instant now)
     env_timer_set(user->passes->door->env, timer, LOOKUP_NS);
 }
 
-static void on_start(struct timer *timer, struct instant now)
+static void on_start(struct timer *timer, struct instant)
 {
-    (void)now;
     struct user *user = CONTAINER_OF(timer, struct user, start);
     struct env *env = user->passes->door->env;
     struct preparing *p = mem_zalloc(sizeof(*p));
@@ -297,9 +295,8 @@ static void user_free(struct user *user)
     mem_free(user);
 }
 
-static void on_sweep(struct timer *timer, struct instant now)
+static void on_sweep(struct timer *timer, struct instant)
 {
-    (void)now;
     struct passes *passes = CONTAINER_OF(timer, struct passes, sweep);
     MAP_FOREACH (&passes->users, entry) {
         struct user *user = entry->value;

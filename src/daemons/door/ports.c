@@ -153,9 +153,8 @@ static void identify(struct guest *guest)
 
 // ---- requests ----
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct guest *guest = ctx;
     list_remove(&guest->waiter.link);
     if (guest->check != NULL)
@@ -311,9 +310,8 @@ static void listen_all(struct relay_ports *ports)
         log_info("mesos-door now has its ports");
 }
 
-static void on_listen_due(struct timer *timer, struct instant now)
+static void on_listen_due(struct timer *timer, struct instant)
 {
-    (void)now;
     listen_all(CONTAINER_OF(timer, struct relay_ports, listen));
 }
 

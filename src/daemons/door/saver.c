@@ -104,9 +104,8 @@ static void on_saved(struct env_work *work)
     drop(work);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct saver *saver = CONTAINER_OF(timer, struct saver, timer);
     const struct door *door = saver->door;
     struct saving *s = mem_zalloc(sizeof(*s));

@@ -68,9 +68,8 @@ static void on_closed(void *ctx, void *tag)
     mem_free(visitor);
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct visitor *visitor = ctx;
     list_remove(&visitor->waiter.link);
     if (visitor->check != NULL)
@@ -152,10 +151,8 @@ static bool relay_for_job(struct visitor *visitor)
     return true;
 }
 
-static void on_name(struct pass_waiter *waiter, const struct pass *pass, int status,
-                    const char *why)
+static void on_name(struct pass_waiter *waiter, const struct pass *, int status, const char *why)
 {
-    (void)pass;
     struct visitor *visitor = CONTAINER_OF(waiter, struct visitor, waiter);
     if (!relay_for_job(visitor))
         http_respond_text(visitor->request, why != NULL ? status : 503, "%s\n",

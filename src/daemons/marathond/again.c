@@ -18,9 +18,8 @@ struct again {
     struct timer timer;
 };
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct again *again = ctx;
     env_timer_cancel(again->server->env, &again->timer);
 }

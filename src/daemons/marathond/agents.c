@@ -49,9 +49,8 @@ static void on_answered(void *ctx, const struct error *err)
         finish(request, request->answer.status, body->size > 0 ? body->data : "");
 }
 
-static void on_time_over(struct timer *timer, struct instant now)
+static void on_time_over(struct timer *timer, struct instant)
 {
-    (void)now;
     finish(CONTAINER_OF(timer, struct agent_request, timer), 0, "Its agent does not answer");
 }
 

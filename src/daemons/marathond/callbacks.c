@@ -141,9 +141,8 @@ static void send_next(struct subscriber *s)
     asker_ask(server->caller, q);
 }
 
-static void on_pause_over(struct timer *timer, struct instant now)
+static void on_pause_over(struct timer *timer, struct instant)
 {
-    (void)now;
     send_next(CONTAINER_OF(timer, struct subscriber, pause));
 }
 

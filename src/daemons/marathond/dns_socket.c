@@ -112,17 +112,15 @@ static void on_drained(void *ctx)
     env_in_background(c->socket->env, &c->next);
 }
 
-static void on_next(struct env_hook *hook, struct instant now)
+static void on_next(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct connection *c = CONTAINER_OF(hook, struct connection, next);
     if (c->request == NULL)
         serve(c);
 }
 
-static void on_idle(struct timer *timer, struct instant now)
+static void on_idle(struct timer *timer, struct instant)
 {
-    (void)now;
     close_connection(CONTAINER_OF(timer, struct connection, idle));
 }
 

@@ -102,9 +102,8 @@ static void on_close(void *ctx, struct http_stream *stream)
     tell(server, "event_stream_detached", peer);
 }
 
-static void on_beat(struct timer *timer, struct instant now)
+static void on_beat(struct timer *timer, struct instant)
 {
-    (void)now;
     struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, beat);
     LIST_FOREACH (&server->streams, struct event_listener, link, l)
         http_stream_send(l->stream, "\r\n", 2);

@@ -42,9 +42,8 @@ static bool hides_report(const struct marathon_server *server)
             flags->daemon.membership != NULL);
 }
 
-static bool is_of_machine(void *ctx, const struct trouble *trouble)
+static bool is_of_machine(void *, const struct trouble *trouble)
 {
-    (void)ctx;
     return trouble_is_of_machine(trouble->kind);
 }
 

@@ -69,9 +69,8 @@ static void on_head(void *ctx, struct http_call *call, int status)
                 (struct http_header){arena_strdup(arena, one.name), arena_strdup(arena, one.value)};
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     buf_append(&((struct forward *)ctx)->body, data, size);
 }
 
@@ -82,9 +81,8 @@ static void relay_response(struct forward *f)
     http_respond_buf(f->request, f->status, f->type, &f->body, f->headers, f->header_count);
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct forward *f = ctx;
     if (err != NULL || f->status == 0)
         http_respond_error(f->server, f->request, 502, "The leading service does not answer");
@@ -97,9 +95,8 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     env_at_turn_end(f->server->env, &f->end);
 }
 
-static void on_ended(struct env_hook *hook, struct instant now)
+static void on_ended(struct env_hook *hook, struct instant)
 {
-    (void)now;
     free_forward(CONTAINER_OF(hook, struct forward, end));
 }
 

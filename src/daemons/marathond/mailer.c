@@ -99,9 +99,8 @@ static void start(struct sender *sender)
     drop_first_mail(sender);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct mailer *mailer = CONTAINER_OF(timer, struct mailer, timer);
     size_t room = RUNNING_MAX - mailer->running_count;
     LIST_FOREACH (&mailer->turns, struct sender, turn, sender) {

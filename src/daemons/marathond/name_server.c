@@ -342,9 +342,8 @@ static int open_port(struct name_server *names)
     return r;
 }
 
-static void on_retry_due(struct timer *timer, struct instant now)
+static void on_retry_due(struct timer *timer, struct instant)
 {
-    (void)now;
     (void)open_port(CONTAINER_OF(timer, struct name_server, retry));
 }
 

@@ -39,15 +39,13 @@ static struct http_request *end_hold(struct node_hold *hold)
     return hold->request;
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     end_hold(ctx);
 }
 
-static void on_serving(struct env_hook *hook, struct instant now)
+static void on_serving(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct node_holds *holds = CONTAINER_OF(hook, struct node_holds, serving);
     while (!list_is_empty(&holds->released)) {
         struct node_hold *first = LIST_ENTRY(holds->released.next, struct node_hold, link);
@@ -71,9 +69,8 @@ static void release(struct node_holds *holds)
     env_in_background(holds->server->env, &holds->serving);
 }
 
-static void on_hold_over(struct timer *timer, struct instant now)
+static void on_hold_over(struct timer *timer, struct instant)
 {
-    (void)now;
     release(CONTAINER_OF(timer, struct node_holds, timer));
 }
 

@@ -176,8 +176,7 @@ void page_serve(void *ctx, struct http_request *r)
         http_respond_error(server, r, 404, "There is nothing here");
 }
 
-void page_sign_out(void *ctx, struct http_request *r)
+void page_sign_out(void *, struct http_request *r)
 {
-    (void)ctx;
     api_sign_out(r, "marathon-readonly");
 }

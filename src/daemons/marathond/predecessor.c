@@ -251,9 +251,8 @@ static void ask(struct search *s)
     http_client_ask(s->client, &options, &s->answer, on_end, s);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct search *s = CONTAINER_OF(timer, struct search, timer);
     if (s->client != NULL)
         finish(s, "it does not answer in time");

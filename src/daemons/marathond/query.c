@@ -56,9 +56,8 @@ static void on_end(void *ctx, const struct error *err)
     env_work_start(q->server->env, ENV_POOL_ANSWERS, &q->work);
 }
 
-static void on_time_over(struct timer *timer, struct instant now)
+static void on_time_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct query *q = CONTAINER_OF(timer, struct query, timer);
     const char *why = q->client != NULL ? "it does not answer in time" : "";
     hang_up(q);

@@ -103,21 +103,18 @@ static void fail(struct shell *s, int status, const char *text)
 
 // ---- requests to the master ----
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     CHECK_CAST(shell, SHELL_MAGIC, ctx)->status = status;
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     buf_append(&CHECK_CAST(shell, SHELL_MAGIC, ctx)->body, data, size);
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct json_tree *answer;
@@ -166,24 +163,21 @@ static int on_record(void *ctx, const void *record, size_t size)
     return r;
 }
 
-static void on_close(void *ctx, struct http_stream *stream)
+static void on_close(void *ctx, struct http_stream *)
 {
-    (void)stream;
     shell_free(CHECK_CAST(shell, SHELL_MAGIC, ctx));
 }
 
-static void on_drained(void *ctx, struct http_stream *stream)
+static void on_drained(void *ctx, struct http_stream *)
 {
-    (void)stream;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     if (s->is_paused)
         http_client_pause(s->client, false);
     s->is_paused = false;
 }
 
-static void on_session_head(void *ctx, struct http_call *call, int status)
+static void on_session_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     s->status = status;
     if (status != 200)
@@ -196,9 +190,8 @@ static void on_session_head(void *ctx, struct http_call *call, int status)
     http_stream_on_drained(s->stream, on_drained);
 }
 
-static void on_session_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_session_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     struct error err;
     if (s->stream == NULL) {
@@ -211,9 +204,8 @@ static void on_session_data(void *ctx, struct http_call *call, const void *data,
     }
 }
 
-static void on_session_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_session_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     if (s->stream != NULL || err != NULL) {
         fail(s, 502, err != NULL ? err->text : "");
@@ -285,9 +277,8 @@ static void take_task(struct shell *s, const struct json_tree *answer)
     ask_master(s, target.data, take_agent);
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     shell_free(CHECK_CAST(shell, SHELL_MAGIC, ctx));
 }
 
@@ -338,26 +329,22 @@ static void open_shell(struct marathon_server *server, struct http_request *r)
 
 // ---- input ----
 
-static void on_typed_head(void *ctx, struct http_call *call, int status)
+static void on_typed_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     struct shell *s = CHECK_CAST(shell, SHELL_MAGIC, ctx);
     static const char text[] = "\r\n[the agent did not take that]\r\n";
     if (status != 200)
         http_stream_send(s->stream, text, sizeof(text) - 1);
 }
 
-static void on_typed_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_typed_data(void *, struct http_call *, const void *data, size_t size)
 {
-    (void)ctx;
-    (void)call;
     (void)data;
     (void)size;
 }
 
-static void on_typed_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_typed_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     (void)err; // an error ends the session, too
     CHECK_CAST(shell, SHELL_MAGIC, ctx)->typed_count--;
 }

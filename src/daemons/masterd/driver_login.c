@@ -65,9 +65,8 @@ static void send_to(struct session *s, const ProtobufCMessage *message)
     libprocess_send_once(s->server->drivers->out, s->ip, s->route.to.port, &bytes);
 }
 
-static void on_time_over(struct timer *timer, struct instant now)
+static void on_time_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct session *s = CONTAINER_OF(timer, struct session, timer);
     Mesos__Internal__AuthenticationFailedMessage failed =
         MESOS__INTERNAL__AUTHENTICATION_FAILED_MESSAGE__INIT;

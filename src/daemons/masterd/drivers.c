@@ -181,9 +181,8 @@ static void lose(struct driver *d)
     master_server_touch(server);
 }
 
-static void on_last_words_over(struct timer *timer, struct instant now)
+static void on_last_words_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct driver *d = CONTAINER_OF(timer, struct driver, timer);
     AUTO_BUF struct buf message = BUF_INIT;
     libprocess_put_error(&d->wire.route, disconnected, &message);
@@ -217,9 +216,8 @@ static void on_broken(void *ctx, const char *why, bool is_slow)
     lose(d);
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct driver *d = CHECK_CAST(driver, DRIVER_MAGIC, ctx);
     d->request = NULL;
     libprocess_finish(d->peer);

@@ -107,9 +107,8 @@ static void forget(struct guarded_ports *g, const char *agent_id)
         arena_free(report->arena);
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct guarded_ports *g = CONTAINER_OF(timer, struct guarded_ports, timer);
     struct master_server *server = g->server;
     MAP_FOREACH (&g->reports, entry)

@@ -103,9 +103,8 @@ void master_identity_log_loss(const struct master_server *server)
 }
 
 // After a failure the server ends: see master_server_apply.
-static void on_stored(void *ctx, int result, const struct error *err)
+static void on_stored(void *ctx, int result, const struct error *)
 {
-    (void)err;
     struct master_identity *k = ctx;
     struct master_server *server = k->server;
     if (result < 0)

@@ -155,9 +155,8 @@ static void respond(const struct leader_board *b, struct http_request *r)
                  roster != NULL ? 1 : 0);
 }
 
-static void forget(void *ctx, struct http_request *r)
+static void forget(void *ctx, struct http_request *)
 {
-    (void)r;
     struct waiter *waiter = ctx;
     list_remove(&waiter->link);
     waiter->board->waiter_count--;
@@ -180,9 +179,8 @@ static void release(struct env_hook *hook, struct instant now)
     }
 }
 
-static void on_check_due(struct timer *timer, struct instant now)
+static void on_check_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct leader_board *b = CONTAINER_OF(timer, struct leader_board, check);
     if (list_is_empty(&b->waiters))
         return;

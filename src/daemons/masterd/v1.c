@@ -34,9 +34,8 @@ static void teardown(struct api_v1_request *q)
 
 // ---- agents out of service ----
 
-void master_v1_answer(void *ctx, void *waiter, int status, const char *text)
+void master_v1_answer(void *, void *waiter, int status, const char *text)
 {
-    (void)ctx;
     if (text != NULL)
         http_respond_text(waiter, status, "%s", text);
     else

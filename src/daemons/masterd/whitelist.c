@@ -99,9 +99,8 @@ static void tell_late(struct whitelist *w)
     w->is_late = true;
 }
 
-static void look(struct timer *timer, struct instant now)
+static void look(struct timer *timer, struct instant)
 {
-    (void)now;
     struct whitelist *w = CONTAINER_OF(timer, struct whitelist, timer);
     env_timer_set(w->env, &w->timer, WATCH_INTERVAL_NS);
     if (w->reading != NULL) {

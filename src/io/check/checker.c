@@ -71,9 +71,8 @@ static void look(struct checker *checker)
     }
 }
 
-static void run_timer(struct timer *timer, struct instant now)
+static void run_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct checker *checker = CONTAINER_OF(timer, struct checker, timer);
     CHECK(checker->magic == CHECKER_MAGIC && checker->state != CHECKER_PAUSED);
     if (checker->state == CHECKER_WAITING)

@@ -246,9 +246,8 @@ static bool read_mark(const char *path, struct mark *ret_mark)
     return false;
 }
 
-static void ignore_process(void *ctx, pid_t pid)
+static void ignore_process(void *, pid_t pid)
 {
-    (void)ctx;
     (void)pid;
 }
 

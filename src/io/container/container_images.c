@@ -97,9 +97,8 @@ void container_report_pull(const struct container *container, bool is_pulling)
 }
 
 // The pull itself goes on, so a later task may find the image.
-static void on_pull_overdue(struct timer *timer, struct instant now)
+static void on_pull_overdue(struct timer *timer, struct instant)
 {
-    (void)now;
     struct container *container = CONTAINER_OF(timer, struct container, pull_timer);
     AUTO_BUF struct buf time = BUF_INIT;
     text_put_duration(&time, container->owner->options.image_pull_timeout_ns);
@@ -294,12 +293,11 @@ static int64_t trust_ns(int64_t took_ns)
     return 50 * took_ns < 600 * NS_PER_S ? 50 * took_ns : 600 * NS_PER_S;
 }
 
-static void on_mark(struct lookup *lookup, const void *found, const struct error *err)
+static void on_mark(struct lookup *lookup, const void *found, const struct error *)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
     const struct images_sight *sight = found;
     int64_t now = env_now(container->owner->env).mono;
-    (void)err;
     container->keeps_images = true;
     for (size_t i = 0; i < container->image_count; i++) {
         struct container_image *one = &container->images[i];

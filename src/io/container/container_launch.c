@@ -418,9 +418,8 @@ static int start_process(struct container *container, struct error *err)
 
 static void start_or_fail(struct container *container);
 
-static void on_start_due(struct timer *timer, struct instant now)
+static void on_start_due(struct timer *timer, struct instant)
 {
-    (void)now;
     start_or_fail(CONTAINER_OF(timer, struct container, step_timer));
 }
 

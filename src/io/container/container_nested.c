@@ -362,9 +362,8 @@ int containerizer_nested_end(const struct containerizer *c, const char *containe
 
 // ---- the other calls ----
 
-static void on_kill_overdue(struct timer *timer, struct instant now)
+static void on_kill_overdue(struct timer *timer, struct instant)
 {
-    (void)now;
     container_begin_destroy(CONTAINER_OF(timer, struct container, step_timer));
 }
 

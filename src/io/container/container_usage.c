@@ -205,10 +205,9 @@ static bool read_next(struct container_measuring *m)
     return true;
 }
 
-static void on_slice(struct env_hook *hook, struct instant now)
+static void on_slice(struct env_hook *hook, struct instant)
 {
     struct container_measuring *m = CONTAINER_OF(hook, struct container_measuring, hook);
-    (void)now;
     do {
         if (m->state == MEASURING_READING) {
             m->state = read_next(m) ? MEASURING_READING : MEASURING_TELLING;

@@ -175,9 +175,8 @@ static size_t destroy_orphans(struct containerizer *c)
     return others;
 }
 
-static void on_orphan_timer(struct timer *timer, struct instant now)
+static void on_orphan_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     (void)destroy_orphans(CONTAINER_OF(timer, struct containerizer, orphan_timer));
 }
 
@@ -195,10 +194,9 @@ void containerizer_sweep(struct containerizer *c)
     networks_recover(c);
 }
 
-static void run_queue(struct timer *timer, struct instant now)
+static void run_queue(struct timer *timer, struct instant)
 {
     struct containerizer *c = CONTAINER_OF(timer, struct containerizer, queue_timer);
-    (void)now;
     for (int i = 0; i < STARTS_PER_TURN && !list_is_empty(&c->queue); i++) {
         struct container *container = LIST_ENTRY(c->queue.next, struct container, queue_link);
         list_remove(&container->queue_link);

@@ -202,10 +202,9 @@ int fetch_cache_settle(struct fetch_cache *cache, struct fetch_entry *entry)
     return 0;
 }
 
-static void *remove_file(const char *path, uint64_t how, struct error *err)
+static void *remove_file(const char *path, uint64_t how, struct error *)
 {
     (void)how;
-    (void)err;
     if (unlink(path) < 0 && errno != ENOENT)
         log_warning("Failed to remove the cache file '%s': %s", path, strerror(errno));
     return NULL;

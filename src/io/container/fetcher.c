@@ -74,9 +74,8 @@ struct fetch {
 enum { CACHE_MAKE, CACHE_EMPTY };
 
 // If the directory cannot be made, fetch_cache_add reports that later.
-static void *prepare_cache(const char *directory, uint64_t how, struct error *err)
+static void *prepare_cache(const char *directory, uint64_t how, struct error *)
 {
-    (void)err;
     if (how == CACHE_EMPTY) {
         fetch_cache_empty(directory);
         fetch_cache_empty(lookup_detail(directory, 0)); // the former one, or ""
@@ -98,11 +97,9 @@ static const struct lookup_kind cache_lookup = {
 
 // ---- the fetcher ----
 
-static void on_emptied(struct lookup *lookup, const void *found, const struct error *err)
+static void on_emptied(struct lookup *, const void *found, const struct error *)
 {
-    (void)lookup;
     (void)found;
-    (void)err;
 }
 
 struct fetcher *fetcher_new(struct env *env, const struct containerizer_options *options,
@@ -407,11 +404,10 @@ static void claim(struct fetch *fetch)
     }
 }
 
-static void on_cache(struct lookup *lookup, const void *found, const struct error *err)
+static void on_cache(struct lookup *lookup, const void *found, const struct error *)
 {
     struct fetch *fetch = CONTAINER_OF(lookup, struct fetch, lookup);
     (void)found;
-    (void)err;
     fetch->has_cache = true;
     env_timer_set(fetch->fetcher->env, &fetch->timer, 0);
 }
@@ -428,11 +424,10 @@ static bool waits_for_cache(struct fetch *fetch)
     return true;
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
     struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
     CHECK(fetch->magic == FETCH_MAGIC);
-    (void)now;
     fetch->is_waiting = false;
     if (waits_for_cache(fetch))
         return;

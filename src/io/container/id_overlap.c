@@ -48,9 +48,8 @@ static void *find(const char *name, uint64_t first_id, struct error *err)
     return &is_free;
 }
 
-static void free_nothing(void *found)
+static void free_nothing(void *)
 {
-    (void)found;
 }
 
 static const struct lookup_kind overlap_lookup = {

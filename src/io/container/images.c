@@ -311,11 +311,10 @@ void images_look(struct images *images, const char *container_id, const char *la
                       ++images->look_count, lookup);
 }
 
-static void on_copied(struct lookup *lookup, const void *found, const struct error *err)
+static void on_copied(struct lookup *lookup, const void *found, const struct error *)
 {
     struct copying *copying = CONTAINER_OF(lookup, struct copying, lookup);
     (void)found;
-    (void)err;
     list_remove(&copying->link);
     mem_free(copying);
 }
@@ -375,10 +374,9 @@ static void follow(struct pull *pull)
             wait->on_progress(wait, digest, show_progress(pull));
 }
 
-static void on_progress_due(struct timer *timer, struct instant now)
+static void on_progress_due(struct timer *timer, struct instant)
 {
     struct images *images = CONTAINER_OF(timer, struct images, progress_timer);
-    (void)now;
     MAP_FOREACH (&images->pulls, entry)
         follow(entry->value);
     if (images->running > 0)

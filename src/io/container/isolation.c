@@ -139,9 +139,8 @@ int isolation_check(struct container *container, struct error *err)
     return code < 0 ? code : ISOLATE(container, check, err);
 }
 
-static void on_retry_due(struct timer *timer, struct instant now)
+static void on_retry_due(struct timer *timer, struct instant)
 {
-    (void)now;
     container_enqueue(CONTAINER_OF(timer, struct container, step_timer));
 }
 

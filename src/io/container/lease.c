@@ -73,9 +73,8 @@ static void freeze(const struct container *container)
         log_error("A container runs beyond its lease: %s", err.text);
 }
 
-static void on_second(struct timer *timer, struct instant now)
+static void on_second(struct timer *timer, struct instant)
 {
-    (void)now;
     struct containerizer *c = CONTAINER_OF(timer, struct containerizer, lease_timer);
     bool has_leases = false;
     MAP_FOREACH (&c->containers, entry) {

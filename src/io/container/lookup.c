@@ -110,9 +110,8 @@ static void done(struct env_work *work)
     drop(work);
 }
 
-static void takes_long(struct timer *timer, struct instant now)
+static void takes_long(struct timer *timer, struct instant)
 {
-    (void)now;
     const struct query *query = CONTAINER_OF(timer, struct query, patience);
     const char *directory = query->trying;
     if (directory != NULL)

@@ -113,9 +113,8 @@ void pause_thaw_docker(const struct container *container)
 
 // ---- the guard ----
 
-static void on_guard_ended(void *ctx, struct program_result *result)
+static void on_guard_ended(void *ctx, struct program_result *)
 {
-    (void)result;
     ((struct pause *)ctx)->guard = NULL;
 }
 

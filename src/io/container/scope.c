@@ -199,9 +199,8 @@ static void catch_up(const struct scope *scope)
     scope_take_in_helpers(scope);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct scope *scope = CONTAINER_OF(timer, struct scope, timer);
     if (scope->anchor == NULL)
         start_anchor(scope);

@@ -52,13 +52,12 @@ static void read_file(struct volume_gids *gids)
 }
 
 // Returns the lines whose volumes no longer exist. Runs on a thread, because their disks may hang.
-static void *find_gone(const char *file, uint64_t how, struct error *err)
+static void *find_gone(const char *file, uint64_t how, struct error *)
 {
     AUTO_FREE char *text = NULL;
     AUTO_BUF struct buf gone = BUF_INIT;
     size_t size;
     (void)how;
-    (void)err;
     char *rest = file_read(file, FILE_SIZE_MAX, &text, &size, NULL) < 0 ? NULL : text, *path;
     for (char *gid; (gid = next_line(&rest, &path)) != NULL;)
         if (access(path, F_OK) < 0 && errno == ENOENT)
@@ -80,12 +79,11 @@ static bool is_volume(const struct volume_gids *gids, const char *path)
     return c->callbacks.has_volume != NULL && c->callbacks.has_volume(c->ctx, path);
 }
 
-static void on_gone(struct lookup *lookup, const void *found, const struct error *err)
+static void on_gone(struct lookup *lookup, const void *found, const struct error *)
 {
     struct volume_gids *gids = CONTAINER_OF(lookup, struct volume_gids, lookup);
     AUTO_FREE char *text = mem_strdup(found);
     char *rest = text, *path;
-    (void)err;
     for (char *gid; (gid = next_line(&rest, &path)) != NULL;)
         if (text_is_equal(map_get(&gids->paths, gid), path) && !is_volume(gids, path))
             mem_free(map_remove(&gids->paths, gid));

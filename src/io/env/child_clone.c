@@ -89,9 +89,8 @@ bool env_can_spawn_into_cgroup(void)
     return false;
 }
 
-static long clone_into(struct env_child_order *order, char *stack, int *ret_pidfd)
+static long clone_into(struct env_child_order *, char *stack, int *ret_pidfd)
 {
-    (void)order;
     (void)stack;
     (void)ret_pidfd;
     return -ENOSYS;

@@ -107,9 +107,8 @@ static void set_alarm(struct env *env)
     uv_timer_start(&env->alarm, on_alarm, due > loop_ms ? due - loop_ms : 0, 0);
 }
 
-static void stay_awake(uv_idle_t *awake)
+static void stay_awake(uv_idle_t *)
 {
-    (void)awake;
 }
 
 #define PIECE_NS (1 * NS_PER_MS)
@@ -220,9 +219,8 @@ int env_new(struct env **ret_env, struct error *err)
     return 0;
 }
 
-static void report_open_handle(uv_handle_t *handle, void *ctx)
+static void report_open_handle(uv_handle_t *handle, void *)
 {
-    (void)ctx;
     if (!uv_is_closing(handle)) {
         fprintf(stderr, "env_free: a handle of type %s is still open\n",
                 uv_handle_type_name(handle->type));

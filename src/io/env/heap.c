@@ -36,10 +36,8 @@ void env_heap_end_turn(struct env *env)
     madvise((void *)env->heap_from, end - env->heap_from, MADV_HUGEPAGE);
 }
 
-static void give_back(struct timer *timer, struct instant now)
+static void give_back(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
     malloc_trim(0);
 }
 

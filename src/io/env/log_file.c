@@ -262,29 +262,25 @@ void env_log_redirect(int fd)
     stderr_fd = fd;
 }
 
-static void write_to_stderr(void *ctx, unsigned severity, const char *line, size_t size)
+static void write_to_stderr(void *, unsigned severity, const char *line, size_t size)
 {
-    (void)ctx;
     (void)severity;
     write_to(stderr_fd, 0, &log_file.lost_to_stderr, line, size);
 }
 
-static void on_stderr_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
+static void on_stderr_dropped(void *, const unsigned counts[LINE_QUEUE_KINDS])
 {
-    (void)ctx;
     tell_dropped(stderr_fd, 0, &log_file.lost_to_stderr, counts);
 }
 
-static void write_to_files(void *ctx, unsigned severity, const char *line, size_t size)
+static void write_to_files(void *, unsigned severity, const char *line, size_t size)
 {
-    (void)ctx;
     for (int i = 0; i <= (int)severity; i++)
         write_to(log_file.fds[i], i, &log_file.lost[i], line, size);
 }
 
-static void on_files_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
+static void on_files_dropped(void *, const unsigned counts[LINE_QUEUE_KINDS])
 {
-    (void)ctx;
     for (int i = 0; i < SEVERITY_COUNT; i++)
         tell_dropped(log_file.fds[i], i, &log_file.lost[i], counts);
 }
@@ -331,10 +327,9 @@ static unsigned count_line(const char *file, int line)
     return count;
 }
 
-static void sink(void *ctx, enum log_level level, const char *file, int line, const char *text,
+static void sink(void *, enum log_level level, const char *file, int line, const char *text,
                  size_t size)
 {
-    (void)ctx;
     unsigned count = count_line(file, line);
     if (count > LINES_A_SECOND)
         return;
@@ -455,9 +450,8 @@ static int reopen_file(int severity, struct error *err)
 }
 
 // Opens the files, or reopens them by name.
-static void open_files(void *ctx)
+static void open_files(void *)
 {
-    (void)ctx;
     for (int i = 0; i < SEVERITY_COUNT; i++) {
         struct error err = {0};
         int r = log_file.paths[i] != NULL                                   ? reopen_file(i, &err)
@@ -569,11 +563,8 @@ void env_log_close(void)
     close_files();
 }
 
-static void print(void *ctx, enum log_level level, const char *file, int line, const char *text,
-                  size_t size)
+static void print(void *, enum log_level, const char *file, int line, const char *text, size_t size)
 {
-    (void)ctx;
-    (void)level;
     (void)file;
     (void)line;
     fprintf(stderr, "%.*s\n", (int)size, text);

@@ -111,9 +111,8 @@ static void on_name(struct env_work *work)
     drop(work);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct env_lookup *lookup = CONTAINER_OF(timer, struct env_lookup, patience);
     env_name_fn *tell = lookup->on_name;
     void *ctx = lookup->ctx;

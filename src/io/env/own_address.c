@@ -226,9 +226,8 @@ static void on_asked(struct env_work *work)
     drop(work);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct own_address_search *s = CONTAINER_OF(timer, struct own_address_search, patience);
     own_address_fn *tell = s->on_found;
     void *ctx = s->ctx;

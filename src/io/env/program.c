@@ -248,9 +248,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         finish(poll->data, -1);
 }
 
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     finish(CONTAINER_OF(timer, struct program, timeout), -1);
 }
 

@@ -68,9 +68,8 @@ void env_reload_all(struct env *env)
 
 static struct sigaction before_crash[ENV_SIGNAL_COUNT]; // the default, or a sanitizer's handler
 
-static void on_crash(int number, siginfo_t *info, void *context)
+static void on_crash(int number, siginfo_t *info, void *)
 {
-    (void)context;
     (void)env_log_flush();
     (void)sigaction(number, &before_crash[number], NULL);
     // A fault repeats by itself when the handler returns. A signal that was sent does not.

@@ -188,9 +188,8 @@ static bool add_thread(struct pool *pool)
     return true;
 }
 
-static void add_threads(struct timer *timer, struct instant now)
+static void add_threads(struct timer *timer, struct instant)
 {
-    (void)now;
     struct env *env = CONTAINER_OF(timer, struct env, thread_retry);
     struct env_pools *all = env->pools;
     bool is_enough = true;

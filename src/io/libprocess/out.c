@@ -162,9 +162,8 @@ static void on_connect(void *ctx, const struct error *err)
         peer->callbacks->on_connect(peer->ctx);
 }
 
-static void on_read(void *ctx, const void *data, size_t size)
+static void on_read(void *, const void *data, size_t size)
 {
-    (void)ctx;
     (void)data;
     (void)size;
 }
@@ -190,17 +189,15 @@ static const struct transport_callbacks callbacks_of_transport = {
     .on_drained = on_drained,
 };
 
-static void on_stuck(struct env_hook *hook, struct instant now)
+static void on_stuck(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct libprocess_peer *peer = CONTAINER_OF(hook, struct libprocess_peer, hook);
     CHECK(peer->magic == PEER_MAGIC);
     peer_break(peer, "it does not read, and too much waits for it", true);
 }
 
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct libprocess_peer *peer = CONTAINER_OF(timer, struct libprocess_peer, timer);
     if (peer->transport == NULL)
         log_warning("Dropping a message for the driver at %s:%u: it has waited for a minute "

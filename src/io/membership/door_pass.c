@@ -40,9 +40,8 @@ int door_connect(const char *folder, int fd)
     return connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 ? 0 : -errno;
 }
 
-static void on_head(void *ctx, int status)
+static void on_head(void *, int status)
 {
-    (void)ctx;
     (void)status;
 }
 

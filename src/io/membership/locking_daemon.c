@@ -92,10 +92,8 @@ static void on_looked(struct env_work *work)
         env_timer_set(own.env, &own.timer, LOOK_NS);
 }
 
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
     own.look = mem_alloc(sizeof(*own.look));
     *own.look = (struct look){.work = {.run = read_roster, .done = on_looked, .drop = drop_look},
                               .folder = mem_strdup(own.folder),

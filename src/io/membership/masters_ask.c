@@ -61,9 +61,8 @@ static int connect_to_next(struct talk *t, int code)
     return fail_by_errno(t, code);
 }
 
-static void on_head(void *ctx, int status)
+static void on_head(void *, int status)
 {
-    (void)ctx;
     (void)status;
 }
 

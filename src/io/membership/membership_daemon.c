@@ -157,10 +157,8 @@ static struct look *look_new(void)
     return look;
 }
 
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
     own.look = look_new();
     env_work_start(own.env, ENV_POOL_FILES, &own.look->work);
 }

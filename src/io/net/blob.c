@@ -236,9 +236,8 @@ static void drop_block(struct http_blob *b, size_t which)
     block_free(&b->blocks[which]);
 }
 
-static void send_piece(struct env_hook *hook, struct instant now)
+static void send_piece(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct blob_sender *sender = CONTAINER_OF(hook, struct blob_sender, hook);
     CHECK(sender->magic == BLOB_SENDER_MAGIC);
     struct http_blob *b = sender->blob;

@@ -394,9 +394,8 @@ static void feed_waiting(struct conn *conn)
     conn_settle(conn);
 }
 
-static void on_conn_hook(struct env_hook *hook, struct instant now)
+static void on_conn_hook(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct conn *conn = CONTAINER_OF(hook, struct conn, hook);
     CHECK(conn->magic == CONN_MAGIC);
     if (conn->phase == CONN_DEAD)

@@ -37,10 +37,8 @@ static void stop_awaiting(struct handshake_entry *entry)
     queue->reply_count--;
 }
 
-static void on_reply_overdue(struct timer *timer, struct instant now)
+static void on_reply_overdue(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
     env_at_turn_end(queue->env, &queue->hook);
 }
 
@@ -74,9 +72,8 @@ static void free_if_idle(void)
     mem_free(TAKE_PTR(queue));
 }
 
-static void begin_newest(struct env_hook *hook, struct instant now)
+static void begin_newest(struct env_hook *, struct instant now)
 {
-    (void)hook;
     struct env *env = queue->env;
     unsigned step_count_max = env_handshake_thread_count() *
                               (env_is_behind(env) ? STEPS_PER_THREAD_BEHIND : STEPS_PER_THREAD);

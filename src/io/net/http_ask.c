@@ -2,21 +2,18 @@
 
 #include "net/http_ask.h"
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     ((struct http_answer *)ctx)->status = status;
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     buf_append(&((struct http_answer *)ctx)->body, data, size);
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     const struct http_answer *answer = ctx;
     answer->on_answered(answer->ctx, err);
 }

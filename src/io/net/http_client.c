@@ -205,9 +205,8 @@ static void promote(struct http_client *c)
     answer_start(&c->answer, c->current->is_head, &client_answer_callbacks, c);
 }
 
-static void on_client_hook(struct env_hook *hook, struct instant now)
+static void on_client_hook(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct http_client *c = CONTAINER_OF(hook, struct http_client, hook);
     CHECK(c->magic == CLIENT_MAGIC);
     if (!c->dead) {

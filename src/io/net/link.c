@@ -110,9 +110,8 @@ static void link_fail(struct link *link, int code, const char *text)
         link->callbacks.on_close(link->ctx, link, &err);
 }
 
-static void on_link_hook(struct env_hook *hook, struct instant now)
+static void on_link_hook(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct link *link = CONTAINER_OF(hook, struct link, hook);
     CHECK(link->magic == LINK_MAGIC);
     if (link->dead)
@@ -455,9 +454,8 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
 }
 
 // The owner has added its headers by now.
-static void on_request_due(struct timer *timer, struct instant now)
+static void on_request_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct link *link = CONTAINER_OF(timer, struct link, timer);
     timer->run = on_timer;
     env_timeout_set(link->env, timer, UPGRADE_LIMIT_NS);

@@ -77,15 +77,13 @@ static void let_client_go(struct relay *p)
     forget_request(p);
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     let_client_go(ctx);
 }
 
-static void on_stream_closed(void *ctx, struct http_stream *s)
+static void on_stream_closed(void *ctx, struct http_stream *)
 {
-    (void)s;
     let_client_go(ctx);
 }
 
@@ -184,9 +182,8 @@ static void resume(struct relay *p)
     p->is_paused = false;
 }
 
-static void on_drained(void *ctx, struct http_stream *s)
+static void on_drained(void *ctx, struct http_stream *)
 {
-    (void)s;
     resume(ctx);
 }
 
@@ -209,9 +206,8 @@ static void on_head(void *ctx, struct http_call *call, int status)
     http_stream_on_drained(p->stream, on_drained);
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct relay *p = ctx;
     if (p->stream == NULL) {
         buf_append(&p->held, data, size);
@@ -318,9 +314,8 @@ static void send_request(struct relay *p)
     p->call = http_client_send(p->client, &options, &callbacks, p);
 }
 
-static void on_retry(struct timer *timer, struct instant now)
+static void on_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     send_request(CONTAINER_OF(timer, struct relay, retry));
 }
 

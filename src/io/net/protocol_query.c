@@ -20,9 +20,8 @@ struct protocol_query {
     void *ctx;
 };
 
-static void on_answer(void *ctx, const struct error *err)
+static void on_answer(void *ctx, const struct error *)
 {
-    (void)err;
     struct protocol_query *q = ctx;
     env_at_turn_end(q->env, &q->answered);
 }
@@ -37,9 +36,8 @@ static void ask(struct protocol_query *q)
     http_client_ask(q->client, &options, &q->answer, on_answer, q);
 }
 
-static void on_answered(struct env_hook *hook, struct instant now)
+static void on_answered(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct protocol_query *q = CONTAINER_OF(hook, struct protocol_query, answered);
     if (q->answer.status == 404 && !q->asks_service) {
         q->asks_service = true;

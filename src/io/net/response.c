@@ -379,9 +379,8 @@ void http_respond_blob(struct http_request *r, int status, const char *content_t
 
 // ---- streams ----
 
-static void on_orphan_hook(struct env_hook *hook, struct instant now)
+static void on_orphan_hook(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct http_request *r = CONTAINER_OF(hook, struct http_request, hook);
     CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == STREAM_MAGIC);
     if (r->stream.on_close != NULL)

@@ -283,9 +283,8 @@ void http_options_fill(struct http_options *options)
 }
 
 int http_server_new(struct env *env, const struct http_options *options, http_handler_fn *handler,
-                    void *ctx, struct http_server **ret_server, struct error *err)
+                    void *ctx, struct http_server **ret_server, struct error *)
 {
-    (void)err;
     struct http_server *server = mem_zalloc(sizeof(*server));
     server->magic = SERVER_MAGIC;
     server->env = env;

@@ -54,9 +54,8 @@ static void on_probed(void *ctx, const struct error *err)
         p->on_lost(p->ctx, &p->address);
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     static const struct http_call_options options = {
         .method = "GET", .target = "/v2/leader", .timeout_ns = PROBE_ANSWER_NS};
     struct service_probe *p = CONTAINER_OF(timer, struct service_probe, timer);

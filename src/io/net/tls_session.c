@@ -48,11 +48,9 @@ static int write_bytes(BIO *bio, const char *data, int size)
     return size;
 }
 
-static long control(BIO *bio, int command, long number, void *pointer)
+static long control(BIO *, int command, long number, void *)
 {
-    (void)bio;
     (void)number;
-    (void)pointer;
     return command == BIO_CTRL_FLUSH;
 }
 

@@ -48,12 +48,10 @@ static unsigned give_servers_key(SSL *ssl, const char *name, unsigned char *key,
 
 // Checks that the server used the key: TLS lets it show a certificate instead. OpenSSL calls a
 // session with a pre-shared key reused.
-static int check_server(const struct tls_trust *trust, X509 *certificate, STACK_OF(X509) * chain,
-                        const struct tls_goal *goal, const char *host, struct error *err)
+static int check_server(const struct tls_trust *trust, X509 *, STACK_OF(X509) * chain,
+                        const struct tls_goal *, const char *host, struct error *err)
 {
-    (void)certificate;
     (void)chain;
-    (void)goal;
     (void)host;
     const struct shared_key *shared = (const struct shared_key *)trust;
     if (SSL_session_reused(shared->ssl) != 1)

@@ -217,10 +217,8 @@ static int use_certificate(SSL_CTX *context, const char *certificate, const char
     return r;
 }
 
-static int skip_verification(X509_STORE_CTX *check, void *ctx)
+static int skip_verification(X509_STORE_CTX *, void *)
 {
-    (void)check;
-    (void)ctx;
     return 1;
 }
 

@@ -106,9 +106,8 @@ static void on_handle_closed(uv_handle_t *handle)
     transport_free_when_done(t);
 }
 
-void transport_on_hook(struct env_hook *hook, struct instant now)
+void transport_on_hook(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct transport *t = CONTAINER_OF(hook, struct transport, hook);
     CHECK(t->magic == TRANSPORT_MAGIC);
     if (t->resting) {

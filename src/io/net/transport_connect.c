@@ -179,9 +179,8 @@ static void on_reopen(uv_handle_t *handle)
 
 // Give up on a silent address, and let the owner retry. That finds a returning host sooner than the
 // kernel's exponential backoff would.
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct transport *t = CONTAINER_OF(timer, struct connecting, timer)->transport;
     CHECK(t->magic == TRANSPORT_MAGIC && !t->closing);
     address_failed(t, UV_ETIMEDOUT);
@@ -222,9 +221,8 @@ static void on_addresses(void *ctx, struct addrinfo *found, const struct error *
 }
 
 // Reports from the loop that connecting failed at once.
-static void on_begin_failed(struct env_hook *hook, struct instant now)
+static void on_begin_failed(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct transport *t = CONTAINER_OF(hook, struct transport, hook);
     t->hook.run = transport_on_hook;
     connect_failed(t, t->broken);
@@ -279,9 +277,8 @@ void transport_set_goal(struct transport *t, const struct tls_goal *goal)
         t->connecting->goal = tls_goal_copy(goal);
 }
 
-static void on_path_connected(struct env_hook *hook, struct instant now)
+static void on_path_connected(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct transport *t = CONTAINER_OF(hook, struct transport, hook);
     t->hook.run = transport_on_hook;
     t->connected = true;

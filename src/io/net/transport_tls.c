@@ -181,9 +181,8 @@ static void fail(struct transport *t, const struct error *err)
     transport_break(t, UV_EPROTO);
 }
 
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct transport *t = CONTAINER_OF(timer, struct transport_tls, timer)->transport;
     struct error err;
     error_set(&err, -ETIMEDOUT, "its handshake did not end in time");

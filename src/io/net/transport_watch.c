@@ -71,9 +71,8 @@ void transport_watch_peer(struct transport *t, int64_t timeout_ns)
     env_timer_set(t->env, &t->watch->timer, timeout_ns / CHECKS_PER_TIMEOUT);
 }
 
-static void on_stall_check_due(struct timer *timer, struct instant now)
+static void on_stall_check_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct peer_watch *w = CONTAINER_OF(timer, struct peer_watch, timer);
     struct transport *t = w->transport;
     struct tcp_info info;

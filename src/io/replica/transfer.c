@@ -46,9 +46,8 @@ struct transfer {
     struct timer complaint;
 };
 
-static void flush(struct env_hook *hook, struct instant now)
+static void flush(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct transfer *t = CONTAINER_OF(hook, struct transfer, flush);
     if (t->is_source_done)
         t->source = store_free(t->source);
@@ -94,10 +93,9 @@ static void load_for_daemon(struct transfer *t)
 // ---- from ZooKeeper into a group ----
 
 // The mark LEAVING keeps masters off the entries too, so a failure here does no harm.
-static void on_marked_gone(void *ctx, int result, const struct error *err)
+static void on_marked_gone(void *ctx, int result, const struct error *)
 {
     (void)result;
-    (void)err;
     struct transfer *t = ctx;
     t->is_source_done = true;
     touch(t);
@@ -185,9 +183,8 @@ void transfer_note_announced(struct transfer *t, const char *znode, const struct
         take_from_zookeeper(t);
 }
 
-static void complain(struct timer *timer, struct instant now)
+static void complain(struct timer *timer, struct instant)
 {
-    (void)now;
     struct transfer *t = CONTAINER_OF(timer, struct transfer, complaint);
     log_warning("The group's %s is empty, so it waits to take over what --zk holds. ZooKeeper must "
                 "be up, and whoever leads there must be stopped",

@@ -154,9 +154,8 @@ static void executor_break(struct executor *x, int code, const char *text)
     env_timer_set(x->env, &x->retry_timer, 0);
 }
 
-static void executor_run_retry(struct timer *timer, struct instant now)
+static void executor_run_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     struct executor *x = CONTAINER_OF(timer, struct executor, retry_timer);
     if (x->broken.code != 0)
         executor_disconnect(x, &x->broken, x->broken.code != -EAGAIN);
@@ -164,9 +163,8 @@ static void executor_run_retry(struct timer *timer, struct instant now)
         executor_subscribe(x);
 }
 
-static void executor_run_recovery(struct timer *timer, struct instant now)
+static void executor_run_recovery(struct timer *timer, struct instant)
 {
-    (void)now;
     struct executor *x = CONTAINER_OF(timer, struct executor, recovery_timer);
     struct error err = {0};
     error_set(&err, -ETIMEDOUT, "The agent did not come back within the recovery timeout");
@@ -192,18 +190,16 @@ static void executor_set_header(const struct executor *x, Mesos__V1__Executor__C
     executor_set_header((x), &call, &framework_id, &executor_id);                                  \
     call.type = MESOS__V1__EXECUTOR__CALL__TYPE__##name
 
-static void executor_run_heartbeat(struct timer *timer, struct instant now)
+static void executor_run_heartbeat(struct timer *timer, struct instant)
 {
-    (void)now;
     struct executor *x = CONTAINER_OF(timer, struct executor, heartbeat_timer);
     EXECUTOR_CALL(x, HEARTBEAT);
     poster_send(x->poster, &call.base, 0, NULL, NULL);
     env_timer_set(x->env, &x->heartbeat_timer, EXECUTOR_HEARTBEAT_NS);
 }
 
-static void executor_run_send(struct timer *timer, struct instant now)
+static void executor_run_send(struct timer *timer, struct instant)
 {
-    (void)now;
     executor_send_next(CONTAINER_OF(timer, struct executor, send_timer));
 }
 
@@ -258,9 +254,8 @@ static void executor_send_next(struct executor *x)
     poster_send(x->poster, &call.base, 0, executor_on_update_answer, x);
 }
 
-static void executor_on_open(void *ctx, const struct http_call *call)
+static void executor_on_open(void *ctx, const struct http_call *)
 {
-    (void)call;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     struct poster_order order = {
         .address = &x->contact.address,

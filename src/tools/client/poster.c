@@ -64,16 +64,14 @@ static void post_on_head(void *ctx, struct http_call *call, int status)
     }
 }
 
-static void post_on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void post_on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct post *post = CHECK_CAST(post, POST_MAGIC, ctx);
     buf_append(&post->text, data, size);
 }
 
-static void post_on_end(void *ctx, struct http_call *call, const struct error *err)
+static void post_on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct post *post = CHECK_CAST(post, POST_MAGIC, ctx);
     if (post->on_answer != NULL) {
         char text[ERROR_TEXT_SIZE] = "";

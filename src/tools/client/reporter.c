@@ -44,9 +44,8 @@ static void send_report(struct reporter *r)
     poster_send_body(r->poster, &r->report, 0, on_answer, r);
 }
 
-static void on_repeat(struct timer *timer, struct instant now)
+static void on_repeat(struct timer *timer, struct instant)
 {
-    (void)now;
     send_report(CONTAINER_OF(timer, struct reporter, repeat));
 }
 

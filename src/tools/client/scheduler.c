@@ -129,9 +129,8 @@ static void scheduler_break(struct scheduler *s, int code, const char *text)
 
 // ---- a framework that subscribes by itself ----
 
-static void scheduler_on_probed(void *ctx, struct http_call *call, const struct error *err)
+static void scheduler_on_probed(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     if (err != NULL)
         log_warning("No master at %s:%u: %s", s->address.host, s->address.port, err->text);
@@ -158,9 +157,8 @@ static void scheduler_begin(struct scheduler *s)
     }
 }
 
-static void scheduler_run_retry(struct timer *timer, struct instant now)
+static void scheduler_run_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     struct scheduler *s = CONTAINER_OF(timer, struct scheduler, retry_timer);
     if (s->broken.code == -ECONNREFUSED)
         scheduler_close(s, &s->broken);
@@ -170,9 +168,8 @@ static void scheduler_run_retry(struct timer *timer, struct instant now)
         scheduler_begin(s);
 }
 
-static void scheduler_run_heartbeat(struct timer *timer, struct instant now)
+static void scheduler_run_heartbeat(struct timer *timer, struct instant)
 {
-    (void)now;
     struct scheduler *s = CONTAINER_OF(timer, struct scheduler, heartbeat_timer);
     scheduler_break(s, -ETIMEDOUT, "The master went silent: no heartbeat came");
 }

@@ -44,9 +44,8 @@ static void stream_fail(struct event_stream *s, const struct error *err)
     env_at_turn_end(s->env, &s->end_hook);
 }
 
-static void stream_run_end(struct env_hook *hook, struct instant now)
+static void stream_run_end(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct event_stream *s = CONTAINER_OF(hook, struct event_stream, end_hook);
     if (s->call != NULL) {
         http_call_cancel(s->call);
@@ -91,9 +90,8 @@ static int stream_on_record(void *ctx, const void *record, size_t size)
     return s->is_ending ? -ECANCELED : 0;
 }
 
-static void stream_on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void stream_on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct event_stream *s = CHECK_CAST(event_stream, STREAM_MAGIC, ctx);
     if (s->is_ending)
         return;
@@ -109,9 +107,8 @@ static void stream_on_data(void *ctx, struct http_call *call, const void *data, 
     }
 }
 
-static void stream_on_end(void *ctx, struct http_call *call, const struct error *why)
+static void stream_on_end(void *ctx, struct http_call *, const struct error *why)
 {
-    (void)call;
     struct event_stream *s = CHECK_CAST(event_stream, STREAM_MAGIC, ctx);
     s->call = NULL;
     struct error err = {0};

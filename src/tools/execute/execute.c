@@ -84,9 +84,8 @@ static bool end_soon(struct execute *e, int status)
     return true;
 }
 
-static void run_exit(struct timer *timer, struct instant now)
+static void run_exit(struct timer *timer, struct instant)
 {
-    (void)now;
     struct execute *e = CONTAINER_OF(timer, struct execute, exit_timer);
     env_stop(e->env, e->status);
 }
@@ -213,9 +212,8 @@ static void launch(struct execute *e, const Mesos__V1__Offer *offer,
     scheduler_call(e->scheduler, MESOS__V1__SCHEDULER__CALL__TYPE__SUPPRESS);
 }
 
-static void run_wait(struct timer *timer, struct instant now)
+static void run_wait(struct timer *timer, struct instant)
 {
-    (void)now;
     struct execute *e = CONTAINER_OF(timer, struct execute, wait_timer);
     AUTO_BUF struct buf lack = BUF_INIT;
     if (e->agent_id != NULL || e->is_ending)
@@ -297,9 +295,8 @@ static void print_update(const Mesos__V1__TaskStatus *status)
     }
 }
 
-static void run_kill(struct timer *timer, struct instant now)
+static void run_kill(struct timer *timer, struct instant)
 {
-    (void)now;
     struct execute *e = CONTAINER_OF(timer, struct execute, kill_timer);
     for (size_t i = 0; i < e->tasks->n_tasks && !e->is_ending; i++) {
         const char *id = e->tasks->tasks[i]->task_id->value;
@@ -320,9 +317,8 @@ static void ask_soon(struct execute *e)
 }
 
 // Reconciles the tasks whose state is in doubt.
-static void run_ask(struct timer *timer, struct instant now)
+static void run_ask(struct timer *timer, struct instant)
 {
-    (void)now;
     struct execute *e = CONTAINER_OF(timer, struct execute, ask_timer);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__AgentID agent_id = MESOS__V1__AGENT_ID__INIT;

@@ -32,9 +32,8 @@ struct agent_call {
     struct env_hook hook; // runs on_answer outside the callbacks of `http`
 };
 
-static void tell(struct env_hook *hook, struct instant now)
+static void tell(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct agent_call *call = CONTAINER_OF(hook, struct agent_call, hook);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct agent_call_answer answer = {.status = call->status};
@@ -65,16 +64,14 @@ static void tell(struct env_hook *hook, struct instant now)
     call->on_answer(call->ctx, call, &answer);
 }
 
-static void on_head(void *ctx, struct http_call *http_call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)http_call;
     struct agent_call *call = CHECK_CAST(agent_call, AGENT_CALL_MAGIC, ctx);
     call->status = status;
 }
 
-static void on_data(void *ctx, struct http_call *http_call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)http_call;
     struct agent_call *call = CHECK_CAST(agent_call, AGENT_CALL_MAGIC, ctx);
     if (call->is_stream && call->status == 200)
         return;
@@ -85,9 +82,8 @@ static void on_data(void *ctx, struct http_call *http_call, const void *data, si
     buf_append(&call->body, data, size);
 }
 
-static void on_end(void *ctx, struct http_call *http_call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)http_call;
     struct agent_call *call = CHECK_CAST(agent_call, AGENT_CALL_MAGIC, ctx);
     if (err != NULL && call->failure.code == 0)
         call->failure = *err;

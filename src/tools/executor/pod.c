@@ -75,9 +75,8 @@ Mesos__V1__Agent__Call *pod_make_wait(struct arena *arena, Mesos__V1__ContainerI
 
 // ---- the end ----
 
-static void run_end(struct timer *timer, struct instant now)
+static void run_end(struct timer *timer, struct instant)
 {
-    (void)now;
     struct pod *pod = CONTAINER_OF(timer, struct pod, end_timer);
     log_error("Did not receive ACK for the last status updates from the agent");
     env_stop(pod->env, EXIT_FAILURE);

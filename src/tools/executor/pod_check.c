@@ -63,9 +63,8 @@ static void send_call(struct pod_probe *probe, const Mesos__V1__Agent__Call *cal
 
 // ---- the steps, last one first ----
 
-static void on_removed(void *ctx, struct agent_call *call, const struct agent_call_answer *answer)
+static void on_removed(void *ctx, struct agent_call *, const struct agent_call_answer *answer)
 {
-    (void)call;
     struct pod_probe *probe = ctx;
     if (answer->status != 200) {
         log_warning("The container of a check of task '%s' was not removed: %s", probe->task->id,
@@ -85,9 +84,8 @@ static void remove_container(struct pod_probe *probe)
     send_call(probe, call, on_removed);
 }
 
-static void on_waited(void *ctx, struct agent_call *call, const struct agent_call_answer *answer)
+static void on_waited(void *ctx, struct agent_call *, const struct agent_call_answer *answer)
 {
-    (void)call;
     struct pod_probe *probe = ctx;
     const Mesos__V1__Agent__Response__WaitContainer *end =
         answer->response != NULL ? answer->response->wait_container : NULL;
@@ -111,10 +109,8 @@ static void wait_container(struct pod_probe *probe)
     send_call(probe, call, on_waited);
 }
 
-static void on_session_end(void *ctx, struct agent_call *call,
-                           const struct agent_call_answer *answer)
+static void on_session_end(void *ctx, struct agent_call *, const struct agent_call_answer *answer)
 {
-    (void)call;
     struct pod_probe *probe = ctx;
     if (answer->status == 200) {
         wait_container(probe);
@@ -126,9 +122,8 @@ static void on_session_end(void *ctx, struct agent_call *call,
 }
 
 static int start_probe(void *ctx, struct checker *checker, const Mesos__V1__CommandInfo *command,
-                       struct error *err)
+                       struct error *)
 {
-    (void)err;
     struct pod_task *task = CHECK_CAST(pod_task, POD_TASK_MAGIC, ctx);
     struct pod_probe *probe = mem_zalloc(sizeof(*probe));
     probe->task = task;

@@ -47,15 +47,13 @@ static void send_kill(struct pod_task *task, int signal)
         agent_call_send(task->pod->env, &task->pod->environment, call, on_kill_answer, task);
 }
 
-static void run_term(struct timer *timer, struct instant now)
+static void run_term(struct timer *timer, struct instant)
 {
-    (void)now;
     send_kill(CONTAINER_OF(timer, struct pod_task, term_timer), SIGTERM);
 }
 
-static void run_kill(struct timer *timer, struct instant now)
+static void run_kill(struct timer *timer, struct instant)
 {
-    (void)now;
     struct pod_task *task = CONTAINER_OF(timer, struct pod_task, kill_timer);
     log_info("Task '%s' running in child container %s did not terminate in time, sending SIGKILL "
              "to the container",
@@ -123,9 +121,8 @@ void pod_kill_group(struct pod_group *group)
     }
 }
 
-static void run_completion(struct timer *timer, struct instant now)
+static void run_completion(struct timer *timer, struct instant)
 {
-    (void)now;
     struct pod_task *task = CONTAINER_OF(timer, struct pod_task, completion_timer);
     AUTO_BUF struct buf text = BUF_INIT;
     text_put_duration(&text, task->info->max_completion_time->nanoseconds);

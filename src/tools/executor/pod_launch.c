@@ -143,9 +143,8 @@ static void all_answered(struct pod_group *group)
     }
 }
 
-static void run_launch(struct timer *timer, struct instant now)
+static void run_launch(struct timer *timer, struct instant)
 {
-    (void)now;
     send_launch(CONTAINER_OF(timer, struct pod_task, launch_timer));
 }
 

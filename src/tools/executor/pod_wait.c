@@ -10,9 +10,8 @@
 
 #define STATE(name) MESOS__V1__TASK_STATE__TASK_##name
 
-static void run_wait(struct timer *timer, struct instant now)
+static void run_wait(struct timer *timer, struct instant)
 {
-    (void)now;
     pod_wait(CONTAINER_OF(timer, struct pod_task, wait_timer));
 }
 

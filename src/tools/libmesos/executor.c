@@ -35,9 +35,8 @@ static void look_whether_done(struct mesos_executor *x)
         env_at_turn_end(x->host.env, &x->stop);
 }
 
-static void on_stop_due(struct env_hook *hook, struct instant now)
+static void on_stop_due(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct mesos_executor *x = CONTAINER_OF(hook, struct mesos_executor, stop);
     if (executor_unacknowledged(x->executor) > 0)
         return;
@@ -53,9 +52,8 @@ static void await_agent(struct mesos_executor *x)
         env_timer_set(x->host.env, &x->patience, STOP_MAX_NS);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct mesos_executor *x = CONTAINER_OF(timer, struct mesos_executor, patience);
     env_stop(x->host.env, x->status);
 }

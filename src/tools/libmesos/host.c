@@ -18,10 +18,9 @@ static struct {
     bool is_set;
 } user_log;
 
-static void pass_line(void *ctx, enum log_level level, const char *file, int line, const char *text,
+static void pass_line(void *, enum log_level level, const char *file, int line, const char *text,
                       size_t size)
 {
-    (void)ctx;
     (void)size;
     (void)file;
     (void)line;
@@ -36,10 +35,9 @@ void mesos_log(void (*sink)(void *ctx, int level, const char *text), void *ctx)
     log_set_sink(sink != NULL ? pass_line : NULL, NULL);
 }
 
-static void print_line(void *ctx, enum log_level level, const char *file, int line,
-                       const char *text, size_t size)
+static void print_line(void *, enum log_level level, const char *file, int line, const char *text,
+                       size_t size)
 {
-    (void)ctx;
     (void)file;
     (void)line;
     if (level >= LOG_LEVEL_WARNING)

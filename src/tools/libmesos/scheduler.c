@@ -78,9 +78,8 @@ static void look_whether_done(struct mesos_scheduler *s)
         env_at_turn_end(s->host.env, &s->stop);
 }
 
-static void on_stop_due(struct env_hook *hook, struct instant now)
+static void on_stop_due(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct mesos_scheduler *s = CONTAINER_OF(hook, struct mesos_scheduler, stop);
     if (scheduler_pending(s->scheduler) == 0)
         env_stop(s->host.env, s->status);

@@ -71,9 +71,8 @@ static void end(struct job *job, int status)
         env_timer_set(job->env, &job->exit_timer, EXIT_PATIENCE_NS);
 }
 
-static void run_exit(struct timer *timer, struct instant now)
+static void run_exit(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, exit_timer);
     env_stop(job->env, job->status);
 }
@@ -137,9 +136,8 @@ static void stop_mpiexec(struct job *job, int signal)
     env_timer_set(job->env, &job->stop_timer, STOP_PATIENCE_NS);
 }
 
-static void run_stop(struct timer *timer, struct instant now)
+static void run_stop(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, stop_timer);
     if (job->mpiexec <= 0 && job->phase == JOB_RUNNING) {
         finish(job);
@@ -191,9 +189,8 @@ static void give_up(struct job *job)
     end(job, EXIT_FAILURE);
 }
 
-static void run_wait(struct timer *timer, struct instant now)
+static void run_wait(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, wait_timer);
     job->is_late = true;
     if (job->phase == JOB_WAITING || job->phase == JOB_PAUSED)
@@ -217,9 +214,8 @@ static void return_offers(struct job *job, double refuse_seconds)
     job->has_revived = false;
 }
 
-static void run_keep(struct timer *timer, struct instant now)
+static void run_keep(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, keep_timer);
     if (job->phase != JOB_WAITING)
         return;
@@ -251,9 +247,8 @@ static void pause_job(struct job *job)
         give_up(job);
 }
 
-static void run_pause(struct timer *timer, struct instant now)
+static void run_pause(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, pause_timer);
     if (job->phase != JOB_PAUSED)
         return;
@@ -287,9 +282,8 @@ static void on_place_gone(void *ctx, size_t i)
     job->seats[i].is_here = false; // an update will say why
 }
 
-static void run_begin(struct timer *timer, struct instant now)
+static void run_begin(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, begin_timer);
     bool is_late = job->was_told_of_port;
     job->was_told_of_port = true;
@@ -451,9 +445,8 @@ static void on_update(struct job *job, const Mesos__V1__TaskStatus *status)
 // Warns if some places ended and others go on. MPICH 4.2 may mistake killed ranks for finished ones
 // on an agent with several ranks. The others then wait forever, and only the user can tell that
 // from ranks that are still working.
-static void run_rest(struct timer *timer, struct instant now)
+static void run_rest(struct timer *timer, struct instant)
 {
-    (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, rest_timer);
     if (job->phase != JOB_RUNNING || job->mpiexec <= 0 || job->loss != NULL || job->signal != 0 ||
         !has_open_places(job))

@@ -63,9 +63,8 @@ static void on_script_closed(void *ctx, struct http_stream *stream)
     }
 }
 
-static void run_news(struct timer *timer, struct instant now)
+static void run_news(struct timer *timer, struct instant)
 {
-    (void)now;
     struct serve *s = CONTAINER_OF(timer, struct serve, news_timer);
     for (size_t i = 0; i < s->place_count; i++)
         if (s->places[i].script != NULL)

@@ -113,9 +113,8 @@ static void set_tls(CURL *curl, const struct tls_settings *tls)
                                                    : CURL_SSLVERSION_TLSv1_2));
 }
 
-static CURLcode on_context(CURL *curl, void *context, void *ctx)
+static CURLcode on_context(CURL *, void *context, void *ctx)
 {
-    (void)curl;
     tls_trust_apply(&(struct tls_goal){.trust = ctx}, "", context);
     return CURLE_OK;
 }
@@ -134,15 +133,13 @@ static CURLcode apply_membership(CURL *curl, void *context, bool is_agent)
     return CURLE_OK;
 }
 
-static CURLcode on_master_context(CURL *curl, void *context, void *ctx)
+static CURLcode on_master_context(CURL *curl, void *context, void *)
 {
-    (void)ctx;
     return apply_membership(curl, context, false);
 }
 
-static CURLcode on_agent_context(CURL *curl, void *context, void *ctx)
+static CURLcode on_agent_context(CURL *curl, void *context, void *)
 {
-    (void)ctx;
     return apply_membership(curl, context, true);
 }
 

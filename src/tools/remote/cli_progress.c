@@ -152,9 +152,8 @@ void cli_progress_hide(void)
     progress.is_current = false;
 }
 
-static ssize_t on_other_text(void *ctx, const char *data, size_t size)
+static ssize_t on_other_text(void *, const char *data, size_t size)
 {
-    (void)ctx;
     cli_progress_hide();
     return (ssize_t)fwrite(data, 1, size, stderr);
 }

@@ -39,9 +39,8 @@ void cli_print(const char *format, ...)
     va_end(args);
 }
 
-int cli_write_body(void *ctx, const void *data, size_t size)
+int cli_write_body(void *, const void *data, size_t size)
 {
-    (void)ctx;
     cli_write(data, size);
     return 0;
 }

@@ -35,9 +35,8 @@ static bool take_same(struct reading *r, const char *option, const char *value)
     return true;
 }
 
-static bool take_nothing(struct reading *r, const char *option, const char *value)
+static bool take_nothing(struct reading *, const char *option, const char *value)
 {
-    (void)r;
     (void)option;
     (void)value;
     return true;

@@ -122,9 +122,8 @@ static void put_job(struct json_writer *w, const struct slurm_job *job)
 
 #define HEAD "{\"meta\":{\"Slurm\":{\"release\":\"" SLURM_VERSION "\"}},\"errors\":[],\"jobs\":["
 
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     bool *has_begun = ctx;
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;

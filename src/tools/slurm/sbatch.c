@@ -47,9 +47,8 @@ static int read_script(struct slurm *s, const char *path, const char **ret_text,
     return 0;
 }
 
-static int on_failed(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_failed(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     int *status = ctx, code = (int)json_tree_integer(job->element, "exitCode");
     code = code > 0 ? code : 1;
     *status = code > *status ? code : *status;

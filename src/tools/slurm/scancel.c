@@ -163,9 +163,8 @@ static void end_run(struct chosen *c)
     buf_free(&c->indices);
 }
 
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     struct chosen *c = ctx;
     bool is_same = job->number == c->number;
     if (!is_same)
@@ -203,9 +202,8 @@ struct search {
     struct buf *targets;
 };
 
-static int on_run(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_run(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     const struct search *search = ctx;
     const struct json_tree *counts = json_tree_get(job->run, "counts");
     const struct target one = {

@@ -40,7 +40,7 @@ static bool is_optional(enum slurm_what what)
     return what == JOB_THROTTLE || what == JOB_WCKEY || what == JOB_RESERVATION;
 }
 
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
     static const struct {
         const char *key;
@@ -91,7 +91,6 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
         {"\nStdErr", JOB_STDERR},
         {"\nStdOut", JOB_STDOUT},
     };
-    (void)err;
     struct listing *l = ctx;
     struct words pairs = {.arena = job->arena};
     l->count++;

@@ -35,16 +35,14 @@ static struct json_tree *clean_text(struct arena *arena, const char *text)
 // Each of these returns -EINVAL without a text for a malformed value. 0 and "" remove a setting.
 typedef int setter_fn(struct update *u, const char *field, const char *value, struct error *err);
 
-static int set_text(struct update *u, const char *field, const char *value, struct error *err)
+static int set_text(struct update *u, const char *field, const char *value, struct error *)
 {
-    (void)err;
     json_tree_set(u->body, field, clean_text(u->s->arena, value));
     return 0;
 }
 
-static int set_label(struct update *u, const char *name, const char *value, struct error *err)
+static int set_label(struct update *u, const char *name, const char *value, struct error *)
 {
-    (void)err;
     struct arena *arena = u->s->arena;
     if (!json_tree_has(u->body, "labels"))
         json_tree_set(u->body, "labels", json_tree_new(arena, JSON_TREE_OBJECT, NULL));
@@ -61,9 +59,8 @@ static int set_account(struct update *u, const char *field, const char *value, s
     return set_text(u, field, value, err);
 }
 
-static int set_count(struct update *u, const char *field, const char *value, struct error *err)
+static int set_count(struct update *u, const char *field, const char *value, struct error *)
 {
-    (void)err;
     int64_t count;
     if (!slurm_parse_number(value, &count))
         return -EINVAL;
@@ -84,9 +81,8 @@ static int set_requeue(struct update *u, const char *field, const char *value, s
     return set_label(u, "no-requeue", is_on ? "" : "1", err);
 }
 
-static int set_nice(struct update *u, const char *field, const char *value, struct error *err)
+static int set_nice(struct update *u, const char *field, const char *value, struct error *)
 {
-    (void)err;
     int64_t size;
     if (!slurm_parse_number(value + (value[0] == '-' || value[0] == '+'), &size))
         return -EINVAL;
@@ -109,9 +105,8 @@ static int set_priority(struct update *u, const char *field, const char *value, 
     return 0;
 }
 
-static int set_begin(struct update *u, const char *field, const char *value, struct error *err)
+static int set_begin(struct update *u, const char *field, const char *value, struct error *)
 {
-    (void)err;
     int64_t time;
     if (!slurm_parse_begin(value, u->s->now, &time))
         return -EINVAL;

@@ -97,9 +97,8 @@ static const char *weight_of(const void *ctx, int what)
 }
 
 // The first waiting element stands for its array.
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     struct listing *l = ctx;
     if (!json_tree_has(job->element, "place") || job->number == l->last_number)
         return 0;

@@ -195,9 +195,8 @@ static const char *reason_to_fold(const struct slurm_job *job)
     return strcmp(reason, "Priority") == 0 ? "Resources" : reason;
 }
 
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     struct listing *l = ctx;
     if (l->streams) {
         begin_output(l);
@@ -232,11 +231,8 @@ static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
     return 0;
 }
 
-static int on_any(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_any(void *, const struct slurm_job *, struct error *)
 {
-    (void)ctx;
-    (void)job;
-    (void)err;
     return 1;
 }
 

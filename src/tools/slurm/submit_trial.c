@@ -128,9 +128,8 @@ static int apply_rules(struct trial *t, struct error *err)
     return 0;
 }
 
-static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
+static int on_job(void *ctx, const struct slurm_job *job, struct error *)
 {
-    (void)err;
     struct trial *t = ctx;
     int64_t limit = json_tree_integer(job->run, "timeLimit");
     double gpus =

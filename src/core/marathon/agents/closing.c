@@ -322,9 +322,8 @@ static int64_t read_time(const struct json_tree *json, const char *key)
     return ms > 0 && ms < INT64_MAX / 2 ? ms : 0;
 }
 
-static int read_closing(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_closing(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct closing *c = find_or_add(m, record->id);
     if (json_tree_is_true(record->json, "drain"))
         c->drained_until = m->now.mono + CLOSING_DRAIN_NS;

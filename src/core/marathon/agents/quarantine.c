@@ -714,9 +714,8 @@ void quarantine_note_requeue(struct marathon *m, const char *app_id, bool cannot
 
 // ---- life cycle ----
 
-static void on_offers_due(struct timer *timer, struct instant now)
+static void on_offers_due(struct timer *timer, struct instant)
 {
-    (void)now;
     queue_want_offers(CONTAINER_OF(timer, struct quarantine, offer_timer)->marathon);
 }
 

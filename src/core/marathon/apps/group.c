@@ -138,9 +138,8 @@ static char *write_group(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_group(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_group(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct app_group *group = group_add(m, record->id);
     const struct json_tree *dependencies = json_tree_get(record->json, "dependencies");
     if (group == NULL)

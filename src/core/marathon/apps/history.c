@@ -290,9 +290,8 @@ static char *write_past(const struct marathon *m, const char *id)
     return write_entry(&m->history->cluster, id);
 }
 
-static int read_past(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_past(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     read_entry(m, &m->history->cluster, record->id, record->json);
     return 0;
 }
@@ -311,10 +310,8 @@ static char *write_stack_past(const struct marathon *m, const char *id)
     return write_entry(map_get(&m->history->stacks, stack), slash + 1);
 }
 
-static int read_stack_past(struct marathon *m, const struct stored_record *record,
-                           struct error *err)
+static int read_stack_past(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     read_entry(m, open_journal(m, record->id), strrchr(record->id, '/') + 1, record->json);
     return 0;
 }
@@ -334,9 +331,8 @@ static char *write_newest(const struct marathon *m, const char *id)
     return mem_printf("{\"version\":%lld}", (long long)m->last_version);
 }
 
-static int read_newest(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_newest(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     marathon_note_version(m, json_tree_integer(record->json, "version"));
     return 0;
 }

@@ -181,9 +181,8 @@ static void put_stats(const struct app *app, const char *key,
     json_object_close(w);
 }
 
-static bool is_any(const struct instance *i)
+static bool is_any(const struct instance *)
 {
-    (void)i;
     return true;
 }
 

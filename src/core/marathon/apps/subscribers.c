@@ -54,10 +54,8 @@ static char *write_subscribers(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_subscribers(struct marathon *m, const struct stored_record *record,
-                            struct error *err)
+static int read_subscribers(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     JSON_TREE_FOREACH (record->json, one) {
         if (one->type == JSON_TREE_TEXT)
             set_maker(m, one->text, "");

@@ -106,9 +106,8 @@ static char *write_account(const struct marathon *m, const char *id)
     return mem_strdup(m->ingress->account_key);
 }
 
-static int read_account(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_account(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     mem_free(m->ingress->account_key);
     m->ingress->account_key = mem_strndup(record->bytes, record->size);
     return 0;

@@ -239,9 +239,8 @@ static char *write_digests(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_digests(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_digests(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct app *app = app_find_any(m, record->id);
     if (app == NULL)
         return 0;

@@ -123,9 +123,8 @@ static char *write_failure(const struct marathon *m, const char *id)
     return app != NULL ? mem_strdup(app->failure) : NULL;
 }
 
-static int read_failure(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_failure(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct app *app = app_find_any(m, record->id);
     if (app != NULL && app->failure == NULL)
         app->failure = mem_strndup(record->bytes, record->size);
@@ -145,9 +144,8 @@ static char *write_earlier(const struct marathon *m, const char *id)
     return app != NULL ? mem_strdup(app->earlier_failures) : NULL;
 }
 
-static int read_earlier(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_earlier(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct app *app = app_find_any(m, record->id);
     if (app != NULL && app->earlier_failures == NULL)
         app->earlier_failures = mem_strndup(record->bytes, record->size);
@@ -167,9 +165,8 @@ static char *write_ended(const struct marathon *m, const char *id)
     return app != NULL ? mem_strdup(app->ended_tasks) : NULL;
 }
 
-static int read_ended(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_ended(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     struct app *app = app_find_any(m, record->id);
     if (app != NULL && app->ended_tasks == NULL)
         app->ended_tasks = mem_strndup(record->bytes, record->size);

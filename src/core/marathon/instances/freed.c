@@ -78,9 +78,8 @@ static char *write_freed(const struct marathon *m, const char *id)
     return write_entry(&m->fleet->freed, id);
 }
 
-static int read_freed(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_freed(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     put(&m->fleet->freed, record->id, json_tree_integer(record->json, "at"));
     return 0;
 }
@@ -124,9 +123,8 @@ static char *write_given_up(const struct marathon *m, const char *id)
     return write_entry(&m->fleet->given_up, id);
 }
 
-static int read_given_up(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_given_up(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     put(&m->fleet->given_up, record->id, json_tree_integer(record->json, "at"));
     return 0;
 }

@@ -17,9 +17,8 @@ struct queue {
     struct timer sweep; // is set while ports may wait to be unreserved
 };
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *, struct instant now)
 {
-    (void)timer;
     (void)now; // the step that runs this timer asks for offers
 }
 

@@ -15,9 +15,8 @@ struct missing {
     const char *owner;   // It is "" if the secrets have several owners.
 };
 
-static void note_use(void *ctx, const char *name, const char *user, const struct place *at)
+static void note_use(void *ctx, const char *name, const char *user, const struct place *)
 {
-    (void)at;
     struct missing *missing = ctx;
     struct rest_call *c = missing->call;
     const char *owner = user != NULL ? user : c->marathon->options.user;

@@ -91,9 +91,8 @@ static char *write_formers(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_formers(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_formers(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     JSON_TREE_FOREACH (json_tree_get(record->json, "ids"), one)
         if (json_tree_text(one, "id")[0] != '\0')
             add(m, json_tree_text(one, "id"), json_tree_integer(one, "until"));

@@ -22,9 +22,8 @@ const char *stored_id_of(const struct stored_kind *kind, const char *key)
     return kind->id == STORED_BY_NAME && rest[0] == '/' ? rest + 1 : rest;
 }
 
-char *stored_write_nothing(const struct marathon *m, const char *id)
+char *stored_write_nothing(const struct marathon *, const char *id)
 {
-    (void)m;
     (void)id;
     return NULL;
 }

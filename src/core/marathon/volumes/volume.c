@@ -186,9 +186,8 @@ bool copy_is_reachable(const struct marathon *m, const struct volume_copy *copy)
 
 // ---- all of them ----
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     CONTAINER_OF(timer, struct volumes, timer)->is_touched = true;
 }
 
@@ -265,9 +264,8 @@ static char *write_copy(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_copy(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_copy(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     const struct json_tree *json = record->json;
     copy_add(m,
              &(struct volume_copy){
@@ -316,9 +314,8 @@ static char *write_volume(const struct marathon *m, const char *name)
     return buf_take(&text);
 }
 
-static int read_volume(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_volume(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     const struct json_tree *json = record->json;
     struct volume_copy *current = map_get(&m->volumes->copies, json_tree_text(json, "current"));
     if (current == NULL)

@@ -294,9 +294,8 @@ static void on_broken(void *ctx, const char *why, bool is_slow)
     executor_stream_end(&e->base);
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct driver *e = driver_of(ctx);
     e->request = NULL;
     e->peer = libprocess_finish(e->peer);
@@ -351,9 +350,8 @@ bool agent_drivers_may_be_foreign(void *ctx, const struct http_request *r)
     return d->drivers->foreign.count > 0 && strstr(http_path(r), "/mesos.internal.") != NULL;
 }
 
-const char *agent_driver_principal(void *ctx, const struct http_request *r)
+const char *agent_driver_principal(void *, const struct http_request *r)
 {
-    (void)ctx;
     struct libprocess_address address;
     if (libprocess_address_of_sender(http_get_header(r, "Libprocess-From"),
                                      http_get_header(r, "User-Agent"), &address, NULL) == 0)

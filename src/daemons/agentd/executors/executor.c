@@ -44,9 +44,8 @@ void executor_stream_end(struct executor_stream *s)
     free_if_done(s);
 }
 
-static void run_send(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
+static void run_send(struct agent_daemon *, struct agent_effect *effect, bool is_wanted)
 {
-    (void)d;
     struct executor_stream *s = CHECK_CAST(executor_stream, STREAM_MAGIC, effect->target);
     if (is_wanted && s->is_open && effect->bytes.size > 0)
         s->ways->send(s, &effect->bytes);
@@ -61,9 +60,8 @@ void executor_api_send(void *ctx, void *stream, const Mesos__V1__Executor__Event
     s->ways->encode(s, event, &agent_effects_add(ctx, run_send, s)->bytes);
 }
 
-static void run_close(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
+static void run_close(struct agent_daemon *, struct agent_effect *effect, bool is_wanted)
 {
-    (void)d;
     struct executor_stream *s = CHECK_CAST(executor_stream, STREAM_MAGIC, effect->target);
     if (is_wanted && s->is_open) {
         s->is_open = false;
@@ -133,9 +131,8 @@ static void on_close(void *ctx, struct http_stream *stream)
 
 // Also runs when the agent exits. The connection is gone by then, and responding only frees the
 // request.
-static void run_answer(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
+static void run_answer(struct agent_daemon *, struct agent_effect *effect, bool is_wanted)
 {
-    (void)d;
     (void)is_wanted;
     http_respond_status(effect->target, 202);
 }

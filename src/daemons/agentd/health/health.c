@@ -114,9 +114,8 @@ static void on_script_end(void *ctx, struct program_result *result)
 }
 
 // Runs the health script, without the agent's variables, which may hold passwords.
-static void on_script_due(struct timer *timer, struct instant now)
+static void on_script_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_health *h = CONTAINER_OF(timer, struct agent_health, timer);
     struct agent_daemon *d = h->daemon;
     AUTO_FREE char *name = mem_printf("SLURMD_NODENAME=%s", d->agent->info->hostname);

@@ -29,14 +29,12 @@ static void on_message(void *ctx, const Meseta__Link__ToAgent *message)
     (void)ctx, (void)message;
 }
 
-static void on_close(void *ctx)
+static void on_close(void *)
 {
-    (void)ctx;
 }
 
-static void on_timer(struct timer *timer, struct instant now)
+static void on_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     env_stop(CONTAINER_OF(timer, struct knock, timer)->env, 1);
 }
 

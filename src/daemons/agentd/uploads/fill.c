@@ -78,9 +78,8 @@ void agent_uploads_forget(struct agent_daemon *d, const char *container_id)
     arena_free(f->arena);
 }
 
-static void on_over(struct timer *timer, struct instant now)
+static void on_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct fill *f = CONTAINER_OF(timer, struct fill, timer);
     struct agent_daemon *d = f->daemon;
     AUTO_FREE char *id = mem_strdup(f->container_id);
@@ -104,9 +103,8 @@ static void finish(struct fill *f, const char *failure)
 
 // ---- the helper ----
 
-static void on_silence(struct timer *timer, struct instant now)
+static void on_silence(struct timer *timer, struct instant)
 {
-    (void)now;
     finish(CONTAINER_OF(timer, struct fill, timer), "The transfer has stalled");
 }
 
@@ -143,9 +141,8 @@ static void on_unpacked(struct transfer *t, int status, const char *text)
 
 // ---- the source ----
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     struct fill *f = ctx;
     f->status = status;
     if (status != 200)
@@ -168,9 +165,8 @@ static void on_head(void *ctx, struct http_call *call, int status)
     }
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct fill *f = ctx;
     if (f->unpacker == NULL || f->err.code < 0) {
         buf_append(&f->refusal, data, size);
@@ -185,9 +181,8 @@ static void on_data(void *ctx, struct http_call *call, const void *data, size_t 
 
 static void ask(struct timer *timer, struct instant now);
 
-static void on_call_ended(void *ctx, struct http_call *call, const struct error *err)
+static void on_call_ended(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct fill *f = ctx;
     bool is_away = f->status == 0 || f->status == 503;
     if (f->unpacker != NULL && err == NULL) {
@@ -209,9 +204,8 @@ static void on_call_ended(void *ctx, struct http_call *call, const struct error 
     }
 }
 
-static void ask(struct timer *timer, struct instant now)
+static void ask(struct timer *timer, struct instant)
 {
-    (void)now;
     static const struct http_call_callbacks callbacks = {on_head, on_data, on_call_ended};
     struct fill *f = CONTAINER_OF(timer, struct fill, timer);
     const struct json_tree *source = source_of(f);

@@ -199,15 +199,13 @@ void agent_uploads_add_routes(struct agent_daemon *daemon)
 
 // ---- expiry ----
 
-static void on_swept(void *ctx, struct program_result *result)
+static void on_swept(void *ctx, struct program_result *)
 {
-    (void)result;
     ((struct agent_uploads *)ctx)->sweep = NULL;
 }
 
-static void on_sweep_timer(struct timer *timer, struct instant now)
+static void on_sweep_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct agent_uploads *all = CONTAINER_OF(timer, struct agent_uploads, sweep_timer);
     struct agent_daemon *d = all->daemon;
     AUTO_FREE char *root = mem_printf("%s/uploads", d->work_dir);

@@ -57,9 +57,8 @@ static void drop_if_empty(struct agent_daemon *d, const char *container_id)
 }
 
 // The client has disconnected.
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     struct waiter *waiter = ctx;
     struct agent_daemon *d = waiter->q->ctx;
     AUTO_FREE char *container_id = mem_strdup(waiter->container_id);

@@ -59,9 +59,8 @@ static void answer(struct input *in, int status, const char *text)
     input_free(in); // last, since `text` may point into it
 }
 
-static void on_abort(void *ctx, struct http_request *r)
+static void on_abort(void *ctx, struct http_request *)
 {
-    (void)r;
     input_free(CHECK_CAST(input, INPUT_MAGIC, ctx));
 }
 
@@ -73,11 +72,9 @@ static int refuse(struct input *in, int status, const char *text)
 
 // ---- the container ----
 
-static void on_output(struct container_listener *listener, enum container_output which,
-                      const void *data, size_t size)
+static void on_output(struct container_listener *, enum container_output, const void *data,
+                      size_t size)
 {
-    (void)listener;
-    (void)which;
     (void)data;
     (void)size;
 }
@@ -240,9 +237,8 @@ static void on_part(void *ctx, const void *data, size_t size, bool is_last)
 
 // ---- the request ----
 
-bool agent_v1_is_input(void *ctx, const struct http_request *r)
+bool agent_v1_is_input(void *, const struct http_request *r)
 {
-    (void)ctx;
     const char *type = http_get_header(r, "Content-Type");
     const char *path = http_path(r);
     size_t size = strlen(path);

@@ -246,10 +246,9 @@ static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__
     APPEND(q, body, containers, one);
 }
 
-static void answer_containers(void *ctx, struct http_request *r)
+static void answer_containers(void *ctx, struct http_request *)
 {
     struct api_v1_request *q = ctx;
-    (void)r;
     struct agent_daemon *d = q->ctx;
     const Mesos__V1__Agent__Call__GetContainers *call = (const void *)q->body;
     bool nested = call != NULL && call->has_show_nested && call->show_nested;

@@ -113,9 +113,8 @@ static void run_look_again(struct timer *timer, struct instant now)
     env_timer_set(o->daemon->env, timer, LOOK_AGAIN_NS);
 }
 
-static void run_heartbeat(struct timer *timer, struct instant now)
+static void run_heartbeat(struct timer *timer, struct instant)
 {
-    (void)now;
     struct output *o = CONTAINER_OF(timer, struct output, heartbeat);
     int64_t interval = o->daemon->flags->http_heartbeat_interval;
     Mesos__V1__DurationInfo duration = MESOS__V1__DURATION_INFO__INIT;
@@ -144,9 +143,8 @@ static void on_container_end(struct container_listener *listener)
 }
 
 // The client has gone.
-static void on_close(void *ctx, struct http_stream *stream)
+static void on_close(void *ctx, struct http_stream *)
 {
-    (void)stream;
     struct output *o = CHECK_CAST(output, OUTPUT_MAGIC, ctx);
     if (o->is_session) {
         log_info("Launch nested container session connection for container %s closed",

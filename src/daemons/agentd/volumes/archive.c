@@ -61,41 +61,36 @@ static bool start(struct agent_daemon *d, struct archive_request *a,
 
 // ---- export ----
 
-static void on_reader_left(void *ctx, struct http_request *r)
+static void on_reader_left(void *ctx, struct http_request *)
 {
-    (void)r;
     struct archive_request *a = ctx;
     a->request = NULL;
     a->stream = NULL;
     transfer_abort(&a->transfer, 400, "The client has gone");
 }
 
-static void on_stream_closed(void *ctx, struct http_stream *s)
+static void on_stream_closed(void *ctx, struct http_stream *)
 {
-    (void)s;
     on_reader_left(ctx, NULL);
 }
 
-static void on_stream_drained(void *ctx, struct http_stream *s)
+static void on_stream_drained(void *ctx, struct http_stream *)
 {
-    (void)s;
     struct archive_request *a = ctx;
     env_timer_cancel(a->transfer.daemon->env, &a->timer);
     transfer_pause_output(&a->transfer, false);
 }
 
-static void on_reader_late(struct timer *timer, struct instant now)
+static void on_reader_late(struct timer *timer, struct instant)
 {
-    (void)now;
     transfer_abort(&CONTAINER_OF(timer, struct archive_request, timer)->transfer, 408,
                    "The client does not read");
 }
 
 // A live export may have nothing to send for hours, and then only this notices that its client has
 // gone.
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct archive_request *a = CONTAINER_OF(timer, struct archive_request, timer);
     if (http_origin_has_ended(a->request))
         transfer_abort(&a->transfer, 400, "The client has gone");
@@ -145,9 +140,8 @@ void archive_export(struct agent_daemon *d, struct http_request *r, enum transfe
 // ---- import ----
 
 // Ends the input when the client leaves. The helper sees a cut archive, and removes what it wrote.
-static void on_writer_left(void *ctx, struct http_request *r)
+static void on_writer_left(void *ctx, struct http_request *)
 {
-    (void)r;
     struct archive_request *a = ctx;
     a->request = NULL;
     transfer_end_input(&a->transfer);

@@ -54,9 +54,8 @@ static void on_head(void *ctx, struct http_call *call, int status)
     text_format(c->run, sizeof(c->run), "%.32s", run != NULL ? run : "");
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct copy *c = ctx;
     struct env *env = c->transfer.daemon->env;
     if (c->source_status != 200) {
@@ -72,9 +71,8 @@ static void on_data(void *ctx, struct http_call *call, const void *data, size_t 
     }
 }
 
-static void on_call_ended(void *ctx, struct http_call *call, const struct error *err)
+static void on_call_ended(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct copy *c = ctx;
     c->call = NULL;
     env_timer_cancel(c->transfer.daemon->env, &c->silence);
@@ -87,9 +85,8 @@ static void on_call_ended(void *ctx, struct http_call *call, const struct error 
     transfer_end_input(&c->transfer);
 }
 
-static void on_silence(struct timer *timer, struct instant now)
+static void on_silence(struct timer *timer, struct instant)
 {
-    (void)now;
     struct copy *c = CONTAINER_OF(timer, struct copy, silence);
     http_call_cancel(c->call);
     on_call_ended(c, NULL, &(struct error){.code = -ETIMEDOUT, .text = "it sends nothing"});

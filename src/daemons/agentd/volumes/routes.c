@@ -64,9 +64,8 @@ static void job_free(struct env_work *work)
     mem_free(job);
 }
 
-static void on_client_left(void *ctx, struct http_request *r)
+static void on_client_left(void *ctx, struct http_request *)
 {
-    (void)r;
     ((struct job *)ctx)->request = NULL;
 }
 
@@ -480,9 +479,8 @@ static void unseal_on_thread(struct env_work *work)
     }
 }
 
-static void answer_done(struct job *job, struct http_request *r)
+static void answer_done(struct job *, struct http_request *r)
 {
-    (void)job;
     http_respond(r, 200, "application/json", "{}", 2, NULL, 0);
 }
 

@@ -69,9 +69,8 @@ void portal_relays_sweep(struct portal_relays *relays)
     }
 }
 
-static void on_sweep(struct timer *timer, struct instant now)
+static void on_sweep(struct timer *timer, struct instant)
 {
-    (void)now;
     struct portal_relays *relays = CONTAINER_OF(timer, struct portal_relays, sweep);
     portal_relays_sweep(relays);
     if (relays->visitors.count > 0)

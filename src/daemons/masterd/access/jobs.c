@@ -105,9 +105,8 @@ void access_job_refuse(struct access_job *job, const char *object)
     access_refuse(access_job_end(job), copy, &err);
 }
 
-static void on_client_gone(void *ctx, struct http_request *r)
+static void on_client_gone(void *ctx, struct http_request *)
 {
-    (void)r;
     struct access_job *job = ctx;
     struct master_access *s = job->shell;
     job->request = NULL;
@@ -203,9 +202,8 @@ void access_job_look_up(struct access_job *job, access_step_fn *on_thread, acces
     env_work_start(job->shell->server->env, ENV_POOL_USERS, &job->work);
 }
 
-static void on_pause_over(struct timer *timer, struct instant now)
+static void on_pause_over(struct timer *timer, struct instant)
 {
-    (void)now;
     go_on(CONTAINER_OF(timer, struct access_job, pause));
 }
 

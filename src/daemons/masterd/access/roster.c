@@ -19,9 +19,8 @@ struct waiter { // in its request's arena
     struct timer timer;
 };
 
-static void forget(void *ctx, struct http_request *r)
+static void forget(void *ctx, struct http_request *)
 {
-    (void)r;
     struct waiter *w = ctx;
     list_remove(&w->link);
     env_timer_cancel(w->shell->server->env, &w->timer);
@@ -93,9 +92,8 @@ static void update_subscribers(struct master_access *s)
     }
 }
 
-static void answer_woken(struct env_hook *hook, struct instant now)
+static void answer_woken(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct master_access *s = CONTAINER_OF(hook, struct master_access, wake);
     LIST_FOREACH (&s->woken, struct waiter, link, w) {
         send_roster(s, take_request(w));
@@ -114,9 +112,8 @@ static void wake(struct waiter *w)
     env_in_background(w->shell->server->env, &w->shell->wake);
 }
 
-static void on_wait_over(struct timer *timer, struct instant now)
+static void on_wait_over(struct timer *timer, struct instant)
 {
-    (void)now;
     wake(CONTAINER_OF(timer, struct waiter, timer));
 }
 
@@ -217,9 +214,8 @@ static void serve_authorities(void *ctx, struct http_request *r)
     api_respond_json(r, &out);
 }
 
-static void serve_whoami(void *ctx, struct http_request *r)
+static void serve_whoami(void *, struct http_request *r)
 {
-    (void)ctx;
     static const char *const roles[] = {[RANK_UNLISTED] = "unlisted", [RANK_NONE] = "none",
                                         [RANK_AGENT] = "agent",       [RANK_VIEWER] = "viewer",
                                         [RANK_MEMBER] = "member",     [RANK_ADMIN] = "admin"};

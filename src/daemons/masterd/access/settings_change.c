@@ -326,9 +326,8 @@ static void start_checks(struct settings_change *c)
     }
 }
 
-static void drop_change(void *ctx, struct http_request *r)
+static void drop_change(void *ctx, struct http_request *)
 {
-    (void)r;
     struct settings_change *c = ctx;
     for (size_t d = 0; d < SETTINGS_DAEMON_COUNT; d++)
         program_cancel(c->checks[d].program);

@@ -126,9 +126,8 @@ static void lose(struct old_agent *o)
     master_server_touch(server);
 }
 
-static void on_end_due(struct timer *timer, struct instant now)
+static void on_end_due(struct timer *timer, struct instant)
 {
-    (void)now;
     lose(CONTAINER_OF(timer, struct old_agent, end));
 }
 

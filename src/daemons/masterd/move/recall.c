@@ -44,9 +44,8 @@ void master_recall_send(struct master_server *server, const char *name, const ch
     libprocess_send_once(server->drivers->out, host, port, &ping);
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct recall *c = CONTAINER_OF(timer, struct recall, timer);
     master_recall_send(c->server, c->name, c->host, c->port);
     if (c->pause_ns <= LAST_PAUSE_NS)

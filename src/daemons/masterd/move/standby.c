@@ -263,9 +263,8 @@ static void end_reading(struct master_standby *s, const char *failure)
     env_timer_set(env, &s->timer, r == 0 && pause > PAUSE_NS ? pause : PAUSE_NS);
 }
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_head(void *ctx, struct http_call *, int status)
 {
-    (void)call;
     ((struct master_standby *)ctx)->status = status;
 }
 
@@ -279,9 +278,8 @@ static void on_data(void *ctx, struct http_call *call, const void *data, size_t 
     }
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     end_reading(ctx, err != NULL ? err->text : NULL);
 }
 

@@ -40,9 +40,8 @@ static struct json_tree *make_settings(struct master_troubles *t, struct arena *
 
 // ---- answering ----
 
-static bool is_of_machine(void *ctx, const struct trouble *trouble)
+static bool is_of_machine(void *, const struct trouble *trouble)
 {
-    (void)ctx;
     return trouble_is_of_machine(trouble->kind);
 }
 

@@ -274,9 +274,8 @@ static void give_old_files(const struct journal *j, struct errand *errand)
     errand->remove_until = j->first_needed_file;
 }
 
-static void end_turn(struct env_hook *hook, struct instant now)
+static void end_turn(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct journal *j = CONTAINER_OF(hook, struct journal, turn);
     if (j->errand != NULL)
         return; // it may yet make a file that is to be removed
@@ -295,9 +294,8 @@ static void end_turn(struct env_hook *hook, struct instant now)
     env_work_start(j->env, ENV_POOL_JOURNAL, &j->errand->work);
 }
 
-static void on_late(struct timer *timer, struct instant now)
+static void on_late(struct timer *timer, struct instant)
 {
-    (void)now;
     struct journal *j = CONTAINER_OF(timer, struct journal, late_timer);
     j->is_late = true;
     note_kept(j, j->added);

@@ -78,9 +78,8 @@ static void drop_own(struct env_work *work)
     arena_free(own->arena);
 }
 
-static void end_report(void *ctx, struct http_request *r)
+static void end_report(void *ctx, struct http_request *)
 {
-    (void)r;
     struct report *report = ctx;
     if (timer_is_set(&report->walk_timer))
         drop_own(&report->own->work);
@@ -207,9 +206,8 @@ static void on_own_summed(struct env_work *work)
     drop_own(work);
 }
 
-static void take_slice(struct timer *timer, struct instant now)
+static void take_slice(struct timer *timer, struct instant)
 {
-    (void)now;
     struct report *report = CONTAINER_OF(timer, struct report, walk_timer);
     struct master_server *server = report->server;
     struct own_part *own = report->own;
@@ -276,9 +274,8 @@ static void on_peer_end(void *ctx, const struct error *err)
     respond_if_done(peer->report);
 }
 
-static void on_peers_late(struct timer *timer, struct instant now)
+static void on_peers_late(struct timer *timer, struct instant)
 {
-    (void)now;
     struct report *report = CONTAINER_OF(timer, struct report, timer);
     for (size_t i = 0; i < report->peer_count; i++)
         if (!report->peers[i].is_done)

@@ -375,9 +375,8 @@ static void free_groups(struct answer *answer)
     map_free(&answer->roles);
 }
 
-static void on_aborted(void *ctx, struct http_request *r)
+static void on_aborted(void *ctx, struct http_request *)
 {
-    (void)r;
     free_groups(ctx);
 }
 

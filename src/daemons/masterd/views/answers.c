@@ -93,9 +93,8 @@ static void count_blob(struct master_answers *answers, struct http_blob *blob)
     http_blob_watch(blob, on_blob_gone, sent);
 }
 
-static void cut_oldest(struct timer *timer, struct instant now)
+static void cut_oldest(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master_answers *answers = CONTAINER_OF(timer, struct master_answers, patience);
     if (answers->sent_size <= answers->server->answers_size_max)
         return;
@@ -134,18 +133,16 @@ void master_answers_count(struct master_server *server, struct http_blob *blob)
 
 // ---- what is kept ----
 
-static void drop_blocks(struct env_hook *hook, struct instant now)
+static void drop_blocks(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct master_answers *answers = CONTAINER_OF(hook, struct master_answers, drop);
     if (http_blocks_drop(DROP_BLOCKS))
         env_in_background(answers->server->env, &answers->drop);
 }
 
 // No request came for KEEP_NS.
-static void on_idle(struct timer *timer, struct instant now)
+static void on_idle(struct timer *timer, struct instant)
 {
-    (void)now;
     struct master_answers *answers = CONTAINER_OF(timer, struct master_answers, idle);
     if (answers->current != NULL || !list_is_empty(&answers->sent))
         env_timer_set(answers->server->env, &answers->idle, KEEP_NS);
@@ -234,9 +231,8 @@ static void make_more(struct master_answers *answers, struct answer *a)
     hand_out(answers, a, blob);
 }
 
-static void make_piece(struct env_hook *hook, struct instant now)
+static void make_piece(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct master_answers *answers = CONTAINER_OF(hook, struct master_answers, hook);
     if (answers->current != NULL)
         make_more(answers, answers->current);
@@ -292,9 +288,8 @@ struct request_reader {
 };
 
 // The client has disconnected. The reader lives in the request's arena, which is about to be freed.
-static void on_request_gone(void *ctx, struct http_request *r)
+static void on_request_gone(void *ctx, struct http_request *)
 {
-    (void)r;
     struct request_reader *reader = ctx;
     master_answers_leave(&reader->base);
     http_packing_forget(reader->packing);

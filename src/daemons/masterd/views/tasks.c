@@ -22,15 +22,13 @@ struct task_page {
     struct buf text; // of one task
 };
 
-static void put_head(struct page *page, struct json_writer *w)
+static void put_head(struct page *, struct json_writer *w)
 {
-    (void)page;
     json_key(w, "tasks");
 }
 
-static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
+static void put_row(struct page *, struct json_writer *w, const void *data, size_t size)
 {
-    (void)page;
     json_raw(w, data, size);
 }
 

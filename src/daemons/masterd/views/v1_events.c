@@ -81,9 +81,8 @@ static void on_stream_closed(void *ctx, struct http_stream *http)
     watcher_free(w);
 }
 
-static void on_queue_overflowed(struct env_hook *hook, struct instant now)
+static void on_queue_overflowed(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct watcher *w = CONTAINER_OF(hook, struct watcher, hook);
     log_slow(w);
     watcher_close(w);
@@ -118,9 +117,8 @@ void master_v1_free_watchers(struct master_server *server)
 
 #define EVENT(NAME) MESOS__V1__MASTER__EVENT__TYPE__##NAME
 
-static void beat(struct timer *timer, struct instant now)
+static void beat(struct timer *timer, struct instant)
 {
-    (void)now;
     struct watcher *w = CONTAINER_OF(timer, struct watcher, heartbeat);
     if (w->who->is_gone) {
         watcher_close(w);

@@ -79,9 +79,8 @@ static int read_block(struct unpacking *u)
     return 0;
 }
 
-static la_ssize_t read_in(struct archive *reader, void *ctx, const void **ret_data)
+static la_ssize_t read_in(struct archive *, void *ctx, const void **ret_data)
 {
-    (void)reader;
     struct unpacking *u = ctx;
     *ret_data = u->block;
     if (u->input_result == 0)

@@ -174,9 +174,8 @@ static void start_next(struct docker_engine *engine)
     }
 }
 
-static void run_removal(struct timer *timer, struct instant now)
+static void run_removal(struct timer *timer, struct instant)
 {
-    (void)now;
     struct removal *removal = CONTAINER_OF(timer, struct removal, timer);
     env_timer_cancel(removal->engine->owner->env, timer);
     list_remove(&removal->link); // it may be queued already

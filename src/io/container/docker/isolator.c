@@ -157,9 +157,8 @@ static void on_changed(void *ctx, const struct docker_answer *answer)
         change_later(change, answer->why.text);
 }
 
-static void run_change(struct timer *timer, struct instant now)
+static void run_change(struct timer *timer, struct instant)
 {
-    (void)now;
     struct docker_change *change = CONTAINER_OF(timer, struct docker_change, timer);
     const struct container *container = change->container;
     const struct container_limits *told = &container->docker_limits;
@@ -178,9 +177,8 @@ static void run_change(struct timer *timer, struct instant now)
 
 // Changes the limits when a custom executor gets a task or one ends. Only an operator lowers
 // the memory.
-static int update(struct container *container, struct error *err)
+static int update(struct container *container, struct error *)
 {
-    (void)err;
     const struct container_limits *limits = &container->spec->limits;
     struct container_limits *told = &container->docker_limits;
     bool sets_memory = limits->mem_bytes > told->mem_bytes || limits->is_mem_exact;
@@ -199,18 +197,15 @@ static int update(struct container *container, struct error *err)
 }
 
 // The earlier agent has already given these limits to the engine.
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     container->docker_limits = container->spec->limits;
     return 0;
 }
 
-static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int usage(struct container *container, struct arena *,
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
-    (void)err;
     const struct docker_engine *engine = container->owner->docker;
     struct docker_cgroup place;
     pid_t pid;
@@ -288,9 +283,8 @@ static void kill_member(void *ctx, pid_t pid)
 }
 
 // Kills the session's processes: the engine leaves them running after `docker exec` has ended.
-static int release_session(struct container *container, struct error *err)
+static int release_session(struct container *container, struct error *)
 {
-    (void)err;
     const struct docker_engine *engine = container->owner->docker;
     struct docker_cgroup place;
     pid_t pid;

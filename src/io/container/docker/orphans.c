@@ -66,11 +66,10 @@ static void list_runs(const char *folder, const char *const *below, struct map *
     }
 }
 
-static void *find_sandboxes(const char *work_dir, uint64_t how, struct error *err)
+static void *find_sandboxes(const char *work_dir, uint64_t how, struct error *)
 {
     static const char *const below[] = {"frameworks", "executors", "runs", NULL};
     (void)how;
-    (void)err;
     AUTO_FREE char *slaves = mem_printf("%s/slaves", work_dir);
     struct map *ids = mem_alloc(sizeof(*ids));
     *ids = MAP_INIT;
@@ -102,10 +101,9 @@ static void end_sweep(struct docker_engine *engine)
     engine->has_swept = true;
 }
 
-static void on_sandboxes(struct lookup *lookup, const void *found, const struct error *err)
+static void on_sandboxes(struct lookup *lookup, const void *found, const struct error *)
 {
     struct docker_engine *engine = CONTAINER_OF(lookup, struct docker_engine, sandboxes);
-    (void)err;
     remove_listed(engine, found, true);
     end_sweep(engine);
 }
@@ -151,9 +149,8 @@ static void sweep(struct docker_engine *engine)
         log_error("Failed to look for Docker containers: %s", err.text);
 }
 
-static void on_sweep_due(struct timer *timer, struct instant now)
+static void on_sweep_due(struct timer *timer, struct instant)
 {
-    (void)now;
     sweep(CONTAINER_OF(timer, struct docker_engine, sweep_timer));
 }
 

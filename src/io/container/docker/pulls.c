@@ -33,9 +33,8 @@ static char *read_pull(const struct container *container, char letter)
                : NULL;
 }
 
-static void on_look_due(struct timer *timer, struct instant now)
+static void on_look_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct container *container = CONTAINER_OF(timer, struct container, pull_timer);
     pid_t pid;
     bool is_over = docker_read_pid(container->owner->docker, container->id, &pid);
@@ -47,26 +46,23 @@ static void on_look_due(struct timer *timer, struct instant now)
         container_report_pull(container, false);
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     container->pull_timer.run = on_look_due;
     env_timer_set(container->owner->env, &container->pull_timer, LOOK_INTERVAL_NS);
     return 0;
 }
 
 // The executor of a command task registers first, and pulls afterwards.
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *, struct error *err)
 {
-    (void)order;
     if (!container->spec->is_command_task)
         container_report_pull(container, true);
     return recover(container, err);
 }
 
-static int release(struct container *container, struct error *err)
+static int release(struct container *container, struct error *)
 {
-    (void)err;
     AUTO_FREE char *path = docker_pull_path(container->owner->docker, container->id);
     AUTO_FREE char *why = read_pull(container, DOCKER_PULL_FAILED);
     if (why != NULL && container->state == CONTAINER_DESTROYING)

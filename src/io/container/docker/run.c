@@ -81,9 +81,8 @@ static struct docker_run *run_cast(void *ctx)
 
 // ---- the end ----
 
-static void run_end(struct timer *timer, struct instant now)
+static void run_end(struct timer *timer, struct instant)
 {
-    (void)now;
     struct docker_run *run = CONTAINER_OF(timer, struct docker_run, end_timer);
     run->callbacks.on_end(run->ctx, &run->end);
 }
@@ -129,9 +128,8 @@ static void fail(struct docker_run *run, const char *format, ...)
 
 static void look(struct docker_run *run);
 
-static void run_look(struct timer *timer, struct instant now)
+static void run_look(struct timer *timer, struct instant)
 {
-    (void)now;
     look(CONTAINER_OF(timer, struct docker_run, look_timer));
 }
 
@@ -437,9 +435,8 @@ static void on_image(void *ctx, const struct docker_answer *answer)
         pull(run);
 }
 
-static void run_begin(struct timer *timer, struct instant now)
+static void run_begin(struct timer *timer, struct instant)
 {
-    (void)now;
     struct docker_run *run = CONTAINER_OF(timer, struct docker_run, look_timer);
     const char *const words[] = {"inspect", "--type=image", image_of(run), NULL};
     struct error err;
@@ -457,9 +454,8 @@ static void run_begin(struct timer *timer, struct instant now)
 
 static void try_stop(struct docker_run *run);
 
-static void run_stop(struct timer *timer, struct instant now)
+static void run_stop(struct timer *timer, struct instant)
 {
-    (void)now;
     try_stop(CONTAINER_OF(timer, struct docker_run, stop_timer));
 }
 

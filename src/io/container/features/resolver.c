@@ -267,13 +267,12 @@ static void note_failure(struct resolver *r, const char *why)
     r->is_failing = true;
 }
 
-static void on_watch_due(struct timer *timer, struct instant now)
+static void on_watch_due(struct timer *timer, struct instant)
 {
     struct resolver *r = CONTAINER_OF(timer, struct resolver, watch);
     bool is_outdated = r->running.size != r->wanted.size ||
                        memcmp(r->running.data, r->wanted.data, r->wanted.size) != 0;
     struct error err;
-    (void)now;
     if (r->pidfd >= 0 && has_ended(r, 0)) {
         fd_close_at(&r->pidfd);
         if (!is_outdated)

@@ -113,10 +113,9 @@ static void read_v2(struct disks *disks, char *text)
 }
 
 static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
     const struct cgroup *cgroup = container->cgroup;
-    (void)err;
     if (cgroup == NULL || !cgroup_driver_has(cgroup->driver, CGROUP_BLKIO))
         return 0;
     char text[CGROUP_STAT_SIZE];

@@ -33,19 +33,16 @@ static int update(struct container *container, struct error *err)
     return code;
 }
 
-static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int usage(struct container *container, struct arena *,
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
-    (void)err;
     if (container->cgroup != NULL)
         container->cgroup->driver->ops->cpu_usage(container->cgroup, statistics);
     return 0;
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     struct cgroup *cgroup = container_own_cgroup(container);
     if (cgroup != NULL)
         cgroup->has_quota = cgroup->driver->ops->has_quota(cgroup);

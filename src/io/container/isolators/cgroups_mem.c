@@ -55,11 +55,9 @@ static int update(struct container *container, struct error *err)
     return code;
 }
 
-static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int usage(struct container *container, struct arena *,
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
-    (void)err;
     const struct cgroup *cgroup = container->cgroup;
     if (cgroup == NULL)
         return 0;
@@ -97,9 +95,8 @@ static void put_reason(const struct cgroup *cgroup, uint64_t used_bytes, struct 
         buf_printf(out, "\nMEMORY STATISTICS: \n%s\n", text);
 }
 
-static int clean(struct container *container, struct error *err)
+static int clean(struct container *container, struct error *)
 {
-    (void)err;
     // A nested container that shares its limits ends for the same reason as their owner.
     const struct container *holder = container;
     while (holder->shares_limits && holder->parent != NULL)
@@ -119,9 +116,8 @@ static int clean(struct container *container, struct error *err)
     return 0;
 }
 
-static void on_grace_over(struct timer *timer, struct instant now)
+static void on_grace_over(struct timer *timer, struct instant)
 {
-    (void)now;
     container_begin_destroy(CONTAINER_OF(timer, struct container, oom_timer));
 }
 

@@ -71,10 +71,9 @@ static bool has_class(const struct container *container)
            container->owner->net_classes->primary != 0;
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *, struct error *err)
 {
     struct net_classes *classes = container->owner->net_classes;
-    (void)order;
     if (!has_class(container))
         return 0;
     uint32_t handle = classes->first;
@@ -93,9 +92,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
     return code;
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     if (!has_class(container))
         return 0;
     uint64_t id = cgroup_read_number(container->cgroup, CGROUP_NET_CLS, "net_cls.classid", 0);

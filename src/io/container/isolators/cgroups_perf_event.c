@@ -80,11 +80,10 @@ static int count(struct perf_sampler *sampler, struct error *err)
     return program_start(c->env, &order, on_counted, sampler, &sampler->perf, err);
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct perf_sampler *sampler = CONTAINER_OF(timer, struct perf_sampler, timer);
     struct error err;
-    (void)now;
     if (sampler->perf == NULL && count(sampler, &err) < 0)
         log_warning("No events are counted: %s", err.text);
     env_timer_set(sampler->owner->env, timer, sampler->owner->options.perf_interval_ns);
@@ -146,10 +145,9 @@ static void put_value(Mesos__V1__PerfStatistics *statistics, const char *event, 
 }
 
 static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
     const struct perf_sampler *sampler = container->owner->perf;
-    (void)err;
     if (sampler->report == NULL || !is_counted(container))
         return 0;
     AUTO_FREE char *path = path_of(container);
@@ -174,9 +172,8 @@ static int usage(struct container *container, struct arena *arena,
 }
 
 // This isolator only measures.
-static bool is_needed(const struct container *container)
+static bool is_needed(const struct container *)
 {
-    (void)container;
     return false;
 }
 

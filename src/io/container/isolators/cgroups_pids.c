@@ -6,9 +6,8 @@
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *, struct error *err)
 {
-    (void)order;
     const struct cgroup *cgroup = container_own_cgroup(container);
     uint64_t most = container->owner->options.cgroups_pids_max;
     // cgroups/all names this isolator also where the machine lacks the controller.

@@ -189,9 +189,8 @@ static void start_waiting(struct disk_watches *all)
     }
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct disk_watch *watch = CONTAINER_OF(timer, struct disk_watch, timer);
     struct disk_watches *all = watch->container->owner->disks;
     if (watch->du != NULL) {
@@ -232,26 +231,22 @@ static void begin(struct container *container)
     go_on_later(watch);
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *, struct error *)
 {
-    (void)order;
-    (void)err;
     begin(container);
     return 0;
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     if (container->state == CONTAINER_RUNNING)
         begin(container);
     return 0;
 }
 
 static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)err;
     if (container->parent == NULL)
         disk_put_statistics(container, find_used, arena, statistics);
     return 0;
@@ -273,9 +268,8 @@ static void forget(struct container *container)
     start_waiting(all);
 }
 
-static int clean(struct container *container, struct error *err)
+static int clean(struct container *container, struct error *)
 {
-    (void)err;
     forget(container);
     return 0;
 }

@@ -306,11 +306,10 @@ void disk_xfs_count(const struct containerizer *c, uint64_t *ret_total, uint64_t
 
 // ---- the isolator ----
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct xfs_quotas *xfs = CONTAINER_OF(timer, struct xfs_quotas, timer);
     struct containerizer *c = xfs->owner;
-    (void)now;
     MAP_FOREACH (&c->containers, entry) {
         const struct container *container = entry->value;
         MAP_FOREACH (&container->xfs_places, place) {
@@ -396,9 +395,8 @@ static void forget(struct container *container)
 }
 
 static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)err;
     if (container->parent == NULL && container->spec->sandbox != NULL)
         disk_put_statistics(container, find_used, arena, statistics);
     return 0;

@@ -59,10 +59,9 @@ static void work_next(struct driver_volume *volume);
 enum { RECORD_PREPARE, RECORD_REMOVE };
 
 // If the folder cannot be made, write_record reports that later.
-static void *change_record(const char *path, uint64_t how, struct error *err)
+static void *change_record(const char *path, uint64_t how, struct error *)
 {
     AUTO_FREE char *folder = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
-    (void)err;
     if (how == RECORD_PREPARE)
         (void)path_make_directories(folder, 0700, NULL);
     else if (unlink(path) == 0)
@@ -327,20 +326,18 @@ static size_t find_unmounted(const struct container *container)
 }
 
 // The disk of the records has just answered, so the loop may write there.
-static void on_prepared(struct lookup *lookup, const void *found, const struct error *err)
+static void on_prepared(struct lookup *lookup, const void *found, const struct error *)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
     size_t i = find_unmounted(container);
     (void)found;
-    (void)err;
     begin_mount(container, &container->mounts[i], i);
 }
 
-static int arrange(struct container *container, struct error *err)
+static int arrange(struct container *container, struct error *)
 {
     struct containerizer *c = container->owner;
     size_t i = find_unmounted(container);
-    (void)err;
     if (i == container->mount_count)
         return 0;
     AUTO_FREE char *record = mem_printf("%s/%s/%zu", c->driver_volumes->folder, container->id, i);
@@ -431,9 +428,8 @@ static void take_over(struct containerizer *c, const char *id, struct container 
     }
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
-    (void)err;
     take_over(container->owner, container->id, container);
     return 0;
 }

@@ -416,9 +416,8 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
 
 // ---- the isolator ----
 
-static int arrange(struct container *container, struct error *err)
+static int arrange(struct container *container, struct error *)
 {
-    (void)err;
     arrange_for_other_user(container);
     resolver_arrange(container);
     return places_are_known(container) ? 0 : 1;

@@ -235,10 +235,9 @@ static int arrange(struct container *container, struct error *err)
     return isolation_retry(container, PATIENCE_NS) > 0 ? 1 : fail_for_lack(wanted, available, err);
 }
 
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
     struct gpus *gpus = container->owner->gpus;
-    (void)err;
     if (gpus == NULL || container->parent != NULL)
         return 0;
     AUTO_FREE char *path = file_of(container);
@@ -321,13 +320,11 @@ static void set_default(struct container *container, const char *name, const cha
 }
 
 // A framework's own executor gets no variables, because its GPUs change with its tasks.
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *, struct error *)
 {
     const struct container_spec *spec = container->spec;
     const struct container *root = container_root(container);
     AUTO_BUF struct buf numbers = BUF_INIT, visible = BUF_INIT;
-    (void)order;
-    (void)err;
     if (root->gpus == 0 || !container->owner->options.gpu_variables)
         return 0;
     if (container == root && !spec->is_command_task && !spec->is_standalone)

@@ -271,12 +271,11 @@ static void add_directory(struct container *container, const char *name, const c
         container_set_variable(container, "%s=%s:%s", name, list, directory);
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
     const struct gpus *gpus = container->owner->gpus;
     struct device devices[GPU_DEVICES_MAX];
     size_t count = gpus_devices(container, devices);
-    (void)err;
     if (container->image == NULL)
         return 0;
     for (size_t i = 0; i < count; i++)

@@ -197,11 +197,10 @@ static void take(struct container *container, size_t wanted)
         forget(container);
 }
 
-static int arrange(struct container *container, struct error *err)
+static int arrange(struct container *container, struct error *)
 {
     struct processors *p = container->owner->processors;
     size_t wanted = count_suitable(container);
-    (void)err;
     if (wanted == 0 || container->is_pinned)
         return 0;
     if (!text_is_equal(variables_get(container->spec->environment, "MESOS_PIN_CPUS"), "1"))
@@ -227,12 +226,11 @@ static void confine(const struct container *container, const int64_t *numbers, s
         log_warning("Container %s gets no cpuset: %s", container->id, err.text);
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
     const struct container *root = container_root(container);
     const struct processors *p = container->owner->processors;
     size_t count = 0;
-    (void)err;
     if (!root->is_pinned)
         return 0;
     AUTO_FREE int64_t *record = mem_calloc(2 + p->count, sizeof(*record));
@@ -248,12 +246,11 @@ static int enter(struct container *container, struct buf *order, struct error *e
 }
 
 // Reads a task's processors. A task that has them all looks unpinned, but leaves no cpus to others.
-static int recover(struct container *container, struct error *err)
+static int recover(struct container *container, struct error *)
 {
     struct processors *p = container->owner->processors;
     size_t wanted = count_suitable(container);
     cpu_set_t own;
-    (void)err;
     if (wanted == 0 || wanted == p->count || container->state != CONTAINER_RUNNING)
         return 0;
     if (sched_getaffinity(container->pid, sizeof(own), &own) < 0 ||

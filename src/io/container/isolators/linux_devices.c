@@ -19,10 +19,9 @@ void container_put_device(const struct device *device, struct buf *order)
     order_put_numbers(order, ORDER_DEVICE, numbers, ARRAY_COUNT(numbers));
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
     const struct devices *devices = container->owner->devices;
-    (void)err;
     for (size_t i = 0; container->image != NULL && i < devices->count; i++)
         container_put_device(&devices->all[i], order);
     return 0;

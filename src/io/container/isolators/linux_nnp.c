@@ -8,10 +8,8 @@
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *, struct buf *order, struct error *)
 {
-    (void)container;
-    (void)err;
     static const int64_t numbers[] = {PR_SET_NO_NEW_PRIVS, 1};
     order_put_numbers(order, ORDER_PRCTL, numbers, ARRAY_COUNT(numbers));
     return 0;

@@ -215,9 +215,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
 }
 
 // Not even a session may run without its profile.
-static bool is_needed(const struct container *container)
+static bool is_needed(const struct container *)
 {
-    (void)container;
     return true;
 }
 

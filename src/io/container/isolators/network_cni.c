@@ -110,10 +110,9 @@ static void hold_ports(const Mesos__V1__ContainerInfo *info, struct buf *order)
     }
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
     const struct container_network *network = container_find_network(container);
-    (void)err;
     if (network == NULL)
         return 0;
     if (overlay_is_ingress(network->container->spec->info)) {
@@ -157,15 +156,13 @@ static void add_device(const char *line, Mesos__V1__ResourceStatistics *s)
     s->net_tx_dropped += tx[3];
 }
 
-static int usage(struct container *container, struct arena *arena,
-                 Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int usage(struct container *container, struct arena *,
+                 Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
     const struct container_network *network = container->network;
     AUTO_FREE char *devices = NULL;
     char path[64];
     size_t size;
-    (void)err;
     if (network == NULL || network->status->n_network_infos == 0 ||
         !container->owner->options.network_cni_metrics || container->pid <= 0)
         return 0;

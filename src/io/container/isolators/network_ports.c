@@ -256,12 +256,11 @@ static void done(struct env_work *work)
     drop(work);
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct ports_watch *watch = CONTAINER_OF(timer, struct ports_watch, timer);
     struct containerizer *c = watch->owner;
     struct ports_look *look = mem_zalloc(sizeof(*look));
-    (void)now;
     look->work = (struct env_work){.run = run, .done = done, .drop = drop};
     look->watch = watch;
     look->cgroups_fd = fcntl(c->driver->bases[0].fd, F_DUPFD_CLOEXEC, 3);

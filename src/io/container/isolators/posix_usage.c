@@ -24,22 +24,18 @@ static void add_all(const struct container *container, struct usage *usage)
         session_add_kept_usage(container->session, usage->cpu, usage->memory, usage->statistics);
 }
 
-static int cpu_usage(struct container *container, struct arena *arena,
-                     Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int cpu_usage(struct container *container, struct arena *,
+                     Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
     struct usage usage = {true, containerizer_isolates(container->owner, "posix/mem"), statistics};
-    (void)err;
     add_all(container, &usage);
     return 0;
 }
 
-static int mem_usage(struct container *container, struct arena *arena,
-                     Mesos__V1__ResourceStatistics *statistics, struct error *err)
+static int mem_usage(struct container *container, struct arena *,
+                     Mesos__V1__ResourceStatistics *statistics, struct error *)
 {
-    (void)arena;
     struct usage usage = {false, true, statistics};
-    (void)err;
     if (!containerizer_isolates(container->owner, "posix/cpu"))
         add_all(container, &usage);
     return 0;

@@ -27,9 +27,8 @@ static int check(struct container *container, struct error *err)
     return r;
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
-    (void)err;
     for (size_t i = 0; i < container->image_count; i++) {
         const struct container_image *image = &container->images[i];
         if (image->target == NULL)

@@ -41,9 +41,8 @@ static int check(struct container *container, struct error *err)
     return r;
 }
 
-static int enter(struct container *container, struct buf *order, struct error *err)
+static int enter(struct container *container, struct buf *order, struct error *)
 {
-    (void)err;
     const struct user *user = container->user;
     for (size_t i = 0; i < container->secret_count; i++) {
         const struct container_secret *secret = &container->secrets[i];

@@ -62,9 +62,8 @@ static bool can_hold(uint16_t port)
     return true;
 }
 
-static bool is_never_allowed(void *ctx, const char *container_id, uint32_t port)
+static bool is_never_allowed(void *, const char *container_id, uint32_t port)
 {
-    (void)ctx;
     (void)container_id;
     (void)port;
     return false;

@@ -42,11 +42,10 @@ static void on_end(void *ctx, struct program_result *result)
     t->has_failed = err.code != 0;
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
     struct repair_timer *t = CONTAINER_OF(timer, struct repair_timer, timer);
     struct containerizer *c = t->containerizer;
-    (void)now;
     env_timer_set(c->env, timer, INTERVAL_NS);
     if (t->program != NULL || !is_bridge_used(c))
         return;

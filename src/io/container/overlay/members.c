@@ -271,9 +271,8 @@ static void on_turn(struct timer *timer, struct instant now)
         parts_set(o->owner, UPDATES_PART, NULL);
 }
 
-static void on_retry(struct timer *timer, struct instant now)
+static void on_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     wake(CONTAINER_OF(timer, struct overlay, retry));
 }
 

@@ -252,11 +252,10 @@ static int run(struct round *round, bool leaves, struct error *err)
                   : program_start(c->env, &order, on_round_end, round, &round->program, err);
 }
 
-static void on_round_due(struct timer *timer, struct instant now)
+static void on_round_due(struct timer *timer, struct instant)
 {
     struct round *round = CONTAINER_OF(timer, struct round, timer);
     struct error err;
-    (void)now;
     if (run(round, false, &err) < 0)
         end_round(round, NULL, &err);
 }

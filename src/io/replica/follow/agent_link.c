@@ -320,16 +320,14 @@ static void drop_link(struct agent_link *l)
     }
 }
 
-static void on_retry_due(struct timer *timer, struct instant now)
+static void on_retry_due(struct timer *timer, struct instant)
 {
-    (void)now;
     connect_now(CONTAINER_OF(timer, struct agent_link, retry));
 }
 
-static void on_dropped_due(struct env_hook *hook, struct instant now)
+static void on_dropped_due(struct env_hook *hook, struct instant)
 {
     struct agent_link *l = CONTAINER_OF(hook, struct agent_link, dropped);
-    (void)now;
     l->callbacks.on_close(l->ctx);
 }
 
@@ -363,9 +361,8 @@ static void on_membership(struct membership_follower *follower)
         list_watch_review(l->list);
 }
 
-static void on_watch_failed(void *ctx, const struct error *why)
+static void on_watch_failed(void *, const struct error *why)
 {
-    (void)ctx;
     log_error("Cannot look for the leading master: %s", why->text);
 }
 

@@ -76,9 +76,8 @@ void leader_watch_introduce(const struct leader_watch *w, struct link *link)
     link_add_header(link, AGENT_HEADER, w->agent.data);
 }
 
-static void on_first_due(struct timer *timer, struct instant now)
+static void on_first_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct leader_watch *w = CONTAINER_OF(timer, struct leader_watch, first);
     report(w, &w->given.items[0]);
 }
@@ -193,9 +192,8 @@ static void on_found(void *ctx, const struct address *leader)
     env_stop(search->env, 0);
 }
 
-static void on_search_over(struct timer *timer, struct instant now)
+static void on_search_over(struct timer *timer, struct instant)
 {
-    (void)now;
     env_stop(CONTAINER_OF(timer, struct search, timer)->env, 1);
 }
 

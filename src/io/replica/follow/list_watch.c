@@ -226,17 +226,15 @@ static void on_head(void *ctx, struct http_call *call, int status)
         e->roster_version = UINT64_MAX;
 }
 
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+static void on_data(void *ctx, struct http_call *, const void *data, size_t size)
 {
-    (void)call;
     struct entry *e = ctx;
     if (e->body.size <= LEADER_VIEW_SIZE_MAX)
         buf_append(&e->body, data, size);
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, struct http_call *, const struct error *err)
 {
-    (void)call;
     struct entry *e = ctx;
     struct leader_view view;
     struct error why;
@@ -307,9 +305,8 @@ static void ask(struct entry *e, bool may_be_held)
     http_client_send(e->client, &options, &callbacks, e);
 }
 
-static void on_ask_due(struct timer *timer, struct instant now)
+static void on_ask_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct entry *e = CONTAINER_OF(timer, struct entry, timer);
     ask(e, !e->is_asked);
 }
@@ -385,9 +382,8 @@ static bool has_twin(const struct list_watch *w, size_t index)
     return false;
 }
 
-static void review(struct env_hook *hook, struct instant now)
+static void review(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct list_watch *w = CONTAINER_OF(hook, struct list_watch, review);
     learn(w);
     bool is_confirmed = w->shares_leader ? !w->owes_report : count_votes(w, w->leader, true) > 0;
@@ -482,9 +478,8 @@ void list_watch_put_obstacle(const struct list_watch *w, struct buf *out)
     }
 }
 
-static void complain(struct timer *timer, struct instant now)
+static void complain(struct timer *timer, struct instant)
 {
-    (void)now;
     struct list_watch *w = CONTAINER_OF(timer, struct list_watch, complaint);
     AUTO_BUF struct buf why = BUF_INIT;
     list_watch_put_obstacle(w, &why);

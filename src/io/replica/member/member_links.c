@@ -118,10 +118,8 @@ static void on_open(void *ctx, struct link *link)
     peer->asked_at = 0;
 }
 
-static void on_receipt(void *ctx, struct link *link, uint32_t channel, const void *data,
-                       size_t size)
+static void on_receipt(void *ctx, struct link *, uint32_t channel, const void *data, size_t size)
 {
-    (void)link;
     (void)channel;
     (void)data;
     (void)size;
@@ -310,10 +308,8 @@ static void on_message(void *ctx, struct link *link, uint32_t channel, const voi
     }
 }
 
-static void on_caller_closed(void *ctx, struct link *link, const struct error *err)
+static void on_caller_closed(void *ctx, struct link *, const struct error *)
 {
-    (void)link;
-    (void)err;
     caller_free(ctx);
 }
 

@@ -157,9 +157,8 @@ static bool needs_grace(const struct roster_group *g, const struct group_status 
            env_now(g->env).mono - g->changed_at < GRACE_NS;
 }
 
-static void review(struct timer *timer, struct instant now)
+static void review(struct timer *timer, struct instant)
 {
-    (void)now;
     struct roster_group *g = CONTAINER_OF(timer, struct roster_group, timer);
     struct group_status status;
     member_status(g->member, &status);
@@ -181,9 +180,8 @@ static void review(struct timer *timer, struct instant now)
 }
 
 // Restarts the daemon after a move, since frameworks and other members know its former address.
-static void follow_own_address(struct timer *timer, struct instant now)
+static void follow_own_address(struct timer *timer, struct instant)
 {
-    (void)now;
     struct roster_group *g = CONTAINER_OF(timer, struct roster_group, move);
     const char *seat = member_own_name(g->member)->text;
     const Meseta__Roster__Roster__Master *own = membership_own_master();

@@ -13,9 +13,8 @@
 #include "store/sqlite_file.h"
 #include "store/store_threaded.h"
 
-static bool is_chosen(const struct replica_options *o)
+static bool is_chosen(const struct replica_options *)
 {
-    (void)o;
     return true;
 }
 

@@ -32,10 +32,8 @@ static void on_failed(void *ctx, const struct error *why)
     replica->callbacks.on_failed(replica->ctx, why);
 }
 
-static int start(struct replica *replica, const struct election_options *election,
-                 struct error *err)
+static int start(struct replica *replica, const struct election_options *election, struct error *)
 {
-    (void)err;
     static const struct election_callbacks callbacks = {on_leader, on_failed};
     const struct transfer_items *first = transfer_founding(replica->transfer);
     uint64_t left_id = first->count > 0 ? transfer_read_left_group(&replica->options) : 0;

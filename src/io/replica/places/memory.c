@@ -10,9 +10,8 @@ static bool is_chosen(const struct replica_options *o)
     return o->is_in_memory;
 }
 
-static int open_memory(struct replica *replica, struct error *err)
+static int open_memory(struct replica *replica, struct error *)
 {
-    (void)err;
     replica->store = store_memory_new();
     log_info("The %s is in memory: it ends with this process", replica->options.content);
     return 0;

@@ -46,9 +46,8 @@ static void stop(struct replica *replica)
     replica->election = election_free(replica->election);
 }
 
-static const char *loss(const struct replica *replica)
+static const char *loss(const struct replica *)
 {
-    (void)replica;
     return "the session with ZooKeeper or our candidate is gone";
 }
 

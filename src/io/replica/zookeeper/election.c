@@ -145,9 +145,8 @@ static void complain_later(struct election *e, int64_t delay_ns)
     env_timer_set(e->env, &e->complaint, delay_ns);
 }
 
-static void complain(struct timer *timer, struct instant now)
+static void complain(struct timer *timer, struct instant)
 {
-    (void)now;
     struct election *e = CONTAINER_OF(timer, struct election, complaint);
     if (zk_is_connected(e->zk)) {
         AUTO_BUF struct buf why = BUF_INIT;
@@ -220,9 +219,8 @@ static void renew(struct timer *timer, struct instant now)
     env_timer_set(e->env, timer, length / 4);
 }
 
-static void on_lease_over(struct timer *timer, struct instant now)
+static void on_lease_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct election *e = CONTAINER_OF(timer, struct election, lease);
     log_warning("ZooKeeper has not said for as long as our session lasts that it lives: another "
                 "one may lead by now");
@@ -314,9 +312,8 @@ static char *next_part(const struct election *e)
                         : mem_strdup(e->url.path);
 }
 
-static void path_part_was_looked_for(int rc, const struct Stat *stat, const void *data)
+static void path_part_was_looked_for(int rc, const struct Stat *, const void *data)
 {
-    (void)stat;
     struct election *e;
     if (rc != ZNONODE) {
         path_part_is_there(rc, NULL, data);
@@ -425,9 +422,8 @@ static void replicas_were_listed(int rc, const struct String_vector *names, cons
     }
 }
 
-static void on_quiet_over(struct timer *timer, struct instant now)
+static void on_quiet_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct election *e = CONTAINER_OF(timer, struct election, quiet);
     if (e->mesos == MESOS_AWAITED)
         e->mesos = MESOS_ABSENT;
@@ -742,15 +738,13 @@ static void on_zk_event(void *ctx, enum zk_event event)
     }
 }
 
-static void on_retry_due(struct timer *timer, struct instant now)
+static void on_retry_due(struct timer *timer, struct instant)
 {
-    (void)now;
     touch(CONTAINER_OF(timer, struct election, retry));
 }
 
-static void on_hook_due(struct env_hook *hook, struct instant now)
+static void on_hook_due(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct election *e = CONTAINER_OF(hook, struct election, hook);
     CHECK(e->magic == ELECTION_MAGIC);
     if (e->zk != NULL)

@@ -36,9 +36,8 @@ static void on_failed(void *ctx, const struct error *why)
     env_stop(search->env, 1);
 }
 
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     env_stop(CONTAINER_OF(timer, struct search, timer)->env, 1);
 }
 

@@ -39,10 +39,8 @@ static bool is_usable(struct listing *l, int rc)
     return false;
 }
 
-static void on_content(int rc, const char *value, int size, const struct Stat *stat,
-                       const void *data)
+static void on_content(int rc, const char *value, int size, const struct Stat *, const void *data)
 {
-    (void)stat;
     struct listing *l = (struct listing *)(uintptr_t)data;
     if (!is_usable(l, rc))
         return;
@@ -88,9 +86,8 @@ static void on_event(void *ctx, enum zk_event event)
     }
 }
 
-static void on_timeout(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant)
 {
-    (void)now;
     struct listing *l = CONTAINER_OF(timer, struct listing, timer);
     AUTO_BUF struct buf why = BUF_INIT;
     if (zk_is_connected(l->zk))

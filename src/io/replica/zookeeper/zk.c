@@ -235,9 +235,8 @@ void zk_put_obstacle(const struct zk *zk, struct buf *out)
                    last_trouble[0] != '\0' ? ": " : "", last_trouble);
 }
 
-static void complain(struct timer *timer, struct instant now)
+static void complain(struct timer *timer, struct instant)
 {
-    (void)now;
     struct zk *zk = CONTAINER_OF(timer, struct zk, complaint);
     AUTO_BUF struct buf why = BUF_INIT;
     zk_put_obstacle(zk, &why);
@@ -256,9 +255,8 @@ static void expire(struct zk *zk)
     zk->on_event(zk->ctx, ZK_EXPIRED);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct zk *zk = CONTAINER_OF(timer, struct zk, patience);
     log_warning("No connection to ZooKeeper for as long as the %s's session lasts", zk->user);
     expire(zk);
@@ -327,9 +325,8 @@ static void update(struct zk *zk)
     }
 }
 
-static void on_timer_due(struct timer *timer, struct instant now)
+static void on_timer_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct zk *zk = CONTAINER_OF(timer, struct zk, timer);
     if (zk->handle == NULL)
         open_session(zk);
@@ -337,9 +334,8 @@ static void on_timer_due(struct timer *timer, struct instant now)
         process(zk, 0);
 }
 
-static void on_hook_due(struct env_hook *hook, struct instant now)
+static void on_hook_due(struct env_hook *hook, struct instant)
 {
-    (void)now;
     update(CONTAINER_OF(hook, struct zk, hook));
 }
 

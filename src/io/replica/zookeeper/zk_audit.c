@@ -76,9 +76,8 @@ static void was_read(int rc, const struct Stat *stat, const void *data)
     asked(a, zoo_amulti(zk_handle(a->zk), 1, &check, &a->result, was_checked, a));
 }
 
-static void on_due(struct timer *timer, struct instant now)
+static void on_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct zk_audit *a = CONTAINER_OF(timer, struct zk_audit, timer);
     if (a->path != NULL || !zk_is_connected(a->zk)) {
         zk_audit_plan(a);

@@ -59,9 +59,8 @@ static void hand_out(struct zk_servers *s)
         s->on_change(s->ctx);
 }
 
-static void on_grace_over(struct timer *timer, struct instant now)
+static void on_grace_over(struct timer *timer, struct instant)
 {
-    (void)now;
     hand_out(CONTAINER_OF(timer, struct zk_servers, grace));
 }
 
@@ -132,9 +131,8 @@ static void ask(struct zk_servers *s)
         env_timer_set(s->env, &s->again, s->is_urgent ? URGENT_NS : ROUTINE_NS);
 }
 
-static void ask_again(struct timer *timer, struct instant now)
+static void ask_again(struct timer *timer, struct instant)
 {
-    (void)now;
     ask(CONTAINER_OF(timer, struct zk_servers, again));
 }
 

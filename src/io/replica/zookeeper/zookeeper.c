@@ -396,10 +396,9 @@ static bool end_read(struct place *p, int rc, const char *what)
     return false;
 }
 
-static void entry_was_read(int rc, const char *value, int size, const struct Stat *stat,
+static void entry_was_read(int rc, const char *value, int size, const struct Stat *,
                            const void *data)
 {
-    (void)stat;
     struct read *read = (struct read *)(uintptr_t)data;
     struct place *p = read->place;
     if (end_read(p, rc, "read an entry of the registry in ZooKeeper")) {
@@ -672,17 +671,15 @@ static void advance(struct place *p)
     }
 }
 
-static void on_hook_due(struct env_hook *hook, struct instant now)
+static void on_hook_due(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct place *p = CONTAINER_OF(hook, struct place, hook);
     CHECK(p->magic == PLACE_MAGIC);
     advance(p);
 }
 
-static void on_tick_due(struct timer *timer, struct instant now)
+static void on_tick_due(struct timer *timer, struct instant)
 {
-    (void)now;
     struct place *p = CONTAINER_OF(timer, struct place, tick);
     env_timer_set(p->env, &p->tick, TICK_NS);
     touch(p);

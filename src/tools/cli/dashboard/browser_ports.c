@@ -172,9 +172,8 @@ static void *on_open(void *ctx, int fd)
     return guest;
 }
 
-static void on_closed(void *ctx, void *tag)
+static void on_closed(void *, void *tag)
 {
-    (void)ctx;
     struct guest *guest = tag;
     list_remove(&guest->link);
     member_relay_free(guest->relay);

@@ -89,9 +89,8 @@ static void on_answered(void *ctx, const struct error *err)
     start_check(w);
 }
 
-static void ask(struct timer *timer, struct instant now)
+static void ask(struct timer *timer, struct instant)
 {
-    (void)now;
     struct browser_watch *w = CONTAINER_OF(timer, struct browser_watch, again);
     AUTO_FREE char *target =
         mem_printf("/meseta/roster?seen=%" PRIu64, roster_message(w->roster)->version);

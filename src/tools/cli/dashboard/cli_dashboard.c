@@ -64,9 +64,8 @@ static void tell_tunnel(const struct dashboard *d)
             user != NULL ? "@" : "", server);
 }
 
-static void on_signed_in(void *ctx)
+static void on_signed_in(void *)
 {
-    (void)ctx;
     fputs("A browser has used the link. Ctrl-C shuts it out\n", stderr);
 }
 

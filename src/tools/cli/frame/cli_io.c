@@ -398,10 +398,9 @@ static int close_input_fd(void *ctx, curl_socket_t fd)
     return close(fd);
 }
 
-static size_t drop_answer(char *data, size_t size, size_t count, void *ctx)
+static size_t drop_answer(char *data, size_t size, size_t count, void *)
 {
     (void)data;
-    (void)ctx;
     return size * count;
 }
 

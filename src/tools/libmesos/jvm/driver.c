@@ -72,9 +72,8 @@ static struct letter *take_letter(struct driver *d)
     return letter;
 }
 
-static void take_back(struct loop_task *task, struct env *env)
+static void take_back(struct loop_task *task, struct env *)
 {
-    (void)env;
     struct letter *letter = CONTAINER_OF(task, struct letter, way_back);
     struct driver *d = letter->driver;
     d->kind->on_returned(d, letter);

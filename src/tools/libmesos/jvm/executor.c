@@ -86,9 +86,8 @@ static const struct callback on_error = {
 
 // ---- the end ----
 
-static void on_quiet(struct env_hook *hook, struct instant now)
+static void on_quiet(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct executor_driver *d = CONTAINER_OF(hook, struct executor_driver, quiet);
     if (executor_unacknowledged(d->client) > 0 && !d->is_gone && !d->is_impatient)
         return;
@@ -113,19 +112,16 @@ static void await_agent(struct executor_driver *d)
         env_timer_set(d->env, &d->patience, PATIENCE_NS);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct executor_driver *d = CONTAINER_OF(timer, struct executor_driver, patience);
     d->is_impatient = true;
     look_whether_quiet(d);
 }
 
 // The agent starts each executor in its own session, so the process group is ours to kill.
-static void on_grace_over(struct timer *timer, struct instant now)
+static void on_grace_over(struct timer *, struct instant)
 {
-    (void)timer;
-    (void)now;
     log_error("The executor did not end within its grace period");
     if (getpgrp() == getsid(0))
         kill(0, SIGKILL);

@@ -201,9 +201,8 @@ static void finish_read(struct zk_journal *j)
     zk_queue_finish(&j->queue, NULL);
 }
 
-static void on_entry(int rc, const char *value, int size, const struct Stat *stat, const void *data)
+static void on_entry(int rc, const char *value, int size, const struct Stat *, const void *data)
 {
-    (void)stat;
     struct zk_journal *j = (struct zk_journal *)(uintptr_t)data;
     struct zk_queue *q = &j->queue;
     j->reading--;
@@ -301,9 +300,8 @@ static void ignore_sync(int rc, const char *value, const void *data)
     (void)data;
 }
 
-static void begin(struct zk_queue *q, struct future *f)
+static void begin(struct zk_queue *q, struct future *)
 {
-    (void)f;
     struct zk_journal *j = CONTAINER_OF(q, struct zk_journal, queue);
     // Sync first, because our server may lag behind the leader.
     int rc = zoo_async(zk_handle(q->zk), q->url.path, ignore_sync, NULL);

@@ -20,9 +20,8 @@ struct vm_functions {
 
 int JNI_OnLoad(struct vm_functions **vm, void *reserved);
 
-int JNI_OnLoad(struct vm_functions **vm, void *reserved)
+int JNI_OnLoad(struct vm_functions **vm, void *)
 {
-    (void)reserved;
     struct env_functions **env;
     if ((*vm)->get_env(vm, &env, JNI_VERSION_1_6) != 0)
         return JNI_ERR;

@@ -118,10 +118,8 @@ static void take_journal(JNIEnv *env, jobject self, int r, struct journal *journ
     vm_set_pointer(env, self, "__log", log);
 }
 
-static bool count(JNIEnv *env, jobject member, void *ctx)
+static bool count(JNIEnv *, jobject, void *ctx)
 {
-    (void)env;
-    (void)member;
     ++*(size_t *)ctx;
     return true;
 }

@@ -26,18 +26,16 @@ static struct list *take_task(void)
     return first;
 }
 
-static void on_woken(void *ctx)
+static void on_woken(void *)
 {
-    (void)ctx;
     for (struct list *at; (at = take_task()) != NULL;) {
         struct loop_task *task = LIST_ENTRY(at, struct loop_task, link);
         task->run(task, loop.host.env);
     }
 }
 
-static void *run(void *ctx)
+static void *run(void *)
 {
-    (void)ctx;
     pthread_setname_np(pthread_self(), "libmesos");
     env_run(loop.host.env);
     return NULL;

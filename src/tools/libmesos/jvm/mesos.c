@@ -64,9 +64,8 @@ static void tell_error(struct session *s, const char *text)
     tell_event(s, &event);
 }
 
-static void drop(struct session *s, const Mesos__V1__Scheduler__Call *call)
+static void drop(struct session *, const Mesos__V1__Scheduler__Call *call)
 {
-    (void)s;
     const char *name =
         wire_enum_name(&mesos__v1__scheduler__call__type__descriptor, (int)call->type);
     log_warning("Not subscribed: dropping a call %s", name != NULL ? name : "without a type");

@@ -104,9 +104,8 @@ static void deactivate(struct session *s)
     driver_settle(&s->driver);
 }
 
-static void on_quiet(struct env_hook *hook, struct instant now)
+static void on_quiet(struct env_hook *hook, struct instant)
 {
-    (void)now;
     struct session *s = CONTAINER_OF(hook, struct session, quiet);
     bool has_more = s->client != NULL && (s->wants_teardown || scheduler_pending(s->client) > 0);
     if (has_more && !s->is_impatient)
@@ -132,9 +131,8 @@ static void look_whether_quiet(struct session *s)
         env_at_turn_end(s->env, &s->quiet);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_patience_over(struct timer *timer, struct instant)
 {
-    (void)now;
     struct session *s = CONTAINER_OF(timer, struct session, patience);
     s->is_impatient = true;
     look_whether_quiet(s);
@@ -211,10 +209,9 @@ static void on_ready(void *ctx)
     s->kind->on_ready(s);
 }
 
-static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, int status,
+static void on_call_refused(void *, Mesos__V1__Scheduler__Call__Type type, int status,
                             const char *text)
 {
-    (void)ctx;
     const char *name = wire_enum_name(&mesos__v1__scheduler__call__type__descriptor, (int)type);
     log_warning("The master refused a call %s with status %d: %s", name != NULL ? name : "", status,
                 text);

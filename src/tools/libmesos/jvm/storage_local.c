@@ -17,10 +17,9 @@ struct local_storage {
 };
 
 static void take_names(void *ctx, int result, const struct store_item *items, size_t count,
-                       const struct error *err)
+                       const struct error *)
 {
     (void)result;
-    (void)err;
     size_t skip = strlen(PREFIX);
     for (size_t i = 0; i < count; i++)
         if (strncmp(items[i].key, PREFIX, skip) == 0)

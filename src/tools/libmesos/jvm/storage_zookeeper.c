@@ -53,9 +53,8 @@ static void on_changed(int rc, const void *data)
                       first(q)->op == STATE_EXPUNGE ? "expunge a variable" : "store a variable");
 }
 
-static void on_set(int rc, const struct Stat *stat, const void *data)
+static void on_set(int rc, const struct Stat *, const void *data)
 {
-    (void)stat;
     on_changed(rc, data);
 }
 

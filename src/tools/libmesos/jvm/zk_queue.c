@@ -116,9 +116,8 @@ void zk_queue_make_path(struct zk_queue *q, const char *what)
 
 // ---- events ----
 
-static void on_retry(struct timer *timer, struct instant now)
+static void on_retry(struct timer *timer, struct instant)
 {
-    (void)now;
     begin(CONTAINER_OF(timer, struct zk_queue, retry));
 }
 

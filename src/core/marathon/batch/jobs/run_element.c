@@ -454,9 +454,8 @@ void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 
 // ---- examining ----
 
-static void on_start_timer(struct timer *timer, struct instant now)
+static void on_start_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     struct run *run = CONTAINER_OF(timer, struct run, start_timer);
     if (run->app == NULL)
         return;

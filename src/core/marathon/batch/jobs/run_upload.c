@@ -486,9 +486,8 @@ static char *write_copy(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_copy(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_copy(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     const char *key;
     struct run_upload *u = find_stored(m, record->id, &key);
     if (u == NULL)

@@ -318,9 +318,8 @@ bool run_is_let_down(const struct run *run)
 
 // ---- time ----
 
-static void on_pause_over(struct timer *timer, struct instant now)
+static void on_pause_over(struct timer *timer, struct instant)
 {
-    (void)now;
     run_touch(CONTAINER_OF(timer, struct run, pause_timer));
 }
 

@@ -138,12 +138,11 @@ static void add_keys(struct map *names, const struct map *from)
         map_put(names, entry->key, names);
 }
 
-static void look_up(struct timer *timer, struct instant now)
+static void look_up(struct timer *timer, struct instant)
 {
     struct groups *all = CONTAINER_OF(timer, struct groups, timer);
     struct marathon *m = all->marathon;
     struct map names = MAP_INIT;
-    (void)now;
     if (m->effects.look_up_groups == NULL || all->named.count + all->asked.count == 0)
         return;
     add_keys(&names, &all->named);
@@ -306,9 +305,8 @@ static char *write_group(const struct marathon *m, const char *id)
     return buf_take(&text);
 }
 
-static int read_group(struct marathon *m, const struct stored_record *record, struct error *err)
+static int read_group(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    (void)err;
     set_members(order_of(m)->groups, record->id,
                 read_members(json_tree_get(record->json, "users")));
     return 0;

@@ -312,9 +312,8 @@ void order_note_new_ends(struct marathon *m)
 
 // ---- the whole ----
 
-static void on_wake_timer(struct timer *timer, struct instant now)
+static void on_wake_timer(struct timer *timer, struct instant)
 {
-    (void)now;
     queue_want_offers(CONTAINER_OF(timer, struct order, wake_timer)->marathon);
 }
 
