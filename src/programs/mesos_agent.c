@@ -9,16 +9,12 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
 #include "agentd/locking.h"
-#include "base/buf.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "container/isolation.h"
 #include "daemon_main.h"

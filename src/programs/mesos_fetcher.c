@@ -23,7 +23,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/fetch_steps.h"
 #include "container/fetch_talk.h"
 #include "container/order.h"

@@ -27,7 +27,6 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "container/archive/volume_archive.h"
 #include "container/oci/ranges.h"

@@ -4,7 +4,6 @@
 // one word, so nesting costs no memory.
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/arena.h"
 #include "wire/json.h"

@@ -2,8 +2,6 @@
 //
 // Messages to JSON in Mesos' dialect, straight into the buffer, by the plan of each type.
 
-#include <string.h>
-
 #include "base/base64.h"
 #include "base/check.h"
 #include "wire/field.h"

@@ -8,9 +8,7 @@
 
 #include "agent/internal.h"
 #include "auth/acls.h"
-#include "base/check.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "model/framework.h"
 #include "model/gpu_share.h"

@@ -11,7 +11,6 @@
 #include "model/framework.h"
 #include "model/secrets.h"
 #include "model/task_start.h"
-#include "model/task_state.h"
 #include "wire/wire.h"
 
 // ---- statuses ----

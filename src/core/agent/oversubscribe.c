@@ -5,8 +5,6 @@
 
 #include "agent/internal.h"
 #include "base/check.h"
-#include "base/log.h"
-#include "base/mem.h"
 
 void agent_send_oversubscribed(struct agent *agent)
 {

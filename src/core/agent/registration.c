@@ -13,7 +13,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/causes.h"
-#include "model/end_texts.h"
 #include "model/operation.h"
 #include "model/secrets.h"
 #include "model/task_details.h"

@@ -8,7 +8,6 @@
 
 #include "agent/internal.h"
 #include "auth/acls.h"
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/causes.h"

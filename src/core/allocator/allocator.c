@@ -10,7 +10,6 @@
 #include "allocator/state.h"
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/text.h"
 
 // ---- lifetime ----
 

@@ -6,11 +6,8 @@
 // Quotas restrict only firm scalars. Reserved, revocable and non-scalar resources are always
 // offered. An indivisible resource that exceeds the quota is left out.
 
-#include <string.h>
-
 #include "allocator/constraints.h"
 #include "allocator/state.h"
-#include "base/check.h"
 #include "base/mem.h"
 #include "model/framework.h"
 

@@ -13,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "model/value.h"
 
 static int64_t add(int64_t x, int64_t y)
 {

@@ -8,7 +8,6 @@
 // until quotas relax.
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "allocator/state.h"
 #include "base/check.h"

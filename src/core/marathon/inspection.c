@@ -3,10 +3,8 @@
 #include "marathon/inspection.h"
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathon/agents/quarantine.h"
 #include "marathon/apps/apps.h"
-#include "marathon/batch/jobs/runs.h"
 #include "marathon/batch/queue/order.h"
 #include "marathon/cron/jobs.h"
 #include "marathon/ingress/ingress.h"

@@ -9,8 +9,6 @@
 // A bad task or operation fails alone. There are two exceptions, as in Mesos: a task group fails as
 // a whole, and so does a LAUNCH with a malformed resource.
 
-#include <string.h>
-
 #include "master/gpu_shares.h"
 #include "master/id_ranges.h"
 #include "master/internal.h"

@@ -3,8 +3,6 @@
 // Builds and sends the master's messages. They live in m->scratch, and an op may use them only
 // until it returns.
 
-#include <string.h>
-
 #include "master/id_ranges.h"
 #include "master/internal.h"
 #include "model/causes.h"

@@ -4,8 +4,6 @@
 // the master's records at once, and sent to the agent. If the agent cannot apply one, it says so,
 // reregisters, and reports what it really has.
 
-#include <string.h>
-
 #include "base/codes.h"
 #include "master/internal.h"
 

@@ -14,7 +14,6 @@
 // terminal update is acknowledged.
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/codes.h"
 #include "master/internal.h"

@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "model/value.h"
 
 static size_t find(const struct quantities *q, const char *name, bool *ret_is_there)

@@ -7,9 +7,6 @@
 //   (silent, or not back in time) ──> SCHEDULED ──its turn──> admission.c marks it
 //                                         └──came back──> CANCELED
 
-#include <inttypes.h>
-#include <string.h>
-
 #include "master/internal.h"
 
 enum { NAMES_MAX = 100 }; // agent ids in the error text

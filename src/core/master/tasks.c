@@ -16,7 +16,6 @@
 #include "master/internal.h"
 #include "master/labels.h"
 #include "model/causes.h"
-#include "model/end_texts.h"
 #include "model/image_report.h"
 
 enum { STATUS_COUNT_MAX = 32 };

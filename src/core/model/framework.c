@@ -4,8 +4,6 @@
 
 #include "model/framework.h"
 
-#include <string.h>
-
 #include "model/find.h"
 
 unsigned framework_capabilities(const Mesos__V1__FrameworkInfo *info)

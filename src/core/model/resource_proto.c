@@ -2,9 +2,6 @@
 //
 // Resources from messages and to messages, in the old form and the new.
 
-#include <errno.h>
-#include <string.h>
-
 #include "base/mem.h"
 #include "model/resource_entry.h"
 #include "wire/wire.h"

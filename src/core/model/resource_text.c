@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "model/resource_entry.h"
 #include "wire/wire.h"
 

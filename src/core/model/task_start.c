@@ -2,8 +2,6 @@
 
 #include "model/task_start.h"
 
-#include <string.h>
-
 #include "base/text.h"
 #include "base/timer.h"
 #include "model/container.h"

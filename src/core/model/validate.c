@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "base/mem.h"
 #include "base/uuid.h"
 #include "model/check_kind.h"
 #include "model/framework.h"

@@ -4,9 +4,7 @@
 
 #include <errno.h>
 #include <stdint.h>
-#include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "model/check_kind.h"
 #include "model/resource_entry.h"

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "model/framework.h"
 #include "model/operation.h"
 #include "model/resource_entry.h"

@@ -12,7 +12,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/text.h"
 #include "clerk.h"
 #include "env/become.h"

@@ -7,7 +7,6 @@
 
 #include "agentd/daemon.h"
 #include "agentd/v1/v1.h"
-#include "base/check.h"
 #include "base/mem.h"
 #include "wire/wire.h"
 

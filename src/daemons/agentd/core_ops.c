@@ -4,8 +4,6 @@
 
 #include "agentd/floor/defence.h"
 #include "agentd/health/gpus.h"
-#include "agentd/uploads/uploads.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "container/lease.h"
 #include "wire/wire.h"

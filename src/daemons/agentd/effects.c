@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -8,13 +8,11 @@
 // There may be very many, on a slow disk. So a thread lists them all, and the loop passes the
 // unknown ones to the core, a few at a time.
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "agentd/daemon.h"
-#include "base/check.h"
 #include "base/directory.h"
 #include "base/mem.h"
 

@@ -5,13 +5,11 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/settings.h"

@@ -2,12 +2,8 @@
 //
 // The agent's /state, key for key as Mesos writes it.
 
-#include <string.h>
-
 #include "agentd/daemon.h"
 #include "api/v0_json.h"
-#include "base/check.h"
-#include "base/mem.h"
 #include "container/features/features.h"
 #include "model/framework.h"
 #include "model/resources.h"

@@ -6,7 +6,6 @@
 // disk that lacks its mark (container/disk_marks.h).
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>

@@ -3,7 +3,6 @@
 // The endpoints that both daemons have and that need no more than a few lines each: /version,
 // /health, /flags, /logging/toggle, /system/stats.json.
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysinfo.h>

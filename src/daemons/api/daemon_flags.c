@@ -3,7 +3,6 @@
 #include "api/daemon_flags.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -10,7 +10,6 @@
 #include "api/common.h"
 #include "api/router.h"
 #include "base/mem.h"
-#include "base/text.h"
 
 // In Mesos these endpoints belong to processes of their own, named by the path's first part.
 static const char *const own_processes[] = {"files",   "help",   "logging",

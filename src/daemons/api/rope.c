@@ -4,9 +4,6 @@
 
 #include "api/rope.h"
 
-#include <string.h>
-
-#include "base/mem.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
 

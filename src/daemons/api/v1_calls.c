@@ -6,8 +6,6 @@
 
 #include "api/common.h"
 #include "api/v1_common.h"
-#include "base/arena.h"
-#include "base/check.h"
 #include "proto/mesos.pb-c.h"
 #include "wire/wire.h"
 

@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "base/codes.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "dashboard/internal.h"
 #include "master/labels.h"
 #include "masterd/views/answers.h"

@@ -10,7 +10,6 @@
 
 #include "auth/roster_address.h"
 #include "base/arena.h"
-#include "base/text.h"
 #include "door/internal.h"
 #include "net/http_ask.h"
 #include "wire/json_tree.h"

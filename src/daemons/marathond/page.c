@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "marathond/flags.h"
 #include "marathond/internal.h"
 #include "membership/membership.h"
 #include "model/project.h"

@@ -9,7 +9,6 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "model/cluster_id.h"
 #include "replica/zookeeper/zk.h"
 

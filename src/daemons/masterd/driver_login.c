@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "auth/credentials.h"
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -2,8 +2,6 @@
 
 #include "masterd/identity.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -3,11 +3,9 @@
 // Maintenance: /maintenance/schedule, /maintenance/status, /machine/down and /machine/up, and the
 // calls of the operator API.
 
-#include <errno.h>
 #include <string.h>
 
 #include "api/understood.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "masterd/v1.h"
 #include "masterd/views/scheduled_nodes.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "api/understood.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "masterd/v1.h"
 #include "wire/wire.h"

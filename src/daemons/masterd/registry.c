@@ -6,8 +6,6 @@
 //
 // GET /registry/backup: a file that can replace registry.db.
 
-#include <string.h>
-
 #include "api/rope.h"
 #include "base/mem.h"
 #include "masterd/access/secure.h"

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

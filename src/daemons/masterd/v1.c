@@ -7,7 +7,6 @@
 
 #include <errno.h>
 
-#include "base/check.h"
 #include "base/codes.h"
 #include "proto/master.pb-c.h"
 #include "wire/wire.h"

@@ -6,7 +6,6 @@
 #include "container/cgroup_mounts.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fd.h"

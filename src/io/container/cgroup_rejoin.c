@@ -4,9 +4,7 @@
 // or off, it moves the processes of its units in that hierarchy, and removes all empty cgroups
 // there. It leaves the freezer's hierarchy alone, so the freezer still lists the container.
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

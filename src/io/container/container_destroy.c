@@ -2,7 +2,6 @@
 //
 // Destroying a container: recording why it ends, and repeating the take-down until nothing is left.
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdarg.h>

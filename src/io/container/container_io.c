@@ -5,13 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"

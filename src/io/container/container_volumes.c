@@ -17,7 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"

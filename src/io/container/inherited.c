@@ -20,7 +20,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "container/cgroup_driver.h"
 #include "container/container.h"

@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "container/container.h"
 #include "wire/wire.h"

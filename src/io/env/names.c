@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/check.h"
 #include "base/mem.h"
 #include "env/env.h"
 

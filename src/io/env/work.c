@@ -7,7 +7,6 @@
 //   WAITING ──a thread is free──> RUNNING ──run() returned──> RUN ──the loop──> done()
 //      └────── env_work_forget, env_free ──────┴───────────────┴──────────────> drop()
 
-#include <errno.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>

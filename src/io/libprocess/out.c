@@ -11,8 +11,6 @@
 
 #include "libprocess/out.h"
 
-#include <string.h>
-
 #include "base/check.h"
 #include "base/log.h"
 #include "base/map.h"

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "env/env.h"
 #include "membership/membership.h"
 #include "net/tls_context.h"

@@ -3,7 +3,6 @@
 // gzip for complete responses and for request bodies.
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <zlib.h>

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "wire/json_tree.h"
 

@@ -5,7 +5,6 @@
 // is discarded.
 
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>

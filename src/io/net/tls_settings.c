@@ -3,7 +3,6 @@
 // The TLS settings. One table describes both the daemons' flags and Mesos' variables.
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"

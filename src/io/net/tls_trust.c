@@ -17,7 +17,6 @@
 #include "base/check.h"
 #include "base/codes.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "net/pki.h"
 #include "net/tls_context.h"
 

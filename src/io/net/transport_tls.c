@@ -11,7 +11,6 @@
 // its certificate.
 
 #include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #include "base/check.h"

@@ -2,14 +2,11 @@
 //
 // A pod: the events from the agent, the status updates of its tasks, and its exit.
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "executor/internal.h"
 #include "model/framework.h"
 #include "model/task_state.h"

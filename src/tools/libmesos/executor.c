@@ -6,7 +6,6 @@
 #include <mesos/executor.h>
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"

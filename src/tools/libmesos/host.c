@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 
 static struct {
     void (*sink)(void *ctx, int level, const char *text);

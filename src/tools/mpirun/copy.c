@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/text.h"
 #include "mpirun/mpirun.h"
 
 // Normalizes "./a//b" to "a/b". Returns NULL for an absolute path or one with "..".

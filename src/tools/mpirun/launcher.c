@@ -13,7 +13,6 @@
 
 #include "base/buf.h"
 #include "base/fd.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "mpirun/mpirun.h"
 

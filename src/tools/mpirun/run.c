@@ -4,7 +4,6 @@
 // and gets SIGTERM when we die, and its proxies exit without it. TEARDOWN removes whatever is left
 // on the agents.
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>

@@ -14,7 +14,6 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "net/http.h"
 #include "net/http_own_key.h"
 

@@ -3,7 +3,6 @@
 // Resolves the ids, prefixes and names that users type.
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +12,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/node_name.h"
-#include "remote/cli_access.h"
 #include "remote/remote.h"
 #include "wire/json_tree.h"
 

@@ -4,12 +4,10 @@
 // asked at once, and redirects are followed. With zk://, ZooKeeper names the leader.
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/flags.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -5,7 +5,6 @@
 // text, so each piece must end at a character boundary. If `direct` holds a refusal, mesos-marathon
 // takes the place of the master.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -2,10 +2,8 @@
 //
 // Formats values for display. Text from frameworks is cleaned before it reaches a terminal.
 
-#include <errno.h>
 #include <math.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 

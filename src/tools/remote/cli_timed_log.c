@@ -2,7 +2,6 @@
 
 #include "remote/cli_timed_log.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "container/output_times.h"

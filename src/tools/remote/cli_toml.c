@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "wire/wire.h"
 

@@ -8,7 +8,6 @@
 
 #include "base/codes.h"
 #include "base/map.h"
-#include "base/text.h"
 #include "model/trouble_machine.h"
 #include "remote/cli_access.h"
 #include "remote/node_survey.h"

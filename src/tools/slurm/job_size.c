@@ -3,7 +3,6 @@
 // How many nodes a job takes, and how much of each. All its nodes get the same resources.
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/mem.h"
 #include "slurm/submit.h"

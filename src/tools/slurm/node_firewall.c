@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "env/clock.h"
 #include "slurm/node.h"
 

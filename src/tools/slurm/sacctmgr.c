@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "model/preemption.h"
 #include "slurm/views.h"

@@ -12,7 +12,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "slurm/container.h"
 #include "slurm/submit.h"
 

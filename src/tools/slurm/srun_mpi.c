@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "env/env.h"
 #include "mpirun/mpirun.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "slurm/submit.h"
 
 enum { CONNECT_S = 60, NOTICE_S = 10, RETRY_US = 50000 };

@@ -9,7 +9,6 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "slurm/container.h"
-#include "slurm/pmi.h"
 #include "slurm/submit.h"
 
 enum { HOST_FILE_SIZE_MAX = 560 * 1000 };

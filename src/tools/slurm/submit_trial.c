@@ -11,7 +11,6 @@
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "model/gpu_share.h"
 #include "remote/cli_definition.h"
 #include "slurm/submit.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/timer.h"
 #include "model/attributes.h"
 #include "model/bridge.h"

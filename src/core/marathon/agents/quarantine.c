@@ -9,7 +9,6 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/quarantine_parts.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/instances.h"
 #include "marathon/instances/outcome.h"
 #include "marathon/instances/queue.h"
 #include "model/node_name.h"

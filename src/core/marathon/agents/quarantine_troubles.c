@@ -2,7 +2,6 @@
 //
 // Reports a quarantine as a trouble, unless chance explains it.
 
-#include "base/text.h"
 #include "marathon/agents/quarantine_parts.h"
 #include "marathon/state/findings.h"
 

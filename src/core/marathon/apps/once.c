@@ -3,7 +3,6 @@
 #include "marathon/apps/once.h"
 
 #include "marathon/apps/deployed.h"
-#include "model/task_state.h"
 
 bool app_runs_once(const struct app *app)
 {

@@ -2,8 +2,6 @@
 
 #include "marathon/apps/rest_rollout.h"
 
-#include <string.h>
-
 #include "base/check.h"
 #include "base/words.h"
 #include "marathon/definition/rollout.h"

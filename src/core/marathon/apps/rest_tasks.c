@@ -6,7 +6,6 @@
 
 #include "marathon/agents/nodes.h"
 #include "marathon/apps/rest_change.h"
-#include "marathon/apps/rest_rights.h"
 #include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/recovery/inherit.h"

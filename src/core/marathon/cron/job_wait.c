@@ -2,7 +2,6 @@
 //
 // Why a job's run waits, and the warnings about runs that fit no agent.
 
-#include "base/text.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/cron/job.h"
 #include "marathon/instances/digests.h"

@@ -3,7 +3,6 @@
 #include "marathon/definition/rollout.h"
 
 #include <math.h>
-#include <string.h>
 
 #include "marathon/definition/id.h"
 #include "marathon/definition/volume.h"

@@ -7,7 +7,6 @@
 #include "marathon/instances/digests.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/holding.h"
-#include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/state/asker.h"
 

@@ -3,7 +3,6 @@
 #include "marathon/instances/freed.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"

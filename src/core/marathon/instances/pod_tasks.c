@@ -9,7 +9,6 @@
 
 #include "base/utf8.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/instances.h"
 #include "model/task_state.h"
 
 enum { HISTORY_COUNT_MAX = 10, MESSAGE_SIZE_MAX = 1000 };

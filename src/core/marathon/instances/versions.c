@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "marathon/instances/fleet.h"
-#include "marathon/instances/instances.h"
 
 #define SCALING_MARK ",\"scaling\":true}" // ends the text of a version that only scaled
 #define CONFIGURED_KEY ",\"configured\":"

@@ -4,7 +4,6 @@
 
 #include "marathon/agents/closing.h"
 #include "marathon/agents/nodes.h"
-#include "marathon/instances/node_table.h"
 #include "marathon/instances/owner.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/volumes/volume.h"

@@ -5,7 +5,6 @@
 #include "marathon/agents/nodes.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/shared_gpus.h"
-#include "marathon/placement/offer_parts.h"
 #include "model/gpu_share.h"
 
 #define KEPT_CPUS_LABEL "cpus_per_gpu" // of a node; it replaces the next two

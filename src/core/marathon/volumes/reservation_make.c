@@ -9,7 +9,6 @@
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
-#include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "model/causes.h"

@@ -5,7 +5,6 @@
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
-#include "marathon/instances/instances.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume.h"
 #include "model/find.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/state/listing.h"

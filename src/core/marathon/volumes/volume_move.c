@@ -10,7 +10,6 @@
 
 #include "base/log.h"
 #include "marathon/agents/nodes.h"
-#include "marathon/instances/instances.h"
 #include "marathon/instances/owner.h"
 #include "marathon/instances/queue.h"
 #include "marathon/volumes/reservation_parts.h"

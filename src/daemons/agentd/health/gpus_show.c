@@ -8,7 +8,6 @@
 #include "agentd/health/gpus_state.h"
 #include "api/prometheus.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "wire/wire.h"
 
 enum { HOLDERS_NAMED_MAX = 8 }; // a master takes only 16 troubles of an agent

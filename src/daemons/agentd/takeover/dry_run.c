@@ -3,8 +3,6 @@
 // mesos-agent --dry_run asks whether a master would let this agent in. It opens the link as the
 // agent does, with its login and its TLS settings, and closes it before any message.
 
-#include <errno.h>
-
 #include "agentd/daemon.h"
 #include "agentd/takeover/handover.h"
 #include "base/mem.h"

@@ -4,10 +4,6 @@
 
 #include "agentd/v1/v1.h"
 
-#include <string.h>
-
-#include "base/mem.h"
-
 static bool is_ready(void *ctx, struct http_request *r)
 {
     const struct agent_daemon *d = ctx;

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "agentd/v1/v1.h"
-#include "base/check.h"
 #include "base/codes.h"
 #include "base/list.h"
 #include "base/log.h"

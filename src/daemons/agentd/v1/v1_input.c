@@ -10,9 +10,7 @@
 
 #include "agentd/v1/v1.h"
 #include "base/check.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "wire/recordio.h"
 #include "wire/wire.h"
 

@@ -8,8 +8,6 @@
 
 #include "agentd/v1/v1.h"
 #include "api/sight.h"
-#include "base/check.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "model/secrets.h"
 #include "wire/wire.h"

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "libprocess/agent.h"
 #include "model/validate.h"

@@ -3,7 +3,6 @@
 // The troubles of the masters, as this one sees them: who leads, the members of its group, and
 // ZooKeeper.
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "masterd/troubles/shell.h"
 #include "replica/member/member.h"

@@ -7,7 +7,6 @@
 
 #include "api/common.h"
 #include "auth/acls.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "master/clocks.h"
 #include "masterd/identity.h"

@@ -8,7 +8,6 @@
 // that order, so it misses no task that ends meanwhile. The loop only copies what is in memory,
 // a slice per turn, and the thread sums each slice before the next is taken.
 
-#include <errno.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,11 +5,9 @@
 // every agent, so it is meant for people and not for polling. It runs in pieces and takes no
 // snapshot: changes made meanwhile may or may not show.
 
-#include <stdio.h>
 #include <string.h>
 
 #include "allocator/allocator.h"
-#include "base/check.h"
 #include "base/mem.h"
 #include "master/internal.h"
 #include "master/labels.h"

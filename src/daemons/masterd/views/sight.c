@@ -2,8 +2,6 @@
 
 #include "masterd/views/sight.h"
 
-#include <string.h>
-
 #include "api/v0_json.h"
 #include "base/mem.h"
 #include "masterd/views/v0.h"

@@ -5,7 +5,6 @@
 // while the records are visited (answers.h), and the ropes are joined at the end.
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/rope.h"
 #include "api/v0_json.h"

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/codes.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "master/gpus.h"
 #include "model/broken_parts.h"
 #include "model/framework.h"

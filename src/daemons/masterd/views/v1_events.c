@@ -8,9 +8,7 @@
 //   WAITING --its state's moment has come--> QUEUEING --the state was sent--> LIVE
 
 #include <stdio.h>
-#include <string.h>
 
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -4,7 +4,6 @@
 // image and pulls it, each with a timeout, and writes the run file when it is done. Meanwhile its
 // pull file says what it pulls, or why it has failed.
 
-#include <string.h>
 #include <unistd.h>
 
 #include "base/fd.h"

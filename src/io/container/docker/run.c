@@ -2,7 +2,6 @@
 
 #include "container/docker/run.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

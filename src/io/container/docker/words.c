@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "container/docker/docker.h"
 #include "wire/wire.h"

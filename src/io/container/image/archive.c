@@ -9,7 +9,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/fetch_steps.h"
 #include "proto/image.pb-c.h"
 #include "wire/wire.h"

@@ -11,7 +11,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"
 #include "wire/wire.h"

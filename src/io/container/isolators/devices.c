@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "base/mem.h"
 #include "container/container.h"
 #include "wire/wire.h"
 

@@ -6,7 +6,6 @@
 // A command task's executor is not part of the image. It is executed from the host's file inside
 // the image's root, and completes the task's command itself (src/core/model/image_runtime.h).
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"

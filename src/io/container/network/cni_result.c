@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "wire/json.h"
 #include "wire/wire.h"

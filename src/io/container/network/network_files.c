@@ -8,7 +8,6 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/network/network.h"
 #include "container/network/resolv_conf.h"
 

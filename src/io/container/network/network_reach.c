@@ -18,7 +18,6 @@
 
 #include "base/check.h"
 #include "base/fd.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "container/network/network.h"
 #include "model/overlay.h"

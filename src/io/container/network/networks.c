@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/directory.h"
 #include "base/fd.h"
 #include "base/log.h"

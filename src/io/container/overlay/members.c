@@ -8,7 +8,6 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/container.h"
 #include "container/parts.h"
 #include "env/program.h"

@@ -3,7 +3,6 @@
 #include "container/overlay/name_server.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

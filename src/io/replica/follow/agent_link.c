@@ -18,7 +18,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/prng.h"

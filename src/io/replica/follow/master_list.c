@@ -3,7 +3,6 @@
 #include "replica/follow/master_list.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/arena.h"

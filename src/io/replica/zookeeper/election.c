@@ -18,8 +18,6 @@
 #include "replica/zookeeper/election.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/arena.h"

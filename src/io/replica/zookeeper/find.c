@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "base/timer.h"
 #include "replica/zookeeper/election.h"
 

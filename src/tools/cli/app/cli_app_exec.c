@@ -9,7 +9,6 @@
 
 #include "cli/app/cli_app.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/frame/cli_commands.h"
 
 enum { RANK_BEST = 3 };
 

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "base/text.h"
 #include "cli/app/cli_app.h"
 #include "cli/app/forward_port.h"
 #include "cli/frame/shared/browser_users.h"

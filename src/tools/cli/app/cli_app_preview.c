@@ -4,7 +4,6 @@
 // in the defaults, as it would for a real change. So the difference is that of two whole
 // definitions.
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"

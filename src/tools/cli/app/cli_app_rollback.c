@@ -3,13 +3,10 @@
 // `mesos app rollback`, for apps and pods. It restores a definition, and keeps the current number
 // of instances.
 
-#include <errno.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/app/cli_app.h"
 #include "cli/app/stack/cli_stack.h"
-#include "cli/frame/cli_commands.h"
 
 struct subject {
     bool is_pod;

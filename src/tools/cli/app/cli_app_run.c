@@ -16,7 +16,6 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/app/cli_app.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/cli_lines.h"
 #include "cli/frame/shared/cli_run_words.h"
 #include "model/app_command.h"

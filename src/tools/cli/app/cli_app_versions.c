@@ -3,8 +3,6 @@
 // `mesos app versions`: the definitions that the service keeps of an app or a pod, and what each
 // one changed.
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/app/cli_app.h"

@@ -2,7 +2,6 @@
 //
 // The `mesos app` commands, which use the API of mesos-marathon (or Marathon).
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

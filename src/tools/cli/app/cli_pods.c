@@ -2,11 +2,6 @@
 //
 // The pod side of `mesos app`. A pod's instance has several containers. Its API is /v2/pods.
 
-#include <errno.h>
-#include <string.h>
-
-#include "base/mem.h"
-#include "base/text.h"
 #include "cli/app/cli_app.h"
 
 // Sums a resource over the pod's containers. The executor's share is not included.

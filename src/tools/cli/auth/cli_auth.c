@@ -2,7 +2,6 @@
 //
 // `mesos auth`: evaluates the rules of an --acls file locally, without a master.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 

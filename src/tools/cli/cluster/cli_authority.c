@@ -11,7 +11,6 @@
 #include "cli/cluster/cli_cluster.h"
 #include "cli/cluster/cli_settings.h"
 #include "cli/cluster/join/cli_join_rows.h"
-#include "cli/frame/cli_commands.h"
 #include "net/pki.h"
 #include "proto/access.pb-c.h"
 #include "remote/cli_access.h"

@@ -2,8 +2,6 @@
 //
 // `mesos cluster token`. Standard output gets only the token.
 
-#include <stdio.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/cli_cluster.h"

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/config/cli_config_command.h"
-#include "cli/frame/cli_commands.h"
 #include "remote/cli_config.h"
 
 enum { FILE_MODE = 0600, FOLDER_MODE = 0700 };

@@ -8,8 +8,6 @@
 //   else: caused by an own page, or by the user? -> has the cookie? -> the relay sends it on
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -8,7 +8,6 @@
 
 #include "auth/roster_address.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/dashboard/browser.h"
 #include "membership/membership_client.h"
 #include "net/http_ask.h"

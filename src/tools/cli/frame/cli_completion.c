@@ -3,11 +3,8 @@
 // Generates completion scripts for bash, zsh and fish from the tables of commands. The scripts get
 // ids from the master when they need them, as in `mesos agent list -q`.
 
-#include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/cli_commands.h"
 
 // The values to offer: the choices themselves, or a kind like "=agent" that the shell asks for.

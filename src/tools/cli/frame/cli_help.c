@@ -3,8 +3,6 @@
 // Writes the help texts from the tables of commands. packaging/manual makes the reference pages
 // from their JSON form.
 
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"

@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/timer.h"
 #include "cli/frame/cli.h"

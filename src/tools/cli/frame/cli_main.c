@@ -3,7 +3,6 @@
 // Parses the command line, runs the command, and returns its exit status. Flags may appear anywhere
 // after "mesos"; "--" ends them.
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +17,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/cli_spelling.h"
 #include "cli/frame/cli_story.h"
 #include "remote/cli_login_token.h"

@@ -4,18 +4,14 @@
 // steps: shorten ids to their last part, drop the last columns, cut the widest columns. Output to a
 // file or pipe is never cut.
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/cli.h"
-#include "remote/cli_progress.h"
 
 #define GAP "  "
 enum { CUT_MIN = 6, FIELD_WIDTH = 14 };

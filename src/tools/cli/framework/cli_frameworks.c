@@ -2,9 +2,6 @@
 //
 // The `mesos framework` and `mesos offer` commands.
 
-#include <errno.h>
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/cli_commands.h"

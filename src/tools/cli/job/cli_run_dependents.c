@@ -5,9 +5,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 
 enum { RUNS_TOLD = 10 };

@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 #include "remote/cli_log.h"
 #include "remote/cli_notes.h"

@@ -16,7 +16,6 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_run_files.h"
 #include "cli/job/cli_runs.h"
 #include "remote/cli_progress.h"

@@ -13,7 +13,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/cli_lines.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"

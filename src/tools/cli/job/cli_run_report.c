@@ -4,9 +4,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
 
 #define TO_INDICES " | cut -d_ -f2 | paste -sd," // makes a list of indices from ids

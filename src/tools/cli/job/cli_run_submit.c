@@ -15,7 +15,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_owner.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_run_files.h"
 #include "cli/job/cli_runs.h"
 #include "model/gpu_share.h"

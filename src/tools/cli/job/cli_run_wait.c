@@ -3,14 +3,11 @@
 // Waits for submitted runs with a progress bar, and then tells how they have ended. All of that
 // goes to standard error.
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"

@@ -5,7 +5,6 @@
 #include "cli/job/cli_runs.h"
 #include "cli/frame/shared/cli_owner.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +14,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "model/project.h"
 
 enum { MEASURED_MAX = 1000 }; // tasks, as at the service

@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "remote/cli_progress.h"
 

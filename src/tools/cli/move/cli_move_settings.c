@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/timer.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/move/cli_move.h"

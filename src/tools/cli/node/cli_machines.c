@@ -2,15 +2,11 @@
 //
 // `mesos machine`: the machines of a secure cluster.
 
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_admin.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "model/node_name.h"
 #include "proto/access.pb-c.h"
 

@@ -2,7 +2,6 @@
 //
 // The `mesos maintenance` commands.
 
-#include <errno.h>
 #include <math.h>
 #include <netdb.h>
 #include <string.h>

@@ -5,8 +5,6 @@
 #include <string.h>
 
 #include "base/codes.h"
-#include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_node.h"
 #include "model/node_name.h"

@@ -2,8 +2,6 @@
 //
 // The nodes' single GPUs, for `mesos node list --gpus` and `mesos node info`.
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_node.h"

@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/node/cli_drain.h"

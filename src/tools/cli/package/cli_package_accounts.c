@@ -10,7 +10,6 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_admin.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "proto/access.pb-c.h"
 #include "remote/cli_service.h"

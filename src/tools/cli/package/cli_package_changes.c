@@ -2,14 +2,12 @@
 //
 // mesos package: installing, and the parts that updating and removing share with it.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/shell_word.h"
 #include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"

@@ -6,7 +6,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"

@@ -5,9 +5,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/package/cli_packages.h"
 

@@ -3,14 +3,12 @@
 // `mesos package uninstall`. The service would stop all apps of a group at once. So the command
 // ends them in rounds, each app before those that it depends on.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/cli_story.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"

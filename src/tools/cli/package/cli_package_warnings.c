@@ -7,10 +7,8 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/package/cli_packages.h"
 #include "remote/cli_log.h"
 

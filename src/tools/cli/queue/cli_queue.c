@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/frame/cli_commands.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/frame/shared/cli_run_words.h"
 #include "remote/cli_clock_span.h"
 

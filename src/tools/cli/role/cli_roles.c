@@ -2,7 +2,6 @@
 //
 // The `mesos role`, `mesos quota` and `mesos weight` commands.
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"

@@ -2,7 +2,6 @@
 //
 // `mesos secret set`, `list` and `remove`.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,7 +11,6 @@
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_admin.h"
 #include "cli/frame/shared/cli_owner.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/secret/cli_secret.h"
 #include "model/stored_secret.h"
 

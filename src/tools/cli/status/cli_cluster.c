@@ -2,13 +2,11 @@
 //
 // mesos state, cluster-id, flags, log-level: the cluster as a whole, and single daemons.
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/status/cli_status.h"
 #include "replica/follow/master_list.h"
 #include "wire/content.h"

@@ -10,8 +10,6 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/status/cli_status.h"
 #include "model/node_name.h"
 #include "remote/cli_walk.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/status/roll_call.h"

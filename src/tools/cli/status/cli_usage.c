@@ -2,14 +2,12 @@
 //
 // The `mesos usage` command.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/status/cli_status.h"
 #include "model/figures.h"
 

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/host.h"
-#include "base/text.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 #include "model/node_name.h"

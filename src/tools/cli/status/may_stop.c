@@ -6,7 +6,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/status/inquiry.h"
 #include "model/node_name.h"

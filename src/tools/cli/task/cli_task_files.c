@@ -2,8 +2,6 @@
 //
 // mesos task files.
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/path.h"
 #include "cli/task/cli_task.h"

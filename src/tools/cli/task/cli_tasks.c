@@ -2,15 +2,12 @@
 //
 // mesos task list, info, kill.
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/task/cli_task.h"
 #include "model/node_name.h"
-#include "model/task_state.h"
 
 // ---- list ----
 

@@ -12,7 +12,6 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_admin.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "proto/access.pb-c.h"
 
 static const char path[] = "/meseta/sessions";

@@ -2,7 +2,6 @@
 //
 // Finds volumes at the service, sends it changes, and asks the agents what the volumes hold.
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 // `mesos volume create`, `resize`, `use` and `remove`. The service only records such a change. The
 // master then shows it before the agent has made it, so the waits also ask the agent if they can.
 
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>

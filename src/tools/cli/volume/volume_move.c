@@ -2,10 +2,8 @@
 //
 // `mesos volume move`. The service carries the move out, and this command only follows it.
 
-#include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "cli/volume/cli_volume.h"
 #include "remote/cli_progress.h"
 

@@ -2,8 +2,6 @@
 
 #include "libmesos/jvm/callback.h"
 
-#include <string.h>
-
 #include "base/check.h"
 #include "base/mem.h"
 #include "libmesos/jvm/vm.h"

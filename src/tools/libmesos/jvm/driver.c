@@ -2,7 +2,6 @@
 
 #include "libmesos/jvm/driver.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "libmesos/jvm/driver.h"

@@ -3,7 +3,6 @@
 // The calls of MesosSchedulerDriver. The bytes of Java's messages are copied unchanged into a
 // scheduler.Call.
 
-#include "base/mem.h"
 #include "libmesos/jvm/scheduler.h"
 
 // Sends a call with `body` in `field`, or with no body if `field` is 0. Returns the Status, or NULL

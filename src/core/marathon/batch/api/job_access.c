@@ -10,7 +10,6 @@
 #include "auth/roster.h"
 #include "base/path.h"
 #include "marathon/agents/nodes.h"
-#include "marathon/state/asker.h"
 #include "model/job_access.h"
 
 #define NO_MEMBER_TEXT                                                                             \

@@ -4,7 +4,6 @@
 // match. A text is searched once for each request, however many elements share it.
 
 #include <ctype.h>
-#include <stdlib.h>
 
 #include "marathon/batch/api/run_views.h"
 #include "marathon/state/asker.h"

@@ -4,11 +4,9 @@
 // the same endpoints below /members.
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/group/cli_backup.h"

@@ -4,7 +4,6 @@
 // masters.
 
 #include "cli/cluster/group/cli_backup.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 
 static int accept_for_masters(struct cli *cli, struct error *err)

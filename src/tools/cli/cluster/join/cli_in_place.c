@@ -13,13 +13,10 @@
 #include <unistd.h>
 
 #include "base/fd.h"
-#include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/cli_story.h"
 #include "net/tls_context.h"
 #include "proto/access.pb-c.h"
 #include "remote/cli_access.h"
-#include "remote/cli_progress.h"
 #include "replica/follow/master_list.h"
 
 enum { LOCKSMITH_PORT = 5052, ANSWER_MS = 10000 };

@@ -5,7 +5,6 @@
 #include "cli/cluster/join/cli_join.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <ifaddrs.h>
 #include <limits.h>
 #include <netinet/in.h>

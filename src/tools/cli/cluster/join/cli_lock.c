@@ -6,12 +6,10 @@
 //         -> its records go to the secure leader -> report
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "cli/cluster/join/cli_in_place.h"
 #include "cli/cluster/join/cli_join_rows.h"
 #include "cli/frame/cli_story.h"

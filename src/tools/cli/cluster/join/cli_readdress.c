@@ -4,8 +4,6 @@
 // follow that. It needs no leader. The next leader records where it has reached the masters, and
 // its roster then replaces the folder's.
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,9 +11,7 @@
 
 #include "access/access.h"
 #include "auth/roster_address.h"
-#include "base/fd.h"
 #include "base/host.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/join/cli_join.h"
 #include "cli/cluster/join/cli_join_rows.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/text_file.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/cli_owner.h"

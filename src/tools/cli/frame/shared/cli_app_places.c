@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "remote/cli_master.h"

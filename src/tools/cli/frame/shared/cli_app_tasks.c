@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/frame/shared/stack_find.h"

@@ -2,14 +2,10 @@
 //
 // Runs a program in a task's container.
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "env/env.h"

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/text.h"
 #include "base/words.h"
 #include "cli/frame/shared/cli_parts.h"
 

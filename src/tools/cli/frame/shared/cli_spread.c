@@ -4,7 +4,6 @@
 // door, and so may lag. A daemon that does not answer reads the roster when it starts.
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/codes.h"

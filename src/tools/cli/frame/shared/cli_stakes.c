@@ -2,13 +2,11 @@
 //
 // What a command checks and says before it ends tasks: in which cluster, and how many.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/text.h"
-#include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_parts.h"
 
 int cli_check_cluster(struct cli *cli, struct error *err)

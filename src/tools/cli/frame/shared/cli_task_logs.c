@@ -2,7 +2,6 @@
 //
 // Prints and follows a task's output, for `mesos task logs` and `mesos job logs`.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

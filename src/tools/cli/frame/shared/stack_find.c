@@ -3,8 +3,6 @@
 // People leave their namespace out: `shop/web` is the service /ann/shop/web if ann has that stack.
 // Any other word, and an id with a leading slash, means what it says.
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "auth/guest.h"

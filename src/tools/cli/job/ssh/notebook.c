@@ -20,7 +20,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/shared/browser_users.h"
-#include "cli/frame/shared/cli_parts.h"
 #include "cli/job/ssh/cli_ssh.h"
 #include "net/pki.h"
 

@@ -3,13 +3,11 @@
 // Finds the job to enter. The agent decides who may open a session. The check of the owner here
 // protects the caller: an admin's editor or browser must not run what a member's job sends it.
 
-#include <errno.h>
 #include <pwd.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/ascii.h"
-#include "base/text.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "cli/job/cli_runs.h"
 #include "cli/job/ssh/cli_ssh.h"
