@@ -33,6 +33,11 @@ static int read_script(struct slurm *s, const char *path, const char **ret_text,
                          path != NULL ? path : "/dev/stdin");
     if (text.size == 0)
         return error_set(err, -EINVAL, "Batch script is empty!");
+    if (text_starts_with(text.data, "\ufeff") || text_starts_with(text.data, "\xff\xfe") ||
+        text_starts_with(text.data, "\xfe\xff"))
+        return error_set(
+            err, -EINVAL,
+            "Batch script begins with a byte order mark. Save it as UTF-8 without one");
     if (!text_starts_with(text.data, "#!")) {
         slurm_say(s, "error: This does not look like a batch script.  The first");
         slurm_say(s, "error: line must start with #! followed by the path to an interpreter.");
@@ -42,6 +47,8 @@ static int read_script(struct slurm *s, const char *path, const char **ret_text,
         return error_set(err, -EINVAL, "The script may not contain a NULL character '\\0'.");
     if (strstr(text.data, "\r\n") != NULL)
         return error_set(err, -EINVAL, "Batch script contains DOS line breaks (\\r\\n)");
+    if (text.data[strcspn(text.data, "\r\n")] == '\r')
+        return error_set(err, -EINVAL, "Batch script contains Mac line breaks (\\r)");
     *ret_text = arena_strdup(s->arena, text.data);
     return 0;
 }
