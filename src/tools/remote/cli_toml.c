@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "wire/wire.h"
 
 enum { ENTRIES_MAX = 200, TABLES_MAX = 50, ITEMS_MAX = 100 };
@@ -24,6 +25,13 @@ struct reader {
 
 static int fail(struct reader *r, const char *what)
 {
+    // What comes with a copy from a web page is hard to see, or looks right.
+    const char *rest =
+        arena_strndup(r->arena, r->at, r->at < r->end ? (size_t)(r->end - r->at) : 0);
+    if (utf8_measure_invisible(rest) > 0)
+        what = "there is a no-break space, or the like. Use plain spaces";
+    else if (text_starts_with(rest, "```"))
+        what = "remove Markdown's ```";
     return error_set(r->err, -EINVAL, "line %u: %s", r->line, what);
 }
 

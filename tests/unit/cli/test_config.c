@@ -62,6 +62,9 @@ static void bad_files_are_named(void **state)
     } cases[] = {
         {"x", "line 1: expected '=' behind a name"},
         {"\n\n= 1", "line 3: a name is missing"},
+        {"a =\u00a0'b'", "line 1: there is a no-break space, or the like. Use plain spaces"},
+        {"\n\u00a0a = 1", "line 2: there is a no-break space, or the like. Use plain spaces"},
+        {"```toml\n[master]", "line 1: remove Markdown's ```"},
         {"[master", "line 1: expected ']' behind the name of a table"},
         {"[[master]]", "line 1: lists of tables are not supported"},
         {"[master] x", "line 1: something stands behind what should end the line"},

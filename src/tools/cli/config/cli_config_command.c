@@ -137,10 +137,11 @@ int cli_config_run(struct cli *cli, struct error *err)
     bool exists;
     struct toml toml;
     int r = cli_config_read_file(cli->arena, cli->config.path, &text, &exists, err);
-    if (r == 0)
-        r = toml_parse(cli->arena, text, strlen(text), &toml, err);
     if (r != 0)
         return r;
+    r = toml_parse(cli->arena, text, strlen(text), &toml, err);
+    if (r != 0)
+        return error_wrap(err, r, "Bad configuration in %s", cli->config.path);
     if (name == NULL)
         return unsets ? error_set(err, CLI_ERROR_USAGE, "--unset wants a KEY") : show(cli, &toml);
     const struct cli_config_key *key = cli_config_find_key(name);
