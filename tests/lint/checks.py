@@ -44,6 +44,7 @@ LOOSE_FILES_MAX = 3  # C files and headers at the top of tools/cli
 # Longer than the habit allows, each for its reason.
 LINES_MAX = 900
 LONG_FILES = {}
+RELEASE_LINES_MAX = 40
 
 
 def find_sources(folders=("src", "tests", "bench"), ends=(".c", ".h")):
@@ -274,6 +275,16 @@ def check_version():
     return found if commits else ["tests/system/released.py names no release"]
 
 
+def check_releases():
+    """Few lines name an earlier release. What reads old records belongs into the migrations."""
+    # Quoted numbers are the versions of CNI.
+    naming = re.compile(r'(?<![\d."])(?<!version )0\.[1-6]\.0(?!\.?\d)|\b(earlier|older|former|previous|old|first) releases?\b', re.I)
+    found = ["%s:%d: %s" % (path, number, line.strip()) for path in find_sources(("src",), (".c", ".h", ".md"))
+             if not os.path.basename(path).startswith("migrat") for number, line in enumerate(read(path).splitlines(), 1)
+             if naming.search(line)]
+    return [*found, "%d lines name an earlier release; %d may" % (len(found), RELEASE_LINES_MAX)] if len(found) > RELEASE_LINES_MAX else []
+
+
 CHECKS = {
     "arrows": check_arrows,
     "arrows-see": check_arrows_see,
@@ -289,6 +300,7 @@ CHECKS = {
     "heads": check_heads,
     "links": links.check_links,
     "plants": check_plants,
+    "releases": check_releases,
     "scripts": check_scripts,
     "sentences": check_sentences,
     "sentences-see": sentences.check_sentences_see,
