@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "marathon/apps/change.h"
 #include "marathon/batch/jobs/run.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
@@ -114,10 +113,12 @@ static void complete_entry(struct migrating *state, struct arena *arena,
     bool sets_definition = true, sets_number = true;
     if (former != NULL && now != NULL) {
         size_t part = (size_t)json_tree_integer(action, "part"), count = (size_t)now->instances;
-        sets_definition =
-            strcmp(type, plan_name(PLAN_SCALE)) != 0 || !plan_is_scaling_only(former, now);
+        Marathon__App scaled = *former;
+        scaled.instances = now->instances;
+        sets_definition = strcmp(type, "ScaleApplication") != 0 ||
+                          shape_find_difference(&shape_app, &scaled, now, false) != NULL;
         sets_number = !sets_definition || former->instances != now->instances;
-        if (strcmp(type, plan_name(PLAN_RESTART)) == 0 && !json_tree_is_true(action, "done") &&
+        if (strcmp(type, "RestartApplication") == 0 && !json_tree_is_true(action, "done") &&
             former->instances > 0 && rollout_target(now, part, count) < count &&
             !json_tree_is_true(deployment, "return")) {
             json_tree_set(app, "former", json_tree_copy(arena, before));
