@@ -30,7 +30,6 @@ def start_cluster(world: programs.World, agents: int, resources: str) -> tuple[p
                    "--progress=0ns")
     programs.wait_until(lambda: programs.metrics(master.port)["master/slaves_active"] == agents, 120, "the agents", 0.2)
     marathon = Marathon(world, master)
-    marathon.command.append("--headroom=0.2")
     return master, marathon.start()
 
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One member at all her limits together, beside another member's site.
 
-On three masters and an agent with `owner_limits=standard`, bob stores as much as docs/reference/limits.md allows, and nothing of it
+On three masters and an agent, bob stores as much as docs/reference/limits.md allows, and nothing of it
 can start. Each limit must then refuse one more. Meanwhile ann's site is asked for all the time, and in the end she deploys an update.
 The turns of the leaders and the agent are CPU time, as in bench_turns.py. All daemons' own logs of slow turns are counted too, which
 go by the clock. It needs root and haproxy.
@@ -213,7 +213,7 @@ def list_steps(secure: Secure, bob: Greedy, batch_jobs: int) -> dict[str, Callab
 
 def measure(secure: Secure, batch_jobs: int) -> Json:
     secure.start(masters=3, services=True, people=("ann", "bob"), agent_flags={"resources": "cpus:8;mem:8192;disk:65536"},
-                 service_flags={"owner_limits": "standard", "mesos_role": "services"})
+                 service_flags={"mesos_role": "services"})
     visitor = Visitor(Ingress(secure, mem=512))
     deploy_site(secure, 1)
     address = secure.request("admin", "GET", "/v2/leader", to=secure.service).json()["leader"]

@@ -193,7 +193,9 @@ def problems() -> Pages:
     lines = (ROOT / "src/core/model/trouble_conditions.tsv").read_text("utf-8").splitlines()
     conditions = {kind: text for kinds, text in (line.split("\t") for line in lines if not line.startswith("#")) for kind in kinds.split()}
     row = rf"\bK\(\w+,{STRING},\s*(\w+),{STRING},{STRING},{STRING},{STRING}\)"
-    for kind, severity, part, text, remedy, command in sorted(read_rows("core/model/trouble_kinds.h", row, "TROUBLE_KINDS(K)")):
+    rows = read_rows("core/model/trouble_kinds.h", row, "TROUBLE_KINDS(K)")
+    rows += read_rows("core/model/trouble_kinds_service.h", row, "TROUBLE_KINDS_OF_SERVICE(K)")
+    for kind, severity, part, text, remedy, command in sorted(rows):
         yield "problems", (f"## {kind}\n\n> {prose(fill(text))}\n\nSeverity: {severity.lower()}. Part: {part}.\n\n"
                            f"**When.** {prose(conditions.get(kind, ''))}\n\n**Fix.** {prose(fill(remedy))}\n"
                            + (block("sh", fill(command)) if command else ""))

@@ -25,7 +25,6 @@
 #include "masterd/server.h"
 #include "masterd/whitelist.h"
 #include "model/validate.h"
-#include "net/launch_ports.h"
 #include "settings/check.h"
 #include "settings/compare.h"
 #include "settings/follow.h"
@@ -166,7 +165,7 @@ static void fill_core_options(const struct master_flags *flags, const struct nam
     core->registry_max_agent_age_ns = flags->registry_max_agent_age;
     core->registry_max_agent_count = flags->registry_max_agent_count;
     core->oci_ids = flags->oci_ids;
-    core->launch_ports = flags->launch_ports != NULL ? flags->launch_ports : LAUNCH_PORTS_DEFAULT;
+    core->launch_ports = flags->launch_ports;
     core->max_frameworks = flags->max_frameworks;
     core->max_completed_frameworks = flags->max_completed_frameworks;
     core->max_completed_tasks_per_framework = flags->max_completed_tasks_per_framework;
@@ -217,7 +216,6 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .external_log_file = flags->daemon.external_log_file,
         .event_stream_count_max = flags->max_operator_event_stream_subscribers,
         .launch_ports = flags->launch_ports,
-        .confines_projects = flags->confine_projects,
         .event_stream_size_max = flags->max_event_stream_size,
         .event_stream_timeout_ns = flags->event_stream_timeout,
         .answers_size_max = flags->max_answers_size,

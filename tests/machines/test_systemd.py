@@ -236,7 +236,7 @@ def test_a_power_cut_is_not_the_fault_of_a_job(lab):
     m1.install("/srv/meseta/meseta-slurm_*.deb")
     m1.check(f"systemctl enable --now {UNITS}")
     m1.wait("sinfo | grep idle")
-    job = m1.check("sbatch --parsable --mem=64 --wrap='touch began; sleep 1d'", "ann").strip()
+    job = m1.check("sbatch --parsable --no-requeue --mem=64 --wrap='touch began; sleep 1d'", "ann").strip()
     m1.wait("test -e ~ann/began && squeue -h -t R | grep . && sync -f /")
     m1.cut_power()
     m1.start()

@@ -115,6 +115,7 @@ class Services(Group):
 
     def __init__(self, cluster, master, count=3, each=dict, environment=None, programs=BIN, **flags):
         super().__init__(flags.get("http_credentials"))
+        flags.setdefault("election_timeout", "10secs")  # a busy machine must not start an election
         self.members = [Marathon(cluster, master, "service-%d" % n, **flags, **each()) for n in range(count)]
         for service in self.members:
             service.flags["peers"], service.programs = self.list, programs

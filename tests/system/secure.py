@@ -241,6 +241,7 @@ class Secure:
         """Machines m1, m2, ... have a master, and with `services` a service. Machines a1, a2, ... have an agent. All have a door.
         `life`: that of the certificates, such as "1mins". `calm`: only a master's death starts an election."""
         master_flags = {**({"election_timeout": CALM} if calm else {}), **(master_flags or {})}
+        service_flags = {**({"election_timeout": "10secs"} if calm and masters > 1 else {}), **(service_flags or {})}
         first = self.init(*(["--certificate-life=" + life] if life else []))
         first.start_door()
         first.start_master(**master_flags)
@@ -259,7 +260,7 @@ class Secure:
             machine.start_agent(**(agent_flags or {}))
         self.wait_for_roster()
         if services:
-            for service in [machine.launch_service(**(service_flags or {})) for machine in self.machines[:masters]]:
+            for service in [machine.launch_service(**service_flags) for machine in self.machines[:masters]]:
                 wait_for(service.serves, 30, lambda service=service: "a service; its log:\n" + service.read_log())
         return self
 

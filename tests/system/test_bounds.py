@@ -411,7 +411,7 @@ def make_owner_table():
     """From the service's own table. tests/unit/marathon/test_owner_limits.c tries its rows."""
     with open(os.path.join(ROOT, "src/core/marathon/state/owner_limits.c"), encoding="utf-8") as file:
         rows = re.findall(r'\[LIMIT_\w+\] = \{"(\w+)",\s+(\d+)( \* MB)?,\s+"(.*?)"(.*?)\},', file.read(), re.S)
-    return "| name | `standard` | counts | `none`, or unset |\n|---|--:|---|---|\n" + "".join(
+    return "| name | `standard` | counts | `none` |\n|---|--:|---|---|\n" + "".join(
         "| `%s` | %s | %s | %s |\n" % (name, "{:,}{}".format(int(amount), " MiB" if unit else ""), what,
                                      "the same" if "old_status" in rest else "no limit") for name, amount, unit, what, rest in rows)
 

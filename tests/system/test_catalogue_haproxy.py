@@ -154,7 +154,7 @@ def test_only_a_new_installation_gets_new_defaults(cluster, master):
     labels = marathon.get("/v2/apps/haproxy/balancer")["app"]["labels"]
     earlier = {"cpus": 1, "labels": {**labels, "MESOS_PACKAGE_OPTIONS": '{"instances":0}'}}
     marathon.change("PUT", "/v2/apps/haproxy/balancer", earlier, 200)
-    assert update() == (1, None, ["0.0.0.0/0,::/0", "false", "false"])
+    assert update() == (1, None, ["", "false", "false"])
     mesos("package uninstall haproxy --yes")
     mesos("package install haproxy --set=instances=0 --set=cpus=2 --set=access_log=false")
     assert update() == (2, None, ["", "true", "false"])

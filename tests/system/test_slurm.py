@@ -283,7 +283,7 @@ def test_a_step_that_waits_for_room_does_not_start_in_an_ending_job(slurm):
                        MESOS=MESOS) == "FAILED|0:15\n1\n"
 
 
-CALLERS = {"sbatch": "sbatch -Q -o out -N2 --wrap='srun sh step; touch went-on'", "salloc": "salloc -N2 srun sh step", "srun": "srun -N2 sh step"}
+CALLERS = {"sbatch": "sbatch -Q --no-requeue -o out -N2 --wrap='srun sh step; touch went-on'", "salloc": "salloc -N2 srun sh step", "srun": "srun -N2 sh step"}
 WAYS = {"drain of the first": ("drain 0", "NODE_FAIL"), "drain of the other": ("drain 1", "NODE_FAIL"),
         "signal": ("$MESOS -q job signal TERM $id", "FAILED"), "cancel": ("scancel $id", "CANCELLED")}
 
@@ -397,7 +397,7 @@ def test_a_shutdown_that_the_service_misses_lets_no_broken_job_succeed(cluster):
     slurm.shell("""cd %s; cat > step <<'END'
 trap 'exit 0' TERM; echo $SLURMD_NODENAME > began.$SLURM_JOB_ID; sleep 100 & wait
 END
-        submit -N2 -o /dev/null --wrap='trap : TERM; srun -N1 -n1 -r1 sh step; touch over.$SLURM_JOB_ID'; await 'test -s began.1'""" % work)
+        submit --no-requeue -N2 -o /dev/null --wrap='trap : TERM; srun -N1 -n1 -r1 sh step; touch over.$SLURM_JOB_ID'; await 'test -s began.1'""" % work)
     other = slurm.agents[int(slurm.shell("cut -c2 %s/began.1" % work)) - 1]
     slurm.service.kill()
     other.send_signal(signal.SIGUSR2)

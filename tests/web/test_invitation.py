@@ -214,6 +214,7 @@ def test_a_colleague_with_only_a_browser(cluster, secure, pages, certificate):
     assert "mesos package install haproxy" in secure.run("admin", "mesos", "user", "invite", "carla").stderr
     assert "mesos user add eve" in secure.run("admin", "mesos", "user", "invite", "eve").stderr
     secure.mesos("admin", "project", "create", "shop")
+    secure.mesos("admin", "project", "allow", "shop")  # the node has no bridge
     ingress = Ingress(secure, certificate=certificate, dashboard=HOST, address="127.0.0.1")
     anns = deploy(secure, "ann", {"id": "/ann/own", "cmd": f"echo '{MARKUP}' > page.html; exec sleep 1000"})
     deploy(secure, "admin", {"id": "/shop/web", "user": "project:shop", "cmd": f"echo '{MARKUP}'; exec /bin/busybox httpd -f -p $PORT0",

@@ -71,7 +71,7 @@ def read_c(path):
 
 def test_every_kind_of_trouble_has_its_words():
     text = r'\s*"((?:[^"\\]|\\.)*)"'
-    source = read_c(os.path.join(ROOT, "src", "core", "model", "trouble_kinds.h"))
+    source = "".join(read_c(os.path.join(ROOT, "src", "core", "model", name)) for name in ("trouble_kinds.h", "trouble_kinds_service.h"))
     rows = re.findall(r"\bK\(\w+," + text + r",\s*\w+," + ",".join([text] * 3), source)
     assert len(rows) == len(re.findall(r"^ +K\(", source, re.M))
     kinds = {name: [places(one) for one in texts] for name, _, *texts in rows}

@@ -229,8 +229,6 @@ bool access_is_held(const struct access *a, const Meseta__Roster__Roster__Accoun
 // A service account whose `user` is the project is removed when it leaves, or the project ends.
 int access_change_project(struct access *a, const Meseta__Access__ProjectChange *change,
                           struct error *err);
-// Denies node access to each project for which no admin has decided.
-void access_confine_projects(struct access *a);
 int access_delete_project(struct access *a, const char *name, struct error *err);
 
 // ---- Unix groups (groups.c) ----

@@ -46,10 +46,9 @@ static void store_project(struct access *a, const char *name, const struct map *
     const Meseta__Roster__Roster__Project *former = access_get(a, ACCESS_PROJECTS, name);
     Meseta__Roster__Roster__Project project = MESETA__ROSTER__ROSTER__PROJECT__INIT;
     project.name = (char *)name;
-    if (WIRE_GET(change, has_node_access))
-        WIRE_SET(&project, node_access, change->node_access);
-    else if (WIRE_GET(former, has_node_access))
-        WIRE_SET(&project, node_access, former->node_access);
+    WIRE_SET(&project, node_access,
+             WIRE_GET(change, has_node_access) ? change->node_access
+                                               : WIRE_GET(former, node_access));
     project.accounts = arena_calloc(a->scratch, accounts->count + 1, sizeof(char *));
     MAP_FOREACH (accounts, entry)
         project.accounts[project.n_accounts++] = entry->key;
@@ -148,17 +147,6 @@ static int edit_accounts(const struct access *a, const Meseta__Access__ProjectCh
                              change->name);
     }
     return check_size(a, change->name, accounts->count, err);
-}
-
-void access_confine_projects(struct access *a)
-{
-    MAP_FOREACH (&a->tables[ACCESS_PROJECTS], entry) {
-        Meseta__Roster__Roster__Project project = *(Meseta__Roster__Roster__Project *)entry->value;
-        if (project.has_node_access || project.is_deleted)
-            continue;
-        WIRE_SET(&project, node_access, false);
-        access_put(a, ACCESS_PROJECTS, project.name, &project.base);
-    }
 }
 
 // Changes a guest's node access. Her project "@NAME" has no record, so her account stores it.

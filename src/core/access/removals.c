@@ -243,11 +243,6 @@ static void lower_account(struct repeat *r, const Meseta__Roster__Roster__Accoun
     note(r, ACCESS_LOWERED_ACCOUNT, later->name);
 }
 
-static bool has_node_access(const Meseta__Roster__Roster__Project *project)
-{
-    return !project->has_node_access || project->node_access;
-}
-
 static void lower_project(struct repeat *r, const Meseta__Roster__Roster__Project *later)
 {
     const Meseta__Roster__Roster__Project *own =
@@ -274,7 +269,7 @@ static void lower_project(struct repeat *r, const Meseta__Roster__Roster__Projec
         if (map_has(&staying, name))
             next.accounts[next.n_accounts++] = name;
     map_free(&staying);
-    if (has_node_access(own) && !has_node_access(later) && !WIRE_GET(grant, node_access))
+    if (own->node_access && !later->node_access && !WIRE_GET(grant, node_access))
         WIRE_SET(&next, node_access, false);
     if (wire_is_equal(&next.base, &own->base))
         return;

@@ -169,7 +169,7 @@ bool roster_allows_node_access(const struct roster *roster, const char *owner)
         return true;
     const Meseta__Roster__Roster__Project *project = roster_find_project(roster, owner);
     if (project != NULL)
-        return !project->has_node_access || project->node_access;
+        return project->node_access;
     const Meseta__Roster__Roster__Account *guest = roster_find_member_by_user(roster, owner);
     return guest != NULL && guest->node_access;
 }

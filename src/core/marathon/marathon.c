@@ -65,6 +65,7 @@ void marathon_options_init(struct marathon_options *options)
         .deployments_max = 100,
         .versions_max = 50,
         .user = "root",
+        .owner_limits = "standard",
         .history_age_ns = 7L * 24 * 3600 * NS_PER_S,
         .history_size = 64L * 1024 * 1024,
     };

@@ -18,7 +18,6 @@
 #include "base/error.h"
 #include "base/timer.h"
 #include "marathon/definition/times.h"
-#include "model/compatibility.h"
 #include "proto/scheduler.pb-c.h"
 
 struct arena;
@@ -113,19 +112,13 @@ struct marathon_options {
     uint64_t history_size;       // how many bytes of them
     bool keeps_arrival_order;    // --run_order=arrival
     bool keeps_members_to_queue; // --members_queue_only
-    bool has_personal_groups;    // --personal_groups
     double headroom;             // --headroom: the largest fraction of the cluster; 0: none
     bool lets_jobs_use_queue;    // --job_access=queue
     bool requeues_sbatch_jobs;   // --job_requeue
-    bool names_slurm_nodes;      // --job_node_names
-    bool has_owned_domains;      // --owned_domains
-    bool requests_before_ready;  // --request_before_ready
-    bool rollback_skips_steps;   // --rollback_skips_steps
-    const char *owner_limits;    // --owner_limits, which must be valid; NULL: not given
+    const char *owner_limits;    // --owner_limits, which must be valid
     uint64_t app_log_size;       // --app_log_size
     uint64_t auto_mem_limit;     // --auto_mem_limit
     bool serves_names;           // it has --dns_port
-    enum compatibility_level compatibility; // --compatibility_level
     uint64_t seed;
     int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window
@@ -133,8 +126,8 @@ struct marathon_options {
     // Of a secure cluster, else NULL. It is not copied. A change makes a step due.
     const struct roster *roster;
 };
-void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
-bool marathon_acts_as_0_4(const struct marathon *m);          // see model/compatibility.h
+// Sets the flags' defaults, but no headroom, requeueing, log rotation or automatic memory limit.
+void marathon_options_init(struct marathon_options *options);
 
 // Copies the options, including their strings.
 struct marathon *marathon_new(const struct marathon_options *options,

@@ -70,33 +70,10 @@ const struct stored_kind stored_cluster = {
     .read = read_cluster,
 };
 
-static char *write_origin(const struct marathon *m, const char *id)
-{
-    (void)id;
-    return mem_strdup(m->is_from_0_4 ? COMPATIBILITY_0_4 : COMPATIBILITY_0_5);
-}
-
-static int read_origin(struct marathon *m, const struct stored_record *record, struct error *err)
-{
-    (void)err;
-    AUTO_FREE char *text = mem_strndup(record->bytes, record->size);
-    m->is_from_0_4 = strcmp(text, COMPATIBILITY_0_4) == 0;
-    return 0;
-}
-
-static const struct stored_kind stored_origin = {
-    .prefix = "origin",
-    .id = STORED_ALONE,
-    .is_text = true,
-    .write = write_origin,
-    .read = read_origin,
-};
-
 // ---- all kinds ----
 
 // In the order of loading: an object comes before those that refer to it.
 static const struct stored_kind *const kinds[] = {
-    &stored_origin,      // origin: the compatibility level of the release that it came from
     &stored_framework,   // framework: its id
     &stored_formers,     // former: its earlier ids
     &stored_cluster,     // cluster: the id of the cluster that the framework is in
@@ -192,34 +169,10 @@ static void drop_orphans(struct marathon *m, const struct map *orphans)
         epochs_disown(m);
 }
 
-static bool has_kind(const struct stored_kind *kind, const struct marathon_item *items,
-                     size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (stored_has_key(kind, items[i].key))
-            return true;
-    return false;
-}
-
-// Releases before 0.6.0 store no origin, so this looks for a key that only 0.5.0 stores. A new
-// state gets an epoch at once, and an upgraded state with its first launch.
-static bool has_run_0_5(const struct marathon_item *items, size_t count)
-{
-    static const struct stored_kind *const signs[] = {
-        &stored_epoch,   &stored_partition,  &stored_volume_copy,  &stored_stray,
-        &stored_digests, &stored_stack_past, &stored_ingress_host,
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(signs); i++)
-        if (has_kind(signs[i], items, count))
-            return true;
-    return false;
-}
-
 int marathon_load(struct marathon *m, const struct marathon_item *items, size_t count,
                   struct error *err)
 {
     struct map orphans = MAP_INIT;
-    m->is_from_0_4 = has_kind(&stored_framework, items, count) && !has_run_0_5(items, count);
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
         for (size_t i = 0; i < count; i++) {
             if (!stored_has_key(kinds[kind], items[i].key))
@@ -238,7 +191,5 @@ int marathon_load(struct marathon *m, const struct marathon_item *items, size_t 
     map_clear(&m->unwritten); // what was just loaded need not be written
     drop_orphans(m, &orphans);
     map_free(&orphans);
-    if (!has_kind(&stored_origin, items, count))
-        marathon_keep(m, &stored_origin, "");
     return 0;
 }

@@ -92,7 +92,8 @@ static bool admit_from_agent(void *ctx, struct trouble *trouble)
            trouble->kind == TROUBLE_AGENT_PART_BROKEN || trouble->kind == TROUBLE_AGENT_DISK_OPEN ||
            trouble->kind == TROUBLE_AGENT_UNHEALTHY || trouble->kind == TROUBLE_GPU_FAILED ||
            trouble->kind == TROUBLE_FEATURE_LOST || trouble->kind == TROUBLE_PORTS_UNGUARDED ||
-           trouble->kind == TROUBLE_AGENT_DELETED_RESULTS || trouble->user != NULL;
+           trouble->kind == TROUBLE_AGENT_DELETED_RESULTS || trouble->kind == TROUBLE_GPUS_SHARED ||
+           trouble->user != NULL;
 }
 
 void master_troubles_take_agents(struct agent *a, const ProtobufCBinaryData *report)

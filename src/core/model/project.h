@@ -20,5 +20,5 @@ bool owner_is_project(const char *owner);
 
 // Returns the owner's *namespace*, a DNS label of up to 32 bytes: the project's or user's name, or
 // a form of it with a hash. New app ids below "/NAMESPACE/", and new volume names that begin with
-// "NAMESPACE.", are reserved for a project, and with --personal_groups for a Unix account.
+// "NAMESPACE.", are reserved for that owner.
 char *owner_namespace(struct arena *arena, const char *owner);

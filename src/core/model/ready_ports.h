@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A task that gets requests from the ingress is ready only once it listens at its routed ports.
-// With --request_before_ready and no check of its own, it must also answer one request without a
-// server error.
+// Without a check of its own, it must also answer one request without a server error.
 // The executor watches for that, since only the nodes of the ingress reach a private network.
 // An executor that does not know these labels reports nothing, and its task is ready at once.
 

@@ -19,5 +19,5 @@ enum { TASK_LOG_SIZE_MIN = 64 * 1024, TASK_LOG_FILES_DEFAULT = 4, TASK_LOG_FILES
 // even in an image.
 #define TASK_DNS_VARIABLE "MESOS_CLUSTER_DNS"
 
-// With 0, a job keeps the node's /dev/shm, although the agent has --private_job_shm.
+// With 0, a job keeps the node's /dev/shm.
 #define TASK_SHM_VARIABLE "MESOS_PRIVATE_SHM"

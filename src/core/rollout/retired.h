@@ -8,6 +8,8 @@
 
 #include "rollout/stored.h"
 
+#define RETIRED_TEXT "is no setting any more, since now %s" // follows the name, and takes `holds`
+
 struct retired_setting {
     enum settings_daemon daemon;
     const char *name;  // of the former flag

@@ -379,7 +379,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     int r = agent_modules_read(d, LOGGER_MODULE, logger_take_parameter, &options.logger, err);
     if (r >= 0)
         r = containerizer_new(d->env, &options, &callbacks, d, &d->containerizer, err);
-    return r < 0 || !f->isolate_gpus ? r : gpus_isolate(d->containerizer, err);
+    return r < 0 ? r : gpus_isolate(d->containerizer, err);
 }
 
 static int set_gate(struct agent_daemon *d, struct error *err)

@@ -76,7 +76,7 @@ static const struct flag rows[] = {
               "Not in Mesos. What to switch on if this node can: images,gpus,bridge,dns or some of "
               "them. The agent adds the isolators. It says what the node lacks for a feature, and "
               "starts without that feature. `mesos cluster init` sets all four."),
-    CONTAINER(probe_network, FLAG_BOOL, "false", FLAG_CLUSTER,
+    CONTAINER(probe_network, FLAG_BOOL, "true", FLAG_CLUSTER,
               "Not in Mesos. With the feature 'bridge', the agent keeps trying the network of "
               "containers. The status names a failure, and apps that can run elsewhere do so."),
     CONTAINER(bridge_subnet, FLAG_TEXT, "10.213.0.0/22", FLAG_CLUSTER | FLAG_NOT_EMPTY,
@@ -161,9 +161,6 @@ static const struct flag rows[] = {
               "Not in Mesos. Batch jobs with whole cpus get CPUs of their own, as do "
               "other command tasks with MESOS_PIN_CPUS=1. In a container that may use all "
               "CPUs, only if this flag is given."),
-    CONTAINER(private_job_shm, FLAG_BOOL, "false", FLAG_CLUSTER,
-              "Not in Mesos. Each batch job gets an empty /dev/shm, which is freed when the job "
-              "ends. A job with MESOS_PRIVATE_SHM=0 keeps the node's. It needs an agent of root."),
     CONTAINER(gpu_variables, FLAG_BOOL, "true", FLAG_CLUSTER,
               "Not in Mesos. Tasks with gpus are told theirs by CUDA_VISIBLE_DEVICES and similar "
               "variables."),
@@ -237,9 +234,6 @@ static const struct flag rows[] = {
         "Not in Mesos. The pause between two checks of the health and use of NVIDIA GPUs."),
     ROW(gpu_check_timeout, FLAG_DURATION, "25secs", FLAG_CLUSTER,
         "Not in Mesos. A GPU that does not answer a check within this time has failed."),
-    ROW(isolate_gpus, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Mesos. Add the isolator gpu/devices if this node has NVIDIA GPUs, so that a task "
-        "can open only its own. A node that cannot do so logs a warning."),
     ROW(gpu_idle_time, FLAG_DURATION, "2hrs", FLAG_CLUSTER,
         "Not in Mesos. 'mesos status' names an allocated GPU that has been idle for this long, "
         "with its user. 0secs: never."),

@@ -31,7 +31,6 @@ struct agent_flags {
     char *required_mounts, *health_script;
     int64_t health_interval, health_timeout;
     int64_t gpu_check_interval, gpu_check_timeout, gpu_idle_time;
-    bool isolate_gpus;
     int64_t http_heartbeat_interval;
     uint64_t max_event_stream_size;
     char *containerizers, *docker_mesos_image;

@@ -11,10 +11,13 @@
 #include "agentd/health/health.h"
 #include "agentd/port_guard.h"
 #include "api/checkup.h"
+#include "api/locking.h"
+#include "api/router.h"
 #include "base/codes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/features/features.h"
+#include "container/isolators/gpus.h"
 #include "container/parts.h"
 
 #define SURVEY_NS NS_PER_S
@@ -96,6 +99,20 @@ static void judge_health(struct agent_troubles *t, const char *host, struct inst
                        &(struct trouble){TROUBLE_AGENT_UNHEALTHY, host, .values = {failure}}, now);
 }
 
+static void judge_isolation(struct agent_troubles *t, const char *host, struct instant now)
+{
+    size_t count = gpus_count_unisolated(t->daemon->containerizer);
+    char text[24];
+    text_format(text, sizeof(text), "%zu", count);
+    if (count > 0)
+        troubles_raise(t->set, &(struct trouble){TROUBLE_GPUS_SHARED, host, .values = {text}}, now);
+}
+
+static bool may_be_root(const void *acls, const char *login)
+{
+    return acls_allow_any(acls, login, ACTION_LAUNCH_STANDALONE_CONTAINER);
+}
+
 static bool is_empty(const struct troubles *set)
 {
     for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
@@ -140,6 +157,8 @@ static void on_survey_due(struct timer *timer, struct instant now)
     judge_parts(t, host, now);
     port_guard_judge(d->port_guard, t->set, host, now);
     agent_gpus_judge(d->gpus, t->set, host, now);
+    judge_isolation(t, host, now);
+    api_locking_judge_logins(d->router, may_be_root, d->router->acls, t->set, host, "mesos-agent");
     judge_link(t, host, now);
     troubles_end_survey(t->set);
     report(t);

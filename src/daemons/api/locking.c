@@ -8,6 +8,7 @@
 #include "api/gate.h"
 #include "api/router.h"
 #include "auth/credentials.h"
+#include "base/mem.h"
 #include "base/text.h"
 
 static char own_login[256]; // its principal
@@ -50,6 +51,38 @@ void api_locking_serve_logins(void *router, struct http_request *r)
     put_logins(&w, router);
     json_object_close(&w);
     api_respond_json(r, &out);
+}
+
+struct login_search {
+    api_login_test_fn *may_be_root;
+    const void *ctx;
+    const char *found;
+};
+
+static void find_root_login(void *ctx, const char *name)
+{
+    struct login_search *search = ctx;
+    if (search->found == NULL &&
+        roster_find_standing(membership_roster(), name).rank == RANK_UNLISTED &&
+        search->may_be_root(search->ctx, name))
+        search->found = name;
+}
+
+void api_locking_judge_logins(const struct api_router *router, api_login_test_fn *may_be_root,
+                              const void *ctx, struct troubles *set, const char *subject,
+                              const char *program)
+{
+    struct login_search search = {.may_be_root = may_be_root, .ctx = ctx};
+    if (router->login == NULL || membership_roster() == NULL ||
+        !roster_message(membership_roster())->was_open)
+        return;
+    login_walk(router->login, find_root_login, &search);
+    AUTO_FREE char *key = mem_printf("%s %s", program, subject);
+    if (search.found != NULL)
+        troubles_raise(set,
+                       &(struct trouble){TROUBLE_FORMER_LOGIN, subject, key,
+                                         .values = {program, search.found}},
+                       env_now(router->env));
 }
 
 static void check_logins(const struct api_router *router, struct buf *out)

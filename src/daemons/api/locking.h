@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "membership/locking.h"
+#include "model/trouble.h"
 
 // If this daemon waits, it gives it that part and the route LOCKING_READY_PATH.
 void api_locking_add(struct api_router *router, const struct locking_part *part);
@@ -13,6 +14,11 @@ void api_locking_add(struct api_router *router, const struct locking_part *part)
 void api_locking_note_own_login(const char *header);
 // After the lock: tells an admin which logins of the daemon's file still count.
 void api_locking_serve_logins(void *router, struct http_request *r);
+// Raises a trouble if one of those logins `may_be_root`, and the cluster was locked in place.
+typedef bool api_login_test_fn(const void *ctx, const char *login);
+void api_locking_judge_logins(const struct api_router *router, api_login_test_fn *may_be_root,
+                              const void *ctx, struct troubles *set, const char *subject,
+                              const char *program);
 // The master's machine that has this address, by any of its names. With `of_service`, the port is
 // that of its service. NULL: the roster has none.
 const Meseta__Roster__Roster__Master *api_locking_find_machine(const char *address,

@@ -16,7 +16,6 @@
 #include "marathond/pieces.h"
 #include "membership/locking.h"
 #include "model/cluster_id.h"
-#include "model/compatibility.h"
 #include "model/job_access.h"
 #include "model/task_wishes.h"
 #include "net/launch_ports.h"
@@ -49,10 +48,10 @@ static const struct flag rows[] = {
     ROW(leave_group, FLAG_BOOL, "false", FLAG_MACHINE | FLAG_LOCAL,
         "Not in Marathon. Moves the state out of a stopped group: from this member's --work_dir "
         "into marathon.db there, or with --zk into ZooKeeper. It does nothing once that is done."),
-    ROW(election_timeout, FLAG_DURATION, "10secs", FLAG_CLUSTER,
+    ROW(election_timeout, FLAG_DURATION, "2secs", FLAG_CLUSTER,
         "Not in Marathon. With --peers: how long the leader may be silent before the others elect "
         "another. They do not wait for this if its connections close. A new leader gets at least "
-        "10secs to read the state. `mesos cluster init` and `join` set 2secs."),
+        "10secs to read the state."),
     ROW(zk, FLAG_TEXT, NULL, FLAG_MACHINE | FLAG_LOCAL | FLAG_NOT_EMPTY | FLAG_URL,
         "ZooKeeper for the state of several services, which elect a leader there: "
         "zk://host1:2181,host2:2181/marathon."),
@@ -92,42 +91,20 @@ static const struct flag rows[] = {
     ROW(members_queue_only, FLAG_BOOL, "false", FLAG_CLUSTER | FLAG_RULE,
         "Not in Marathon. Members of a secure cluster may only submit runs. They start no apps "
         "and no cron jobs, which the queue's limits do not count."),
-    ROW(personal_groups, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Marathon. In a secure cluster, keeps the group /NAME, and volume names that begin "
-        "with 'NAME.', for the user NAME, whose stacks need them. `mesos cluster init` sets it."),
-    ROW(compatibility_level, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
-        "Not in Marathon. Whose behavior holds where two releases of Meseta differ: '0.4.0' or "
-        "'0.5.0'. By default 0.4.0 for a state that came straight from that release or an earlier "
-        "one, and otherwise 0.5.0. See docs/admin/upgrading.md."),
-    ROW(owned_domains, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Marathon. In a secure cluster, keeps the names below a host name for its owner, "
-        "and the DNS names of the group /NAME and the cron jobs NAME.* for the owner of that "
-        "group. `mesos cluster init` sets it."),
-    ROW(request_before_ready, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Marathon. A new instance with a host name, and without a health or readiness "
-        "check, is ready only once it answers a GET of its first route with a status below 500. "
-        "`mesos cluster init` sets it."),
-    ROW(rollback_skips_steps, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Marathon. A stack's rollback does not repeat a one-time step that had succeeded, "
-        "since an old migration may fail on a newer schema. `mesos cluster init` sets it."),
-    ROW(owner_limits, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+    ROW(owner_limits, FLAG_TEXT, "standard", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. How many apps, instances, routes and so on a member may store for each "
         "owner: 'standard' or 'none', and any changes, as in standard,routes=2000. "
-        "docs/reference/limits.md lists them. `mesos cluster init` sets standard."),
+        "docs/reference/limits.md lists them."),
     ROW(job_access, FLAG_TEXT, JOB_ACCESS_SELF, FLAG_CLUSTER,
         "Not in Marathon. What a job may do on a node that is no login node: 'self' to read and "
         "requeue itself, or 'queue' to also list, submit and change jobs as its user. `mesos "
         "cluster init` sets queue."),
-    ROW(job_requeue, FLAG_BOOL, "false", FLAG_CLUSTER,
+    ROW(job_requeue, FLAG_BOOL, "true", FLAG_CLUSTER,
         "Not in Marathon. A new job of sbatch starts again when its node fails, unless it has "
-        "--no-requeue. `mesos cluster init` sets it."),
-    ROW(job_node_names, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Marathon. $SLURM_JOB_NODELIST and the like have the nodes' names where those "
-        "resolve, and not their host names or addresses. `mesos cluster init` sets it."),
-    ROW(headroom, FLAG_DOUBLE, "0", FLAG_CLUSTER,
+        "--no-requeue."),
+    ROW(headroom, FLAG_DOUBLE, "0.2", FLAG_CLUSTER,
         "Not in Marathon. Batch jobs leave room for the stateless instances of one node, for a "
-        "rolling update and for `mesos app run`, up to this fraction of the cluster. "
-        "`mesos cluster init` sets 0.2."),
+        "rolling update and for `mesos app run`, up to this fraction of the cluster."),
     ROW(default_runtime, FLAG_TEXT, "mesos", FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The runtime of a new app or job that has an image and names none: 'oci' "
         "for Docker's rules, or 'mesos'. Existing definitions keep theirs."),
@@ -138,18 +115,16 @@ static const struct flag rows[] = {
         "Not in Marathon. How long a batch job is kept after its end."),
     ROW(run_history_size, FLAG_BYTES, "64MB", FLAG_CLUSTER,
         "Not in Marathon. How much memory such runs may take. The oldest go first."),
-    ROW(app_log_size, FLAG_BYTES, "0B", FLAG_CLUSTER,
+    ROW(app_log_size, FLAG_BYTES, "10MB", FLAG_CLUSTER,
         "Not in Marathon. The size at which agents rotate stdout and stderr of apps and pods: at "
-        "least 64KB. They keep four older files of each. 0B: never. `mesos cluster init` sets "
-        "10MB."),
-    ROW(auto_mem_limit, FLAG_BYTES, "0B", FLAG_CLUSTER,
+        "least 64KB. They keep four older files of each. 0B: never."),
+    ROW(auto_mem_limit, FLAG_BYTES, "4GB", FLAG_CLUSTER,
         "Not in Marathon. The memory limit of an app with `autoMem`, such as a Compose service "
         "that names none. The app reserves 128MB. With 0B, or if its owner has a limit on memory, "
-        "it reserves 512MB and gets no more. `mesos cluster init` sets 4GB."),
-    ROW(launch_ports, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+        "it reserves 512MB and gets no more."),
+    ROW(launch_ports, FLAG_TEXT, LAUNCH_PORTS_DEFAULT, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The TCP ports of srun, salloc and MPI in their jobs, as FIRST-LAST or "
-        "'any', unless the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT
-        ". Not given: MPI chooses its own."),
+        "'any', unless the user chooses others. With 'any', MPI chooses its own."),
     ROW(mail_program, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Marathon. The absolute path of the program for sbatch's --mail-type. It is called "
         "like Slurm's MailProg: -s SUBJECT RECIPIENT. Not given: jobs send no mail."),
@@ -401,12 +376,6 @@ static int check(struct marathon_flags *f, struct error *err)
     if (strcmp(f->default_runtime, "oci") != 0 && strcmp(f->default_runtime, "mesos") != 0)
         return error_set(err, -EINVAL, "Flag 'default_runtime' must be 'oci' or 'mesos', not '%s'",
                          f->default_runtime);
-    if (f->compatibility_level != NULL && strcmp(f->compatibility_level, COMPATIBILITY_0_4) != 0 &&
-        strcmp(f->compatibility_level, COMPATIBILITY_0_5) != 0)
-        return error_set(err, -EINVAL,
-                         "Flag 'compatibility_level' must be '" COMPATIBILITY_0_4
-                         "' or '" COMPATIBILITY_0_5 "', not '%s'",
-                         f->compatibility_level);
     if (strcmp(f->job_access, JOB_ACCESS_SELF) != 0 && strcmp(f->job_access, JOB_ACCESS_QUEUE) != 0)
         return error_set(err, -EINVAL, "Flag 'job_access' must be 'self' or 'queue', not '%s'",
                          f->job_access);

@@ -80,14 +80,8 @@ struct marathon_flags {
     char *describe; // the document to print, in place of serving; NULL: none
     char *http_submitters;
     bool members_queue_only;
-    bool personal_groups;
-    char *compatibility_level;
-    bool owned_domains;
-    bool request_before_ready;
-    bool rollback_skips_steps;
     const char *job_access;
     bool job_requeue;
-    bool job_node_names;
     char *owner_limits;
     double headroom;
     char *default_runtime;

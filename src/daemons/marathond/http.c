@@ -391,12 +391,8 @@ static void put_config(const struct marathon_server *server, struct json_writer 
         json_string(w, "secure_cluster");
     if (flags->mail_program != NULL)
         json_string(w, MAIL_FEATURE);
-    if (server->core != NULL && marathon_acts_as_0_4(server->core))
-        json_string(w, COMPATIBILITY_0_4_FEATURE);
-    if (flags->launch_ports != NULL) {
-        AUTO_FREE char *ports = mem_printf(LAUNCH_PORTS_FEATURE "%s", flags->launch_ports);
-        json_string(w, ports);
-    }
+    AUTO_FREE char *ports = mem_printf(LAUNCH_PORTS_FEATURE "%s", flags->launch_ports);
+    json_string(w, ports);
     json_array_close(w);
     json_object_close(w);
 }

@@ -282,6 +282,7 @@ void ranks_note_refused_job(struct http_request *r, const char *why);
 
 // ---- users.c ----
 bool users_may_write(const struct marathon_server *server, const struct http_request *r);
+bool users_is_writer(const void *server, const char *name); // an api_login_test_fn
 // For the leader, and a path in a sandbox without "..". Returns false after it has responded.
 bool users_check_file(struct marathon_server *server, struct http_request *r, const char *path);
 // Returns the user who must own that sandbox, which only its agent can check; or NULL.

@@ -691,17 +691,8 @@ static struct marathon *make_core(struct marathon_server *server)
     options.user = framework_user(flags);
     text_format(server->user, sizeof(server->user), "%s", options.user);
     options.keeps_members_to_queue = flags->members_queue_only;
-    options.has_personal_groups = flags->personal_groups;
-    if (flags->compatibility_level != NULL)
-        options.compatibility = strcmp(flags->compatibility_level, COMPATIBILITY_0_4) == 0
-                                    ? COMPATIBILITY_AS_0_4
-                                    : COMPATIBILITY_AS_0_5;
-    options.rollback_skips_steps = flags->rollback_skips_steps;
-    options.has_owned_domains = flags->owned_domains;
-    options.requests_before_ready = flags->request_before_ready;
     options.lets_jobs_use_queue = strcmp(flags->job_access, JOB_ACCESS_QUEUE) == 0;
     options.requeues_sbatch_jobs = flags->job_requeue;
-    options.names_slurm_nodes = flags->job_node_names;
     options.headroom = flags->headroom;
     options.owner_limits = flags->owner_limits;
     options.auto_mem_limit = flags->auto_mem_limit;

@@ -7,6 +7,7 @@
 
 #include "api/checkup.h"
 #include "api/common.h"
+#include "api/locking.h"
 #include "api/prometheus.h"
 #include "base/mem.h"
 #include "marathon/inspection.h"
@@ -73,6 +74,8 @@ static void examine_process(struct service_troubles *t)
     struct marathon_server *server = t->server;
     AUTO_BUF struct buf why = BUF_INIT;
     checkup_raise(t->machine, inspection_troubles(t->inspection), t->name, false);
+    api_locking_judge_logins(server->router, users_is_writer, server,
+                             inspection_troubles(t->inspection), t->name, "mesos-marathon");
     if (name_server_failure(server) != NULL)
         raise_own(t, (struct trouble){.kind = TROUBLE_DNS_PORT_CLOSED,
                                       .values = {name_server_failure(server)}});

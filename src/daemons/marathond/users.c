@@ -11,11 +11,17 @@
 #include "base/words.h"
 #include "marathond/internal.h"
 
+bool users_is_writer(const void *server, const char *name)
+{
+    const char *list = ((const struct marathon_server *)server)->flags->http_writers;
+    return list == NULL || words_have_between(list, LIST_SEPARATORS, name);
+}
+
 bool users_may_write(const struct marathon_server *server, const struct http_request *r)
 {
-    const char *list = server->flags->http_writers, *name = api_principal(r)->name;
+    const char *name = api_principal(r)->name;
     // A request without a user has passed the gate by other means.
-    return list == NULL || name == NULL || words_have_between(list, LIST_SEPARATORS, name);
+    return name == NULL || users_is_writer(server, name);
 }
 
 static bool is_submitter(const struct marathon_server *server, const char *name)

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "masterd/places.h"
+#include "membership/restored.h"
 #include "model/id_range.h"
 #include "net/launch_ports.h"
 
@@ -136,13 +137,9 @@ static const struct flag rows[] = {
           "How long an agent may take to answer a ping."),
     ALIAS(max_agent_ping_timeouts, "max_slave_ping_timeouts", FLAG_SIZE, "5", FLAG_CLUSTER,
           "How many pings may go unanswered before an agent is unreachable."),
-    ROW(launch_ports, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_NOT_EMPTY,
+    ROW(launch_ports, FLAG_TEXT, LAUNCH_PORTS_DEFAULT, FLAG_CLUSTER | FLAG_NOT_EMPTY,
         "Not in Mesos. The TCP ports of mesos-mpirun and its ranks, as FIRST-LAST or 'any', unless "
-        "the user chooses others. `mesos cluster init` sets " LAUNCH_PORTS_DEFAULT
-        ". Not given: MPI chooses its own."),
-    ROW(confine_projects, FLAG_BOOL, "false", FLAG_CLUSTER,
-        "Not in Mesos. Denies the nodes' paths and network to each project until an admin runs "
-        "`mesos project allow`. A denial outlasts this flag. `mesos cluster init` sets it."),
+        "the user chooses others. With 'any', MPI chooses its own."),
     ROW(agent_silence_timeout, FLAG_DURATION, NULL, FLAG_CLUSTER,
         "Not in Mesos. An agent that has not answered for this long gets no offers, and "
         "mesos-marathon starts stand-ins for its stateless instances. No task is killed. "
@@ -195,9 +192,9 @@ static const struct flag rows[] = {
         "cluster when it appears, and when it clears."),
     ROW(alert_delay, FLAG_DURATION, "30secs", FLAG_CLUSTER,
         "Not in Mesos. How long a problem, or its end, must last before --alert gets it."),
-    ROW(backup_dir, FLAG_TEXT, NULL, FLAG_CLUSTER,
+    ROW(backup_dir, FLAG_TEXT, DEFAULT_BACKUP_DIR, FLAG_CLUSTER,
         "Not in Mesos. In a secure cluster, the unit mesos-backup of each master saves the whole "
-        "cluster to this directory, with its keys. Without it, no backups are scheduled."),
+        "cluster to this directory, with its keys. Empty: no backups are scheduled."),
     ROW(backup_interval, FLAG_DURATION, "1hrs", FLAG_CLUSTER,
         "Not in Mesos. How often a backup is saved to --backup_dir."),
     ROW(backup_keep, FLAG_SIZE, "24", FLAG_CLUSTER,
@@ -444,7 +441,7 @@ static int check_alert(const struct master_flags *f, struct error *err)
 
 static int check_backups(const struct master_flags *f, struct error *err)
 {
-    if (f->backup_dir != NULL && f->backup_dir[0] != '\0' && f->backup_dir[0] != '/')
+    if (f->backup_dir[0] != '\0' && f->backup_dir[0] != '/')
         return error_set(err, -EINVAL, "Flag 'backup_dir' must be an absolute path");
     if (f->backup_interval < NS_PER_S)
         return error_set(err, -EINVAL, "Flag 'backup_interval' must be at least 1secs");

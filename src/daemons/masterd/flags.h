@@ -23,7 +23,7 @@ struct master_flags {
     struct replica_options place; // the flags of the registry's place; places.c fills in the rest
     char *cluster;
     char *cluster_id;
-    char *launch_ports; // NULL: the cluster has chosen none
+    char *launch_ports;
     char *roles;
     char *weights;
     bool root_submissions;
@@ -52,7 +52,6 @@ struct master_flags {
     int64_t agent_ping_timeout;
     uint64_t max_agent_ping_timeouts;
     int64_t agent_silence_timeout;
-    bool confine_projects;
     int64_t agent_reregister_timeout;
     int64_t min_agent_reregister_timeout; // lower limit of the previous one; not in Mesos
     char *recovery_agent_removal_limit;   // "50%"

@@ -58,7 +58,6 @@ struct master_server {
     struct master_troubles *troubles;
     struct guarded_ports *guarded_ports; // NULL until an agent reports any
     const char *launch_ports;            // NULL: none
-    bool confines_projects;
     size_t event_stream_size_max;
     int64_t event_stream_timeout_ns;
     uint64_t slow_streams_closed;        // for exceeding that size

@@ -685,7 +685,6 @@ int master_server_new(const struct master_server_options *options,
     make_router(server, options);
     attach_log(server, options);
     server->launch_ports = options->launch_ports;
-    server->confines_projects = options->confines_projects;
     server->event_stream_size_max = options->event_stream_size_max > 0
                                         ? options->event_stream_size_max
                                         : (size_t)64 * 1024 * 1024;

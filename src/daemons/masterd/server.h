@@ -66,7 +66,6 @@ struct master_server_options {
     const char *firewall_rules;     // JSON; NULL: none
     const char *allowed_origins;    // NULL: none
     struct api_gate_options gate;   // `env` is filled in
-    bool confines_projects;         // --confine_projects
     const struct flag_table *flags; // for /flags
     size_t flag_table_count;
     const void *flag_values;

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "rollout/retired.h"
 #include "wire/wire.h"
 
 enum { INPUT_SIZE_MAX = 16 << 20 };
@@ -68,12 +69,15 @@ static void resolve(struct arena *arena, const struct settings_program *program,
     if (name == NULL)
         return;
     const struct flag *row = flags_find(program->tables, program->table_count, name);
-    // A later release may have stored what this one does not take.
+    const struct retired_setting *retired = settings_find_retired(program->daemon, name);
+    // Another release may have stored what this one does not take.
     bool is_leftover = change->value == NULL && is_stored(question, daemon, name);
-    if (row == NULL && !is_leftover)
+    if (row == NULL && retired == NULL && !is_leftover)
         return;
-    const char *hindrance =
-        is_leftover ? NULL : find_hindrance(row, program->daemon, question->node);
+    const char *hindrance = NULL;
+    if (!is_leftover)
+        hindrance = row != NULL ? find_hindrance(row, program->daemon, question->node)
+                                : arena_printf(arena, RETIRED_TEXT, retired->holds);
     if (hindrance != NULL) {
         Meseta__Settings__Change *passed =
             WIRE_NEW(arena, Meseta__Settings__Change, meseta__settings__change);

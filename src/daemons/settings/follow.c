@@ -257,7 +257,7 @@ static bool has_news(const Meseta__Settings__Values *one, const Meseta__Settings
 {
     for (size_t i = 0; i < one->n_values; i++) {
         const char *name = one->values[i]->name;
-        if (settings_own_find_local(name) == NULL &&
+        if (settings_own_heeds(name) &&
             !text_is_equal(one->values[i]->value, settings_find_value(other, name)))
             return true;
     }

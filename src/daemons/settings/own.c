@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "base/variables.h"
 #include "membership/membership.h"
+#include "rollout/retired.h"
 #include "wire/wire.h"
 
 #define CRASH_TEXT "It has crashed or was killed during its start. See its log"
@@ -47,7 +48,13 @@ bool settings_own_has(const char *name)
 
 bool settings_own_uses(const char *name)
 {
-    return settings_own_has(name) && settings_own_find_local(name) == NULL;
+    return settings_own_has(name) && settings_own_heeds(name);
+}
+
+bool settings_own_heeds(const char *name)
+{
+    return settings_own_find_local(name) == NULL &&
+           settings_find_retired(own.program.daemon, name) == NULL;
 }
 
 bool settings_own_is_trying(void)
@@ -63,6 +70,8 @@ int settings_check_values(const struct settings_program *program,
     for (size_t i = 0; i < values->n_values; i++) {
         const char *name = values->values[i]->name, *value = values->values[i]->value;
         const struct flag *row = flags_find(program->tables, program->table_count, name);
+        if (settings_find_retired(program->daemon, name) != NULL)
+            continue;
         if (row == NULL || (row->options & FLAG_LOCAL) || strcmp(row->name, name) != 0)
             return error_set(err, -EINVAL, "This release has no setting '%.80s'. Upgrade this node",
                              name);
@@ -128,6 +137,22 @@ static void find_local_flags(int argc, char *const argv[])
     }
 }
 
+// Refuses a flag or variable of a retired setting, since its user may count on turning that off.
+static int refuse_retired(int argc, char *const argv[], struct error *err)
+{
+    for (size_t i = 0; i < retired_setting_count; i++) {
+        const struct retired_setting *one = &retired_settings[i];
+        const struct flag row = {.name = one->name, .type = FLAG_BOOL};
+        AUTO_FREE char *text =
+            flags_find_given(&row, argc, argv, environ, own.program.prefix, NULL);
+        if (text != NULL && one->daemon == own.program.daemon)
+            return error_set(err, -EINVAL,
+                             "'%s' " RETIRED_TEXT ". Remove that flag, variable or file", one->name,
+                             one->holds);
+    }
+    return 0;
+}
+
 static int read_file(enum settings_file file, Meseta__Settings__Values **ret_values,
                      struct error *err)
 {
@@ -169,6 +194,8 @@ int settings_own_load(const struct settings_program *program, int argc, char *co
         folder = mem_strdup(getenv(MEMBERSHIP_VARIABLE));
     own.program = *program;
     own.arena = arena_new(0, 0);
+    if (refuse_retired(argc, argv, err) < 0)
+        return -EINVAL;
     // A process that cannot read its key fails later, with a better text, or only prints its help.
     const char *kind = program->daemon == SETTINGS_AGENT ? TLS_KIND_AGENT : TLS_KIND_MASTER;
     if (folder == NULL || folder[0] == '\0' || !membership_has_key(folder, kind))

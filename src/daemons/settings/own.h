@@ -53,6 +53,8 @@ struct settings_own {
     enum { SETTINGS_SETTLED, SETTINGS_ON_TRIAL, SETTINGS_AFTER_FAILURE } phase;
 };
 struct settings_own *settings_own(void);
+// Whether the cluster's value would count: no local flag overrides it, and it is not retired.
+bool settings_own_heeds(const char *name);
 // Returns the text of a flag that overrides the setting, or NULL.
 const char *settings_own_find_local(const char *name);
 // Refuses values that this program does not know, or must not take from the cluster.

@@ -248,6 +248,7 @@ struct containerizer {
     struct isolation isolation;
     struct map broken_parts; // see parts.h
     struct features features;
+    bool gives_job_shm; // isolators/job_shm.c
 
     struct cgroup_driver *driver; // NULL: no cgroups; session.h finds the processes
     struct map former_drivers;    // for containers that were started with other flags

@@ -104,7 +104,6 @@ struct containerizer_options {
     uint64_t xfs_quota_headroom;
     bool pin_cpus;                            // linux/affinity
     bool insists_on_pinning;                  // that flag was given, and is not just the default
-    bool private_job_shm;                     // filesystem/shm
     bool gpu_variables;                       // gpu/numbers
     const char *nvidia_gpu_devices;           // "0,1"; NULL: all
     const char *docker_volume_checkpoint_dir; // docker/volume; NULL: in runtime_dir

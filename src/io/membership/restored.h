@@ -16,6 +16,8 @@
 
 #pragma once
 
+#define DEFAULT_BACKUP_DIR "/var/backups/meseta" // of the master's --backup_dir
+
 #define RESTORED_PATH "/meseta/restored"
 #define RESTORED_REMOVALS_PATH "/meseta/removals"
 #define RESTORED_AGE_HEADER "Meseta-Restore-Age" // seconds since the restore; clocks may differ

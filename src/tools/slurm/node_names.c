@@ -49,7 +49,7 @@ struct words node_choose_hosts(const struct node *node)
     struct words names = words_split(node->arena, getenv("MESOS_JOB_NODE_NAMES"), ',');
     struct words ips = words_split(node->arena, getenv("MESOS_JOB_IPS"), ',');
     char own[HOST_NAME_MAX + 1] = "";
-    if (getenv("MESOS_JOB_USES_NAMES") == NULL || node->rank > 0 || names.count != hosts.count ||
+    if (node->rank > 0 || names.count != hosts.count ||
         strcmp(words_join(&names, ","), words_join(&hosts, ",")) == 0)
         return hosts;
     // Most jobs have one node, and are spared the lookup.

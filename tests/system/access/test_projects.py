@@ -160,8 +160,10 @@ def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):
     secure.mesos("admin", "project", "create", "shop")
     token = secure.mesos("admin", "logins", "add", "ci", "--project=shop", "-q").strip()
     ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}, "stdin": json.dumps(app)}
-    secure.mesos("eve", "app", "deploy", "-", **ci)  # as in 0.5.0, until the defaults are adopted
-    secure.mesos("admin", "cluster", "set", "--yes", "master.confine_projects=true")
+    assert "mesos project allow shop" in refusal(secure, "eve", "app deploy -", **ci)
+    secure.mesos("admin", "project", "allow", "shop")
+    secure.mesos("eve", "app", "deploy", "-", **ci)
+    secure.mesos("admin", "project", "deny", "shop")
     wait_for(problems, 30, "the app in the status")
     assert "The app /shop/web uses a path of the node" in problems()[0]
     ci["stdin"] = json.dumps({**app, "id": "/shop/other"})
@@ -181,7 +183,7 @@ def test_an_admin_allows_a_project_or_a_guest_the_paths_of_the_nodes(secure):
 
 
 def test_a_new_project_names_what_is_in_its_way(secure):
-    secure.start(agents=0, services=True, service_flags={"owned_domains": "true"})
+    secure.start(agents=0, services=True)
     for app_id in "/later/x", "/web-later", "/translater":
         secure.mesos("bob", "app", "deploy", "-", stdin=json.dumps({"id": app_id, "cmd": "true", "instances": 0}))
     done = secure.run("admin", "mesos", "project", "create", "later", "ann")

@@ -81,7 +81,7 @@ def test_images_need_the_kernel_that_the_manual_names(cluster, master):
 
 
 def test_gpus_whose_driver_comes_later(cluster, master):
-    agent = cluster.start_agent(master, launcher="linux", node_features="gpus", reconfiguration_policy="additive", isolate_gpus=True,
+    agent = cluster.start_agent(master, launcher="linux", node_features="gpus", reconfiguration_policy="additive",
                                 prefix=mock_gpus.with_devices(cluster.directory), environment={"LD_LIBRARY_PATH": cluster.directory})
     assert "Install or repair NVIDIA's driver" in wait_problem(master, "agent_part_broken")
     scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}], checkpoint=True, failover_timeout=60)
@@ -121,7 +121,7 @@ def test_a_driver_without_device_files_is_a_problem(cluster, master):
 def test_a_node_that_cannot_isolate_gpus_offers_them(cluster, master):
     mock_gpus.build_library(cluster.directory)
     agent = cluster.start_agent(
-        master, launcher="linux", node_features="gpus", isolate_gpus=True, environment={"LD_LIBRARY_PATH": cluster.directory},
+        master, launcher="linux", node_features="gpus", environment={"LD_LIBRARY_PATH": cluster.directory},
         prefix=mock_gpus.with_devices(cluster.directory, "umount /sys/fs/cgroup/devices"))
     assert count_gpus(master) == 2 and "Tasks can open each other's GPUs" in agent.read_log()
 

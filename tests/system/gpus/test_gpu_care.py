@@ -62,7 +62,7 @@ def test_a_failed_gpu_gets_no_work_until_it_is_healthy(secure):
 
 
 def test_members_share_a_gpu_until_it_fails(secure):
-    node = Node(secure, isolate_gpus="true")
+    node = Node(secure)
     look = """sbatch -Q --wait --mem=64M --gpus=0.25 -o seen --wrap='echo $MESOS_GPUS $CUDA_VISIBLE_DEVICES
                   cat /dev/nvidia0 /dev/nvidia1 2>&1 | grep "not permitted" | cut -d: -f2'; cat seen"""
     assert node.shell(HOLD.replace("--gpus=1", "--gpus=0.5"), "bob") == "0\n"
@@ -120,13 +120,36 @@ def test_metrics_of_gpus(cluster, master):
 def test_only_other_gpus_are_denied(secure, isolation, hierarchy, denied):
     if not os.path.isdir(hierarchy):
         pytest.skip("needs cgroups of version 2 beside version 1")
-    node = Node(secure, isolation=isolation, isolate_gpus="true", cgroups_hierarchy=hierarchy)
+    node = Node(secure, isolation=isolation, cgroups_hierarchy=hierarchy)
     assert node.shell("""sbatch -Q --wait --mem=64M --gpus=1 -o out --wrap='for name in nvidia0 nvidia1 infiniband/uverbs0 fuse; do
                              head -c0 /dev/$name 2>&1 | grep -q "not permitted" && echo $name; done'; cat out""").split() == denied.split()
 
 
+@pytest.mark.parametrize("hierarchy", ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"])
+def test_a_job_from_before_the_isolation_is_named_until_it_ends(secure, hierarchy):
+    if not os.path.isdir(hierarchy):
+        pytest.skip("needs cgroups of version 2 beside version 1")
+    node = Node(secure, isolation="posix/cpu", cgroups_hierarchy=hierarchy)
+    library = pathlib.Path(mock_gpus.build_library(node.driver))
+    secure.mesos("admin", "cluster", "set", "--yes", "reconfiguration_policy=any")
+
+    def restart_with(name):
+        node.agent.stop()
+        next(library.parent.glob(library.stem + "*")).rename(name)
+        node.agent.restart()
+
+    restart_with(f"{library}.away")
+    node.wait("mesos status", "cannot use")
+    start = "sbatch -Q --mem=64M --wrap='touch {0}; exec sleep 1000'; await 'test -e {0}'"
+    node.shell(start.format("early"))
+    restart_with(library)
+    node.wait("mesos status", "On node n1, 1 running containers can open the GPUs")
+    assert node.shell(start.format("late") + "; squeue -h -o %T; scancel 1; ended 1") == "RUNNING\n" * 2
+    node.wait("mesos status | grep -c 'open the GPUs'", "^0")
+
+
 def test_a_killed_job_leaves_nothing_in_dev_shm(secure):
-    node = Node(secure, private_job_shm="true")
+    node = Node(secure)
     left, kept = (pathlib.Path(f"/dev/shm/meseta-{name}-{os.getpid()}") for name in ("left", "kept"))
     try:
         assert node.shell(f"""MESOS_PRIVATE_SHM=0 sbatch -Q --wait --mem=64M --wrap='touch {kept}'

@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -229,17 +230,19 @@ def test_with_zookeeper(cluster):
         zk.close()
 
 
+def read_kinds(part="*"):
+    return "".join(path.read_text("utf-8") for path in pathlib.Path(ROOT, "src/core/model").glob(f"trouble_kinds{part}.h"))
+
+
 def test_each_kind_has_one_condition_for_the_manual():
-    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read())
+    kinds = re.findall(r'K\(\w+, "(\w+)"', read_kinds())
     with open(ROOT + "/src/core/model/trouble_conditions.tsv", encoding="utf-8") as file:
         described = " ".join(re.findall(r"^([\w ]+)\t\S", file.read(), re.M)).split()
     assert len(kinds) > 60 and sorted(described) == sorted(kinds)
 
 
 def test_remedies_name_only_flags_that_their_commands_have():
-    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        table = re.sub(r'"\s*\\\n\s*"', "", file.read())
+    table = re.sub(r'"\s*\\\n\s*"', "", read_kinds())
     commands = json.loads(subprocess.check_output([BIN + "/mesos", "help", "-o", "json"]))
     flags = {"mesos " + command["name"]: {"--" + flag["name"] for flag in command["flags"]} for command in commands}
     used = [(command, flag) for command, rest in re.findall(r'[`"](mesos(?: [a-z][a-z-]*){1,2})([^`"]*)', table)
@@ -492,8 +495,7 @@ def test_only_the_active_marathon_gets_the_login(cluster, master):
 
 
 def test_a_second_service_has_commands_only_if_it_is_named(cluster, master):
-    with open(ROOT + "/src/core/model/trouble_kinds.h", encoding="utf-8") as file:
-        kinds = re.findall(r'K\(\w+, "(\w+)"', file.read().partition("#define TROUBLE_KINDS_OF_SERVICE")[2])
+    kinds = re.findall(r'K\(\w+, "(\w+)"', read_kinds("_service"))
     subjects = {kind: "7" if kind.startswith("run_") else "-h" for kind in kinds}
     report = {"troubles": [{"kind": kind, "id": kind + ":" + one, "subject": one, "values": ["-h"] * 4} for kind, one in subjects.items()]}
 

@@ -58,7 +58,7 @@ def start_nodes(hub, cluster, count, **flags):
     machines = [hub.add() for _ in range(count)]
     shell(machines[0], "ip route replace default via " + OUTSIDE)
     agents = [cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, hostname=f"n{number}", node_features="bridge",
-                                  probe_network=True, **flags)
+                                  **flags)
               for number, machine in enumerate(machines)]
     passed = "probe passed containers reach their agent, other machines" + (", private networks\n" if count > 1 else "\n")
     wait_for(lambda: all(read_result(agent) == passed for agent in agents), 60, lambda: str([read_result(one) for one in agents]))
@@ -127,7 +127,7 @@ def test_a_dead_peer_is_no_fault(hub, cluster):
 
 
 def test_work_avoids_a_fault_unless_all_nodes_have_it(hub, cluster):
-    site = Site(cluster, hub, probe_network=True)
+    site = Site(cluster, hub)
     for machine in site.machines:
         shell(machine, CLOSE)
     # A rule at the end of the chain stops new containers only.

@@ -248,6 +248,8 @@ def test_logins_rules_and_tls_of_before(cluster, secure, certificates, speak_tls
     assert "running" in operator.do("task", "list") and "admin" in operator.fail("user", "add", "bob")
     os.remove(os.path.join(secure.home("admin"), ".mesos", "config.toml"))
     operator.do("user", "add", "bob")
+    wait_for(lambda: sorted(re.findall(r"The login \w+ of mesos-(\w+)", secure.run("admin", "mesos", "status").stdout))
+             == ["marathon", "master"], 30, lambda: secure.run("admin", "mesos", "status").stdout)
     check_closed(secure, master, agent, service)
     weights = [{"role": "r", "weight": 2}]
     assert [secure.request("stranger", "PUT", "/weights", weights, to=master, login=login).status

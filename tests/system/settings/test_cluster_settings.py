@@ -101,6 +101,7 @@ def test_bad_changes_are_refused(secure, cluster):
             (["members_queue_only="], "needs a value"),
             (["work_dir=/tmp"], "local flag"),
             (["audit_log=/etc/passwd"], "audit=true"),
+            (["isolate_gpus=false"], "'agent.isolate_gpus' is no setting any more, since now a task can open only its own GPUs"),
             (["launch_ports=80"], "Flag 'launch_ports' takes"),
             (["attributes=rack:1"], "--node"),
             (["members_queue_only=true", "--node=m1"], "same on all masters"),

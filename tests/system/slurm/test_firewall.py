@@ -62,7 +62,7 @@ def site(cluster):
 
 @pytest.fixture
 def set_site(cluster):
-    """Its daemons have a range, as after `mesos cluster init`."""
+    """Its daemons have a range of their own."""
     with netns.Network() as network:
         yield Site(cluster, network, launch_ports="20000-20999")
 

@@ -27,7 +27,7 @@ def start_lab(cluster, secure):
     registry = Registry(cluster.path("registry"))
     try:
         registry.push("tools", "1", [imaged.make_base()], Env=["PATH=/usr/local/bin:/bin"])
-        yield Lab(secure, "http://" + registry.address, job_access="queue", job_requeue="true")
+        yield Lab(secure, "http://" + registry.address, job_access="queue")
     finally:
         registry.close()
 

@@ -132,7 +132,6 @@ def test_a_projects_job_gets_the_nodes_network_only_if_an_admin_allows_that(lab)
         return lab.mesos("ann", "job", "logs", str(number))
 
     lab.mesos("admin", "project", "create", "jobs", "ann")
-    lab.mesos("admin", "project", "deny", "jobs")
     lab.wait_for_roster()
     confined = interfaces()
     assert "eth0" in confined and "mesos-bridge" not in confined

@@ -204,6 +204,7 @@ def test_a_projects_private_image_gets_a_value_that_shows_nowhere_else(secure, r
         secure.popen("admin", "mesos", "events", "-o", "json", stdout=events)
     assert "no project" in refusal(secure, "admin", "secret", "set", "key", "--project=shop")
     secure.mesos("admin", "project", "create", "shop", "ann")
+    secure.mesos("admin", "project", "allow", "shop")  # the registry is on the node's localhost
     assert "projects" in refusal(secure, "bob", "secret", "set", "key", "--project=shop")
     secure.mesos("ann", "secret", "set", "key", "--project=shop", stdin=first)
     look = ("app", "exec", "/shop/web", "sh", "-c", "echo $(id -u) $KEY $(cat /run/secrets/key)")

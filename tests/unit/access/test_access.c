@@ -539,8 +539,6 @@ static void test_node_access_lasts_as_long_as_its_owner(void **state)
     OK(change_project("{'name':'shop','create':true}"));
     OK(change_project("{'name':'wiki','create':true}"));
     OK(change_project("{'name':'shop','node_access':true}"));
-    assert_true(roster_allows_node_access(roster, "project:wiki"));
-    access_confine_projects(a);
     OK(change_project("{'name':'@carla','node_access':true}"));
     assert_int_equal(change_project("{'name':'@ann','node_access':true}"), -ENOENT);
     OK(change_project("{'name':'shop','add':['ann']}"));

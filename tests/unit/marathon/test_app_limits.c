@@ -161,67 +161,6 @@ static void test_an_app_counts_in_the_order_of_jobs(void **state)
     close_cluster(&w);
 }
 
-// Restarts the service on the state as an earlier release left it.
-static void upgrade_from(struct world *w, enum compatibility_level release)
-{
-    world_pass(w, 1);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    char **keys = arena_calloc(arena, w->stored.count + 1, sizeof(*keys)), **end = keys;
-    MAP_FOREACH (&w->stored, entry)
-        if (strcmp(entry->key, "origin") == 0 ||
-            (release == COMPATIBILITY_AS_0_4 && text_starts_with(entry->key, "epoch/")))
-            *end++ = arena_strdup(arena, entry->key);
-    for (; *keys != NULL; keys++)
-        map_remove(&w->stored, *keys);
-    world_crash(w);
-}
-
-static void test_a_limit_of_0_4_counts_only_batch_jobs_until_an_admin_chooses(void **state)
-{
-    struct world w;
-    open_cluster(&w, state);
-    limit(&w, 1);
-    upgrade_from(&w, COMPATIBILITY_AS_0_4);
-    add_app(&w, "ann", 2);
-    assert_int_equal(world_count(&w, "/ann"), 2);
-    world_crash(&w); // the state has an epoch now
-    unsigned first = job(&w, "ann", 1, 0, ""), second = job(&w, "ann", 1, 0, "");
-    change(&w, "{'instances':3}");
-    world_pass(&w, 5);
-    assert_int_equal(world_count(&w, "/ann"), 3);
-    IS(&w, first, "RUNNING");
-    IS(&w, second, "UserLimit");
-
-    w.options.compatibility = COMPATIBILITY_AS_0_5;
-    world_crash(&w);
-    change(&w, "{'instances':4}");
-    world_pass(&w, 5);
-    assert_int_equal(world_count(&w, "/ann"), 3);
-    close_cluster(&w);
-}
-
-static void test_a_limit_of_0_5_still_counts_apps(void **state)
-{
-    struct world w;
-    open_cluster(&w, state);
-    limit(&w, 1);
-    upgrade_from(&w, COMPATIBILITY_AS_0_5);
-    add_app(&w, "ann", 2);
-    assert_int_equal(world_count(&w, "/ann"), 1);
-    close_cluster(&w);
-}
-
-static void test_a_state_of_0_5_is_known_before_its_first_launch(void **state)
-{
-    struct world w;
-    open_cluster(&w, state);
-    limit(&w, 1);
-    as(&w, "zoe", "PUT", "/v1/queue/partitions/p", "{'nodes':['a0']}", 200, "");
-    upgrade_from(&w, COMPATIBILITY_AS_0_4); // it has no epoch, but a partition
-    assert_false(marathon_acts_as_0_4(w.core));
-    close_cluster(&w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,9 +170,6 @@ int main(void)
         cmocka_unit_test(test_an_update_without_headway_gives_its_extra_instance_back),
         cmocka_unit_test(test_an_update_never_exceeds_the_limit_on_gpus),
         cmocka_unit_test(test_an_app_counts_in_the_order_of_jobs),
-        cmocka_unit_test(test_a_limit_of_0_4_counts_only_batch_jobs_until_an_admin_chooses),
-        cmocka_unit_test(test_a_limit_of_0_5_still_counts_apps),
-        cmocka_unit_test(test_a_state_of_0_5_is_known_before_its_first_launch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -113,17 +113,6 @@ static void test_a_host_name_has_one_owner(void **state)
     close_cluster(&w);
 }
 
-static void test_a_name_goes_with_its_www(void **state)
-{
-    struct world w;
-    open_site(&w, state);
-    put(&w, "bob", "b", "'ingress':[{'host':'www.shop.test'}]", 409, "'shop.test', which belongs");
-    put(&w, "ann", "www", "'ingress':[{'host':'www.shop.test'},{'host':'www.a.test'}]", 201, "");
-    put(&w, "bob", "b", "'ingress':[{'host':'a.test'}]", 409, "mesos ingress give a.test");
-    put(&w, "bob", "b", "'ingress':[{'host':'blog.shop.test'}]", 201, "");
-    close_cluster(&w);
-}
-
 static void claim(struct world *w, const char *login, const char *host, int status,
                   const char *words)
 {
@@ -135,8 +124,8 @@ static void test_a_domain_has_one_owner(void **state)
 {
     struct world w;
     open_site(&w, state);
+    as(&w, "zoe", "PUT", "/v2/ingress/old.shop.test/owner/bob", "", 204, "");
     claim(&w, "bob", "old.shop.test", 201, "");
-    w.core->options.has_owned_domains = true;
     claim(&w, "bob", "a.api.shop.test", 409, "mesos ingress give a.api.shop.test --user=bob");
     claim(&w, "bob", "www.shop.test", 409, "'shop.test', which belongs to 'ann'");
     claim(&w, "ann", "api.shop.test", 201, "");
@@ -168,10 +157,6 @@ static void test_a_wildcard_stands_for_its_domain(void **state)
     struct world w;
     open_site(&w, state);
     claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
-    claim_wildcard(&w, "bob", "c.test", 201, "");
-    claim(&w, "ann", "x.c.test", 409, "below '*.c.test'");
-    w.core->options.has_owned_domains = true;
-    claim_wildcard(&w, "bob", "shop.test", 409, "below 'shop.test'");
     claim(&w, "ann", "x.a.test", 201, "");
     claim_wildcard(&w, "bob", "a.test", 409, "above 'x.a.test'");
     claim_wildcard(&w, "bob", "b.test", 201, "");
@@ -189,7 +174,6 @@ static void test_nobody_owns_a_public_suffix(void **state)
     static const char *const names[] = {"co.uk", "com.br", "duckdns.org", "xn--55qx5d.cn", "co.ck"};
     struct world w;
     open_site(&w, state);
-    w.core->options.has_owned_domains = true;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         claim_wildcard(&w, "bob", names[i], 409, "is a public suffix");
         claim(&w, "bob", names[i], 201, "");
@@ -220,7 +204,6 @@ static void test_a_rollback_takes_no_name_in_another_owners_domain(void **state)
 {
     struct world w;
     open_cluster(&w, state);
-    w.core->options.has_owned_domains = true;
     put(&w, "bob", "bob/a", "'ingress':[{'host':'www.a.test'}]", 201, "");
     put(&w, "bob", "bob/a", "'ingress':[],'mem':1000000", 200, "");
     const char *change = FORMAT(&w, "/v2/deployments/%s", json_tree_text(w.json, "deploymentId"));
@@ -235,7 +218,6 @@ static void test_a_projects_people_share_its_domain(void **state)
     struct world w;
     struct roster *parsed;
     open_cluster(&w, state);
-    w.core->options.has_owned_domains = true;
     const char *text =
         requote(&w, "{'version':999,'authorities':['x'],'masters':[{'name':'m','key':'k','address':"
                     "'m:1'}],'accounts':[{'name':'ann','role':'member'},{'name':'bob','role':"
@@ -429,7 +411,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_a_host_name_has_one_owner),
-        cmocka_unit_test(test_a_name_goes_with_its_www),
         cmocka_unit_test(test_a_domain_has_one_owner),
         cmocka_unit_test(test_a_wildcard_stands_for_its_domain),
         cmocka_unit_test(test_nobody_owns_a_public_suffix),

@@ -14,7 +14,7 @@
 
 static void set_limits(struct world *w, const char *limits)
 {
-    bool has_base = limits == NULL || text_starts_with(limits, "standard");
+    bool has_base = text_starts_with(limits, "standard") || text_starts_with(limits, "none");
     w->options.owner_limits = has_base ? limits : FORMAT(w, "none,%s", limits);
     world_store(w);
     world_crash(w);
@@ -69,7 +69,7 @@ static void test_each_kind_of_an_app_is_limited(void **state)
         put_app(&w, "ann", "ann", 3, kinds[i].fields, kinds[i].status, kinds[i].words);
         put_app(&w, "ci", "other", 3, kinds[i].fields, kinds[i].status, "'ann' would have");
         put_app(&w, "ann", "ann", 2, kinds[i].fields, 200, "");
-        set_limits(&w, NULL);
+        set_limits(&w, "none");
         put_app(&w, "ann", "ann", 3, kinds[i].fields, 201, "");
         close_cluster(&w);
     }
@@ -92,7 +92,7 @@ static void test_a_refusal_names_the_setting(void **state)
 static void test_what_an_owner_has_stays_and_can_shrink(void **state)
 {
     struct world w;
-    open_limited(&w, state, NULL);
+    open_limited(&w, state, "none");
     put_app(&w, "ann", "ann", 1, NOWHERE ",'instances':30", 201, "");
     put_app(&w, "ann", "ann", 2, IDLE, 201, "");
     set_limits(&w, "standard,apps=1,instances=10,definitions=1KB,groups=1");
@@ -155,7 +155,7 @@ static void test_rollbacks_stop_at_twice_a_limit(void **state)
 static void test_an_owner_far_above_a_limit_can_roll_a_release_back(void **state)
 {
     struct world w;
-    open_limited(&w, state, NULL);
+    open_limited(&w, state, "none");
     put_app(&w, "ann", "ann", 1, NOWHERE ",'instances':100", 201, "");
     set_limits(&w, "standard,instances=20");
     put_app(&w, "ann", "ann", 1, "'cmd':'other','instances':99", 200, "");
@@ -197,7 +197,7 @@ static void test_the_oldest_versions_go(void **state)
         last = json_tree_text(w.json, "version");
         world_pass(&w, 1);
     }
-    set_limits(&w, NULL);
+    set_limits(&w, "none");
     size_t size = 0;
     MAP_FOREACH (&w.stored, entry)
         if (text_starts_with(entry->key, "version/") || text_starts_with(entry->key, "stack-past/"))
@@ -279,7 +279,7 @@ static void test_the_setting_is_parsed(void **state)
     assert_int_equal(limits.most[LIMIT_ROUTES], 5);
     assert_int_equal(limits.most[LIMIT_APPS], LIMIT_NONE);
     assert_int_equal(limits.most[LIMIT_INSTANCES], 10000);
-    assert_int_equal(owner_limits_parse(NULL, &limits, NULL), 0);
+    assert_int_equal(owner_limits_parse("none", &limits, NULL), 0);
     assert_int_equal(limits.most[LIMIT_INSTANCES], LIMIT_NONE);
     assert_int_equal(limits.most[LIMIT_VOLUMES], 1000);
     for (const char *const *bad = (const char *[]){"route=1", "routes", "routes=-1", "history=1",

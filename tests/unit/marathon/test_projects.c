@@ -93,12 +93,11 @@ static void test_a_forgotten_project_takes_nothing_from_it(void **state)
     close_cluster(&w);
 }
 
-static void test_only_a_projects_namespace_is_reserved(void **state)
+static void test_a_projects_namespace_is_reserved(void **state)
 {
     struct world w;
     open_shop(&w, state);
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/shop/a/web','cmd':'x'}", 403, "project:shop");
-    as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann/x','cmd':'x'}", 201, "");
     as(&w, "cat", "POST", "/v2/volumes", "{'name':'shop.db','size':1}", 403, "project:shop");
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/cat/a/web','cmd':'x'}", 201, "");
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/shop/a/web'," SHOP "," IMAGE "}", 201, "");
@@ -106,12 +105,11 @@ static void test_only_a_projects_namespace_is_reserved(void **state)
     close_cluster(&w);
 }
 
-static void test_personal_groups_keep_a_users_namespace(void **state)
+static void test_a_users_namespace_is_reserved(void **state)
 {
     struct world w;
     open_shop(&w, state);
-    as(&w, "cat", "POST", "/v2/apps", "{'id':'/bob/old','cmd':'x'}", 201, "");
-    w.core->options.has_personal_groups = true;
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/bob/old','cmd':'x','user':'cat'}", 201, "");
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann/x','cmd':'x'}", 403, "belong to 'ann'");
     as(&w, "cat", "POST", "/v2/apps", "{'id':'/ann','cmd':'x'}", 403, "belong to 'ann'");
     as(&w, "cat", "POST", "/v2/volumes", "{'name':'ann.db','size':1}", 403, "belong to 'ann'");
@@ -243,7 +241,6 @@ static void test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed(v
     close_cluster(&w);
 }
 
-// As after adopt-defaults.
 static void test_stored_work_keeps_its_node_access_and_is_named(void **state)
 {
     struct world w;
@@ -285,15 +282,12 @@ static void test_an_owner_keeps_the_dns_names_of_its_group(void **state)
 {
     struct world w;
     open_shop(&w, state);
-    add_id(&w, "cat", "/old-shop/a", 201, "");
-    w.core->options.has_owned_domains = true;
+    as(&w, "zoe", "POST", "/v2/apps", "{'id':'/old-shop/a','cmd':'x','user':'cat'}", 201, "");
     add_id(&w, "cat", "/web-wiki-shop", 403, "project:shop");
     add_id(&w, "cat", "/wiki.shop/web", 403, "project:shop");
     add_id(&w, "cat", "/old-shop/b", 201, "");
     add_id(&w, "cat", "/workshop", 201, "");
     add_id(&w, "cat", "/cat/web-shop", 201, "");
-    add_id(&w, "cat", "/a-bob", 201, "");
-    w.core->options.has_personal_groups = true;
     add_id(&w, "cat", "/b-bob", 403, "'bob'");
     add_id(&w, "bob", "/b-bob", 201, "");
     as(&w, "cat", "POST", "/v1/jobs", "{'id':'bob.backup','run':{'cmd':'x'}}", 403, "'bob'");
@@ -307,14 +301,93 @@ static void test_an_owner_keeps_the_dns_names_of_its_group(void **state)
     close_cluster(&w);
 }
 
+// ---- names from before their owner ----
+
+static void test_work_in_another_owners_namespace_is_named(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    add_id(&w, "cat", "/team/web", 201, "");
+    add_id(&w, "cat", "/db-team", 201, "");
+    add_id(&w, "cat", "/cat/a-team", 201, "");
+    add_id(&w, "zoe", "/lb-team", 201, "");
+    as(&w, "cat", "POST", "/v1/jobs", "{'id':'team.dump','run':{'cmd':'x'}}", 201, "");
+    as(&w, "cat", "POST", "/v2/volumes", "{'name':'team.data','size':1}", 201, "");
+    world_pass(&w, 1);
+    inspection = inspection_new(w.core);
+    NAMES(&w, "");
+    set_project(&w, "'accounts':['ann']},{'name':'team'");
+    NAMES(&w, "name_reserved /team/web, name_reserved /db-team, name_reserved team.dump, "
+              "name_reserved team.data");
+    as(&w, "cat", "DELETE", "/v2/apps/team/web?force=true", "", 200, "");
+    as(&w, "cat", "DELETE", "/v2/apps/db-team?force=true", "", 200, "");
+    as(&w, "cat", "DELETE", "/v1/jobs/team.dump", "", 200, "");
+    world_pass(&w, 1);
+    NAMES(&w, "name_reserved team.data");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void add_site(struct world *w, const char *login, const char *id, const char *fields,
+                     const char *host)
+{
+    as(w, login, "POST", "/v2/apps",
+       FORMAT(w, "{'id':'%s','instances':0,%s,'ingress':[{'host':'%s'}]}", id, fields, host), 201,
+       "");
+}
+
+static void test_a_site_in_another_owners_domain_is_named(void **state)
+{
+    struct world w;
+    open_shop(&w, state);
+    add_site(&w, "cat", "/c", "'cmd':'x'", "cat.a.test");
+    add_site(&w, "ann", "/a", "'cmd':'x'", "ann.a.test");
+    add_site(&w, "zoe", "/z", "'cmd':'x'", "zoe.a.test");
+    as(&w, "zoe", "PUT", "/v2/ingress/a.test/owner/project:shop", "", 204, "");
+    world_pass(&w, 1);
+    inspection = inspection_new(w.core);
+    NAMES(&w, "host_in_other_domain cat.a.test");
+    as(&w, "zoe", "PUT", "/v2/ingress/cat.a.test/owner/cat", "", 204, "");
+    NAMES(&w, "");
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
+static void test_an_ingress_that_trusts_all_clients_is_named(void **state)
+{
+    static const char *const rows[][2] = {
+        {"", "ingress_trusts_clients /lb"},
+        {"'TRUSTED_PROXIES':'0.0.0.0/0,::/0'", "ingress_trusts_clients /lb"},
+        {"'TRUSTED_PROXIES':'10.0.0.0/8'", ""},
+        {"'TRUSTED_PROXIES':''", ""},
+    };
+    struct world w;
+    open_cluster(&w, state);
+    inspection = inspection_new(w.core);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        as(&w, "zoe", "PUT", "/v2/apps/lb?force=true",
+           FORMAT(&w,
+                  "{'cmd':'x','instances':0,'labels':{'MESOS_PACKAGE_INGRESS':'true'},'env':{%s}}",
+                  rows[i][0]),
+           i == 0 ? 201 : 200, "");
+        world_pass(&w, 1);
+        NAMES(&w, rows[i][1]);
+    }
+    inspection = inspection_free(inspection);
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_its_members_act_for_a_project),
         cmocka_unit_test(test_a_project_has_a_members_restrictions_whoever_asks),
         cmocka_unit_test(test_a_forgotten_project_takes_nothing_from_it),
-        cmocka_unit_test(test_only_a_projects_namespace_is_reserved),
-        cmocka_unit_test(test_personal_groups_keep_a_users_namespace),
+        cmocka_unit_test(test_a_projects_namespace_is_reserved),
+        cmocka_unit_test(test_a_users_namespace_is_reserved),
+        cmocka_unit_test(test_work_in_another_owners_namespace_is_named),
+        cmocka_unit_test(test_a_site_in_another_owners_domain_is_named),
+        cmocka_unit_test(test_an_ingress_that_trusts_all_clients_is_named),
         cmocka_unit_test(test_a_guests_image_gets_the_runtime_oci),
         cmocka_unit_test(test_a_pending_job_stops_with_its_submitters_access),
         cmocka_unit_test(test_nothing_starts_for_a_removed_guest),

@@ -287,12 +287,7 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
 
 // ---- the name in output ----
 
-const char *node_shown_name(const struct marathon *m, const struct node *node)
-{
-    return marathon_acts_as_0_4(m) ? node->host : node->name;
-}
-
-// Maps a name or host to the node's shown name. A word that several nodes share maps to itself.
+// Maps a name or host to the node's name. A word that several nodes share maps to itself.
 static void add_word(struct map *by_word, const char *word, const char *shown)
 {
     const char *other = map_get(by_word, word);
@@ -305,8 +300,8 @@ const char *nodes_shown_name(const struct marathon *m, const char *word)
     if (by_word->count == 0) {
         MAP_FOREACH (&m->nodes->by_id, entry) {
             const struct node *node = entry->value;
-            add_word(by_word, node->name, node_shown_name(m, node));
-            add_word(by_word, node->host, node_shown_name(m, node));
+            add_word(by_word, node->name, node->name);
+            add_word(by_word, node->host, node->name);
         }
     }
     const char *shown = map_get(by_word, word);
@@ -327,7 +322,7 @@ const char *instance_node_name(const struct instance *i)
 void instance_put_node_name(const struct instance *i, struct json_writer *w)
 {
     const char *name = instance_node_name(i);
-    if (name != i->host && !marathon_acts_as_0_4(i->marathon))
+    if (name != i->host)
         JSON_KEY_STRING(w, "nodeName", name);
 }
 

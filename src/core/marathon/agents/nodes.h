@@ -89,9 +89,7 @@ bool node_suits(const struct marathon *m, const struct node *node, const struct 
 const char *nodes_tell_unsuited(const struct marathon *m, const struct spec *spec);
 
 // ---- the name in output ----
-// The queue and Slurm's commands call a node by its name, or at level 0.4.0 by its host.
-const char *node_shown_name(const struct marathon *m, const struct node *node);
-// The same for a stored name or host. Returns `word` if it does not mean exactly one node.
+// The name of the node with this stored name or host, or `word` unless exactly one node has it.
 const char *nodes_shown_name(const struct marathon *m, const char *word);
 
 // ---- an instance's node ----

@@ -45,9 +45,9 @@ static void show_state(const struct marathon *m, const struct node *node, struct
         JSON_KEY_BOOL(w, "busy", node->is_busy || !amounts_are_zero(node_allocated(node)));
 }
 
-static void show_machine(const struct marathon *m, const struct node *node, struct json_writer *w)
+static void show_machine(const struct node *node, struct json_writer *w)
 {
-    JSON_KEY_STRING(w, "name", node_shown_name(m, node));
+    JSON_KEY_STRING(w, "name", node->name);
     JSON_KEY_STRING(w, "host", node->host);
     DOC_KEY_OPTIONAL(w, "address", node->address);
     DOC_OPEN_OBJECT(w, "attributes");
@@ -95,7 +95,7 @@ static void show_node(const struct marathon *m, const struct node *node, const c
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "id", node->id);
-    show_machine(m, node, w);
+    show_machine(node, w);
     partitions_put_of_node(m, partitions, node, w);
     show_state(m, node, w);
     DOC_KEY_OPTIONAL(w, "rest", rest);
@@ -114,12 +114,12 @@ static void show_down(const struct marathon *m, const char **partitions, struct 
 {
     size_t count;
     const struct node *nodes = nodes_down(m, &count);
-    if (count == 0 || marathon_acts_as_0_4(m))
+    if (count == 0)
         return;
     DOC_OPEN_ARRAY(w, "down");
     for (size_t i = 0; i < count; i++) {
         json_object_open(w);
-        show_machine(m, &nodes[i], w);
+        show_machine(&nodes[i], w);
         partitions_put_of_node(m, partitions, &nodes[i], w);
         show_window(&nodes[i], w);
         json_object_close(w);

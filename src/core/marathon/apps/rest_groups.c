@@ -556,8 +556,7 @@ static bool roll_back(struct group_wish *wish, const char *time)
                 plan_set_number(change.definition, app->current.spec.instances, c->arena);
         }
         // An old migration may fail on a newer schema, or damage it.
-        change.skips_step = c->marathon->options.rollback_skips_steps &&
-                            change.definition != NULL && change.definition->run_once != NULL &&
+        change.skips_step = change.definition != NULL && change.definition->run_once != NULL &&
                             definition_is_of_stack(change.definition) &&
                             !change_is_unfinished(c->marathon, change.id, entry->value, c->arena);
         add_change(wish, change);

@@ -2,8 +2,8 @@
 //
 // Ids are first come, first served. A member takes a new id only if nothing of another user is in
 // its top-level group, or has its name in the DNS. A top-level group with an owner's namespace as
-// its name is kept for that owner (model/project.h), and with --owned_domains so are the names that
-// ids of that group can have in the DNS.
+// its name is kept for that owner (model/project.h), and so are the names that ids of that group
+// can have in the DNS.
 
 #include "marathon/apps/rest_rights.h"
 
@@ -78,28 +78,47 @@ bool rights_check_group(struct rest_call *c, const char *id)
     return true;
 }
 
-// Checks the ends of the id's name in the DNS that have more than `kept_size` bytes. /shop/web has
-// the name "web-shop", so a name that ends in "-shop" is in the group /shop. The longest end that
-// is a namespace decides.
-static bool check_dns_group(struct rest_call *c, const char *id, const char *owner,
-                            size_t kept_size)
+// Finds the namespace among the ends of the id's name in the DNS that have more than `kept_size`
+// bytes. /shop/web has the name "web-shop", so a name that ends in "-shop" is in the group /shop.
+// The longest end that is a namespace decides. Returns NULL if none is.
+static const char *find_dns_group(const struct roster *roster, const char *id, size_t kept_size,
+                                  struct arena *arena)
 {
-    const struct marathon *m = c->marathon;
-    if (!m->options.has_owned_domains)
-        return true;
-    for (const char *end = names_key(c->arena, id); strlen(end) > kept_size;) {
-        const char *holder = roster_find_namespace_owner(m->options.roster, end);
-        if (text_is_equal(holder, owner))
-            return true;
-        if (owner_is_project(holder) || (holder != NULL && m->options.has_personal_groups))
-            return asker_refuse(c,
-                                "use the id '%s', since its name in the DNS ends in '%s', like "
-                                "those that are kept for '%s'. Choose another id, as below /%s",
-                                id, end, holder, owner_namespace(c->arena, owner));
+    for (const char *end = names_key(arena, id); strlen(end) > kept_size;) {
+        if (roster_find_namespace_owner(roster, end) != NULL)
+            return end;
         end += strcspn(end, "-");
         end += *end == '-';
     }
-    return true;
+    return NULL;
+}
+
+static bool check_dns_group(struct rest_call *c, const char *id, const char *owner,
+                            size_t kept_size)
+{
+    const struct roster *roster = c->marathon->options.roster;
+    const char *end = find_dns_group(roster, id, kept_size, c->arena);
+    if (end == NULL || text_is_equal(roster_find_namespace_owner(roster, end), owner))
+        return true;
+    return asker_refuse(c,
+                        "use the id '%s', since its name in the DNS ends in '%s', like those that "
+                        "are kept for '%s'. Choose another id, as below /%s",
+                        id, end, roster_find_namespace_owner(roster, end),
+                        owner_namespace(c->arena, owner));
+}
+
+void rights_report_id(struct findings *f, const struct app *app)
+{
+    const struct roster *roster = f->marathon->options.roster;
+    const char *owner = app_user(app);
+    if (roster == NULL || app->is_removed || !definition_is_of_members(app->current.definition))
+        return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    if (strcmp(id_top(arena, app->id) + 1, owner_namespace(arena, owner)) == 0)
+        return;
+    const char *end = find_dns_group(roster, app->id, 0, arena);
+    if (end != NULL)
+        member_report_name(f, "app", app->id, owner, roster_find_namespace_owner(roster, end));
 }
 
 // Keeps a top-level group to one owner, also if the member acts for several owners. Otherwise
@@ -140,8 +159,7 @@ static const struct app *find_namesake(struct rest_call *c, struct taken *taken,
             const struct app *app = entry->value;
             bool is_foreign = asker_is_member(c)
                                   ? !text_is_equal(app_user(app), taken->owner)
-                                  : definition_maker(app->current.definition) != NULL ||
-                                        owner_is_project(app_user(app));
+                                  : definition_is_of_members(app->current.definition);
             if (is_foreign)
                 map_put(&taken->names, names_key(c->arena, app->id), entry->value);
         }

@@ -7,6 +7,7 @@
 
 #include "marathon/apps/change.h"
 #include "marathon/state/asker.h"
+#include "marathon/state/findings.h"
 
 bool rights_check_app(struct rest_call *c, const struct app *app); // NULL is fine
 // Call for a definition that a request has. `former` has supplied omitted fields, or is NULL.
@@ -19,6 +20,8 @@ bool rights_check_changes(struct rest_call *c, const struct change *changes, siz
 // Its last part (rest_handover.c): an admin takes no app from its user unawares.
 bool rights_check_handovers(struct rest_call *c, const struct change *changes, size_t count);
 bool rights_check_group(struct rest_call *c, const char *id);
+// Raises a trouble if members have made the app, and its id is now kept for another owner.
+void rights_report_id(struct findings *f, const struct app *app);
 // Returns the one user of all that the deployment changes, before and after; or NULL. Only
 // a member needs to know, so for all others it is NULL.
 const char *deployment_user(const struct rest_call *c, const struct deployment *d);

@@ -487,7 +487,7 @@ static int64_t find_extra_left_ms(const struct app *app)
 // Ends that instance when its time is over. The update then waits for room within the limits.
 static void limit_extra(struct marathon *m, struct app *app)
 {
-    bool is_limited = deployed(app)->plan == PLAN_RESTART && holding_limits_user(m, app_user(app));
+    bool is_limited = deployed(app)->plan == PLAN_RESTART && holding_counts_user(m, app_user(app));
     int64_t left_ms = is_limited ? find_extra_left_ms(app) : INT64_MAX;
     holding_deny_extra(app, left_ms <= 0);
     if (!is_limited || !app_exceeds_limits(app))

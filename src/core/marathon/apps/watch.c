@@ -13,6 +13,8 @@
 #include "marathon/apps/change.h"
 #include "marathon/apps/former.h"
 #include "marathon/apps/once.h"
+#include "marathon/apps/rest_rights.h"
+#include "marathon/ingress/ingress.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
@@ -695,6 +697,8 @@ bool apps_find_troubles(struct findings *f)
         if (owner_is_project(app_user(app)) && !app->is_removed)
             member_report_node_access(f, "app", app->id, app_user(app),
                                       member_find_node_access(app->current.definition));
+        rights_report_id(f, app);
+        ingress_report_app(f, app);
         examine_backup_checks(f, app);
         if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;

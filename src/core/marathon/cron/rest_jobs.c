@@ -158,11 +158,11 @@ static bool check_lost_parent(struct rest_call *c, const Marathon__Job *definiti
     return false;
 }
 
-// With --owned_domains, new ids like "ann.backup" are kept for ann, as the names of volumes are.
+// New ids like "ann.backup" are kept for ann, as the names of volumes are.
 static bool check_namespace(struct rest_call *c, const Marathon__Job *definition)
 {
     const char *id = definition->id;
-    return !c->marathon->options.has_owned_domains || job_find(c->marathon, id) != NULL ||
+    return job_find(c->marathon, id) != NULL ||
            asker_check_dotted_name(c, definition->run->user, id);
 }
 

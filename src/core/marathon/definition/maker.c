@@ -3,6 +3,7 @@
 #include "marathon/definition/maker.h"
 
 #include "base/mem.h"
+#include "model/project.h"
 #include "wire/wire.h"
 
 const char *definition_user(const Marathon__App *definition)
@@ -13,6 +14,12 @@ const char *definition_user(const Marathon__App *definition)
 const char *definition_maker(const Marathon__App *definition)
 {
     return definition_find_text(definition->labels, definition->n_labels, MAKER_LABEL);
+}
+
+bool definition_is_of_members(const Marathon__App *definition)
+{
+    const char *user = definition_user(definition);
+    return user != NULL && (definition_maker(definition) != NULL || owner_is_project(user));
 }
 
 void maker_set(struct arena *arena, Marathon__TextEntry ***labels, size_t *count,

@@ -12,6 +12,8 @@
 // Returns NULL if it names no user, or is a pod, whose executor runs as mesos-marathon's user.
 const char *definition_user(const Marathon__App *definition);
 const char *definition_maker(const Marathon__App *definition); // NULL: no member has made it
+// Whether a member has made it, or it is a project's, which has no such label.
+bool definition_is_of_members(const Marathon__App *definition);
 // Sets that label in a copy of the list. A `principal` of NULL removes it.
 void maker_set(struct arena *arena, Marathon__TextEntry ***labels, size_t *count,
                const char *principal);

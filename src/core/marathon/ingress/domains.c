@@ -6,10 +6,13 @@
 
 #include <stdlib.h>
 
+#include "auth/roster.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/definition/maker.h"
 #include "marathon/ingress/parts.h"
 #include "marathon/state/asker.h"
+#include "marathon/state/findings.h"
 #include "model/project.h"
 #include "public_suffixes.h" // made by embed_suffixes.py
 
@@ -29,17 +32,11 @@ static bool is_public_suffix(const char *domain)
            (IS_LISTED(dot + 1, wildcard_suffixes) && !IS_LISTED(domain, exceptions));
 }
 
-// A public suffix covers nothing. Without --owned_domains, NAME covers only www.NAME, as in
-// 0.5.0, and *.NAME, which matches that.
-const char *domain_above(const struct marathon *m, const char *name)
+// A public suffix covers nothing.
+const char *domain_above(const char *name)
 {
     const char *dot = strchr(name, '.');
-    if (dot == NULL)
-        return NULL;
-    bool is_covered = m->options.has_owned_domains
-                          ? !is_public_suffix(dot + 1)
-                          : text_starts_with(name, "www.") || name[0] == '*';
-    return is_covered ? dot + 1 : NULL;
+    return dot != NULL && !is_public_suffix(dot + 1) ? dot + 1 : NULL;
 }
 
 struct below {
@@ -55,7 +52,7 @@ static void index_hosts(struct rest_call *c, struct map *index)
         const char *name = entry->key;
         if (host_has_lapsed(c->marathon, entry->value))
             continue;
-        while ((name = domain_above(c->marathon, name)) != NULL) {
+        while ((name = domain_above(name)) != NULL) {
             struct below *one = arena_zalloc(c->arena, sizeof(*one));
             *one = (struct below){entry->value, map_put(index, name, one)};
         }
@@ -68,23 +65,30 @@ static const struct host *find_record(const struct marathon *m, const char *name
     return host != NULL && !host_has_lapsed(m, host) ? host : NULL;
 }
 
-// Returns the record that covers the names below the domain, or NULL.
-static const struct host *find_cover(struct rest_call *c, const char *domain)
+// Returns the nearest record that covers the name, or NULL.
+static const struct host *find_cover(const struct marathon *m, const char *name)
 {
-    const struct host *host = find_record(c->marathon, domain);
-    return host != NULL ? host : find_record(c->marathon, arena_printf(c->arena, "*.%s", domain));
+    const struct host *host = NULL;
+    while (host == NULL && (name = domain_above(name)) != NULL) {
+        AUTO_FREE char *wildcard = mem_printf("*.%s", name);
+        host = find_record(m, name) ?: find_record(m, wildcard);
+    }
+    return host;
+}
+
+static bool is_shared(const struct host *host)
+{
+    return host->is_given || !owner_is_project(host->owner);
 }
 
 // Returns whether the asker may claim a name in this domain. She may use her owner's domain for her
 // other owners too, but a project's only if an admin gave it, since people leave projects.
 static bool consents(const struct rest_call *c, const struct host *host, const struct claim *claim)
 {
-    if (!c->marathon->options.has_owned_domains)
-        return host_admits(host, claim);
     if (!asker_is_member(c))
         return true;
-    bool is_shared = host->is_given || !owner_is_project(host->owner);
-    return asker_owns(c, host->owner) && (is_shared || text_is_equal(host->owner, claim->owner));
+    return asker_owns(c, host->owner) &&
+           (is_shared(host) || text_is_equal(host->owner, claim->owner));
 }
 
 static bool refuse(struct rest_call *c, const char *id, const struct claim *claim,
@@ -101,7 +105,7 @@ static bool refuse(struct rest_call *c, const char *id, const struct claim *clai
 static bool check_new_name(struct rest_call *c, const char *id, const struct claim *claim,
                            struct map *index)
 {
-    const struct host *above = NULL;
+    const struct host *above = find_cover(c->marathon, claim->host);
     const char *name = claim->host, *domain = ingress_wildcard_domain(name);
     if (domain != NULL && is_public_suffix(domain) && asker_is_member(c)) {
         marathon_answer_error(c->answer, 409,
@@ -110,11 +114,6 @@ static bool check_new_name(struct rest_call *c, const char *id, const struct cla
                               id, domain, name, claim_tell_remedy(claim, c->arena));
         return false;
     }
-    if (!c->marathon->options.has_owned_domains &&
-        strchr(name, '.') != NULL) // a wildcard counts even so
-        above = find_record(c->marathon, arena_printf(c->arena, "*%s", strchr(name, '.')));
-    while (above == NULL && (name = domain_above(c->marathon, name)) != NULL)
-        above = find_cover(c, name);
     if (above != NULL && !consents(c, above, claim))
         return refuse(c, id, claim, "below", above);
     if (index->count == 0)
@@ -134,6 +133,36 @@ bool ingress_check_domains(struct rest_call *c, const Marathon__App *definition,
             !check_new_name(c, definition->id, one, index))
             return false;
     return true;
+}
+
+// Whether some member acts for both owners, and so could have claimed the name.
+static bool have_common_member(const struct roster *roster, const char *owner, const char *other)
+{
+    WIRE_FOREACH (roster_message(roster), accounts, account) {
+        struct standing standing = roster_find_standing(roster, account->name);
+        if (standing.rank == RANK_MEMBER && standing_acts_for(standing, owner) &&
+            standing_acts_for(standing, other))
+            return true;
+    }
+    return false;
+}
+
+void domains_report_host(struct findings *f, const struct host *host)
+{
+    const struct roster *roster = f->marathon->options.roster;
+    bool is_of_members = false;
+    if (roster == NULL || host->is_given)
+        return;
+    MAP_FOREACH (&host->apps, entry)
+        is_of_members |= definition_is_of_members(((struct app *)entry->value)->current.definition);
+    const struct host *above = is_of_members ? find_cover(f->marathon, host->name) : NULL;
+    if (above == NULL || strcmp(above->owner, host->owner) == 0)
+        return;
+    f->looks -= (int64_t)roster_message(roster)->n_accounts;
+    if (!is_shared(above) || !have_common_member(roster, host->owner, above->owner))
+        findings_raise(f, &(struct trouble){TROUBLE_HOST_IN_OTHER_DOMAIN, host->name,
+                                            .user = host->owner,
+                                            .values = {host->owner, above->name, above->owner}});
 }
 
 void domains_warn_of_others(struct rest_call *c, const char *name, const char *owner)

@@ -179,7 +179,7 @@ static void mark_domains_in_use(struct marathon *m)
     MAP_FOREACH (&m->ingress->hosts, entry) {
         const struct host *host = entry->value;
         const char *name = host->name;
-        while (host->apps.count > 0 && (name = domain_above(m, name)) != NULL) {
+        while (host->apps.count > 0 && (name = domain_above(name)) != NULL) {
             struct host *domain = map_get(&m->ingress->hosts, name);
             if (domain != NULL)
                 domain->covers_used_name = true;
@@ -208,8 +208,7 @@ void ingress_follow_apps(struct marathon *m)
         for (struct claim *one = claims_read(m, definition, arena); one != NULL; one = one->next)
             grant(m, app, one);
     }
-    if (m->options.has_owned_domains)
-        mark_domains_in_use(m);
+    mark_domains_in_use(m);
     MAP_FOREACH (&m->ingress->hosts, entry) {
         struct host *host = entry->value;
         bool is_unused = host->apps.count == 0 && !host->covers_used_name;

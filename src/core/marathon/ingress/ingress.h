@@ -28,6 +28,8 @@ void ingress_follow_apps(struct marathon *m);
 
 void ingress_show_app(const struct app *app, struct json_writer *w); // its `ingressState`, if any
 bool ingress_find_troubles(struct findings *f);                      // a findings_fn
+// Raises a trouble if the app is an ingress that trusts the forwarding headers of every client.
+void ingress_report_app(struct findings *f, const struct app *app);
 void rest_ingress(struct rest_call *c);
 
 extern const struct stored_kind stored_ingress_host, stored_ingress_account;

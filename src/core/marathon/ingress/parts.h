@@ -28,7 +28,7 @@ struct host {
     int64_t refilled_at; // when the CA will have forgotten the renewals that people asked for
     // Not stored.
     struct map apps;                    // id -> struct app: those that name it, and may
-    bool covers_used_name;              // with --owned_domains: an app names a host below it
+    bool covers_used_name;              // an app names a host below it
     int64_t forced_count, forced_since; // limit a member's renewals
 };
 
@@ -82,7 +82,9 @@ struct host_route *host_list_routes(const struct host *host, struct arena *arena
 
 // ---- domains.c ----
 // Returns the end of `name` that is the next domain to cover it, or NULL.
-const char *domain_above(const struct marathon *m, const char *name);
+const char *domain_above(const char *name);
+// Raises a trouble if members use the name in another owner's domain, with nobody's consent.
+void domains_report_host(struct findings *f, const struct host *host);
 void domains_warn_of_others(struct rest_call *c, const char *name, const char *owner); // below it
 
 // ---- balancers.c ----

@@ -209,6 +209,20 @@ static void find_trouble(struct findings *f, const struct host *host)
     findings_raise(f, &trouble);
 }
 
+void ingress_report_app(struct findings *f, const struct app *app)
+{
+    const Marathon__App *definition = app->current.definition;
+    if (!map_has(&f->marathon->ingress->installed, app->id))
+        return;
+    bool trusts_all = true; // as a package does that lacks the option
+    WIRE_FOREACH (definition, env, one)
+        if (strcmp(one->key, "TRUSTED_PROXIES") == 0)
+            trusts_all = one->value->text != NULL && strstr(one->value->text, "0.0.0.0/0") != NULL;
+    if (trusts_all)
+        findings_raise(f, &(struct trouble){TROUBLE_INGRESS_TRUSTS_CLIENTS, app->id,
+                                            .user = findings_user(f, app_user(app))});
+}
+
 bool ingress_find_troubles(struct findings *f)
 {
     balancers_prune(f->marathon);
@@ -217,6 +231,7 @@ bool ingress_find_troubles(struct findings *f)
         if (entry == NULL)
             return true;
         find_trouble(f, entry->value);
+        domains_report_host(f, entry->value);
     }
     return false;
 }

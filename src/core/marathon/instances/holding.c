@@ -24,14 +24,9 @@ bool holding_counts_user(const struct marathon *m, const char *user)
     return strcmp(user, m->options.user) != 0;
 }
 
-bool holding_limits_user(const struct marathon *m, const char *user)
-{
-    return holding_counts_user(m, user) && !marathon_acts_as_0_4(m);
-}
-
 double holding_find_auto_limit(const struct marathon *m, const char *user)
 {
-    bool has_limit = holding_limits_user(m, user) &&
+    bool has_limit = holding_counts_user(m, user) &&
                      m->fleet->listener->find_allowance(m, user).of[ROOM_MEM] != INT64_MAX;
     return has_limit ? 0 : (double)(m->options.auto_mem_limit >> 20);
 }
@@ -39,7 +34,7 @@ double holding_find_auto_limit(const struct marathon *m, const char *user)
 static const char *find_user(const struct app *app)
 {
     const char *user = app->current.spec.user;
-    return !app->owner->is_planned && holding_limits_user(app->marathon, user) ? user : NULL;
+    return !app->owner->is_planned && holding_counts_user(app->marathon, user) ? user : NULL;
 }
 
 // What all instances of the app hold if they have that version.

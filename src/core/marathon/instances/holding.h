@@ -12,11 +12,9 @@
 #include "marathon/instances/amounts.h"
 #include "marathon/instances/app.h"
 
-// Returns whether partitions apply to that user's apps, cron jobs and frameworks. They do not apply
-// to the cluster's own services. `user` may be NULL.
+// Returns whether partitions, her limits and her share apply to that user's apps, cron jobs and
+// frameworks. They do not apply to the cluster's own services. `user` may be NULL.
 bool holding_counts_user(const struct marathon *m, const char *user);
-// The same for her limits and her share.
-bool holding_limits_user(const struct marathon *m, const char *user);
 // Returns the MB that the user's apps with `autoMem` may use without reserving them. Her limit on
 // memory counts only what is reserved, so with such a limit the result is 0.
 double holding_find_auto_limit(const struct marathon *m, const char *user);

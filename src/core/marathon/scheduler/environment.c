@@ -131,14 +131,12 @@ static void set_own(struct variables *v, const struct launch *l, const char *tas
     set_labels(v, app->labels, app->n_labels, &labels);
 }
 
-// Sets the variables that ask the agent for pipes, log rotation and DNS names. Packages get no DNS
+// Sets the variables that ask the agent for log rotation and DNS names. Packages get no DNS
 // names: they need none, and Kubernetes needs the node's own resolver.
 static void set_wishes(struct variables *v, const struct launch *l)
 {
     const struct marathon_options *options = &l->instance->marathon->options;
     const Marathon__App *app = l->version->definition;
-    if (marathon_acts_as_0_4(l->instance->marathon) && !runtime_is_oci(app->container))
-        variables_set(v, TASK_PIPES_VARIABLE, "0");
     if (!l->instance->app->owner->is_lasting)
         return;
     if (options->app_log_size > 0) {

@@ -266,6 +266,28 @@ void member_report_node_access(struct findings *f, const char *noun, const char 
                                         .values = {noun, access, project_from_owner(owner)}});
 }
 
+void member_report_name(struct findings *f, const char *noun, const char *id, const char *owner,
+                        const char *holder)
+{
+    if (holder == NULL || text_is_equal(holder, owner) ||
+        !roster_is_members_owner(f->marathon->options.roster, owner))
+        return;
+    AUTO_FREE char *key = mem_printf("%s %s", noun, id);
+    findings_raise(f, &(struct trouble){TROUBLE_NAME_RESERVED, id, key, .user = owner,
+                                        .values = {noun, owner, holder}});
+}
+
+void member_report_dotted_name(struct findings *f, const char *noun, const char *name,
+                               const char *owner)
+{
+    const char *dot = strchr(name, '.');
+    if (dot == NULL)
+        return;
+    AUTO_FREE char *space = mem_strndup(name, (size_t)(dot - name));
+    member_report_name(f, noun, name, owner,
+                       roster_find_namespace_owner(f->marathon->options.roster, space));
+}
+
 static const char *find_unallowed_access(struct rest_call *c, const Marathon__App *app)
 {
     const char *owner = definition_user(app), *found = member_find_node_access(app);
@@ -290,8 +312,6 @@ static bool has_new_memory_limit(const struct rest_call *c, const Marathon__App 
     if (app->auto_mem)
         return app->resource_limits->mem >
                holding_find_auto_limit(c->marathon, definition_user(app));
-    if (marathon_acts_as_0_4(c->marathon))
-        return false;
     if (stored == NULL || !WIRE_GET(stored->resource_limits, has_mem) ||
         !text_is_equal(definition_user(stored), definition_user(app)))
         return true;

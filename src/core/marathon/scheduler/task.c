@@ -430,8 +430,7 @@ static void add_ready_page(const Marathon__IngressRoute *route, int port, Mesos_
 static void add_ready_ports(const struct launch *l, Mesos__V1__Labels *labels, struct arena *arena)
 {
     const Marathon__App *app = l->version->definition;
-    bool needs_page = l->instance->app->marathon->options.requests_before_ready &&
-                      app->n_health_checks == 0 && app->n_readiness_checks == 0;
+    bool needs_page = app->n_health_checks == 0 && app->n_readiness_checks == 0;
     AUTO_BUF struct buf ports = BUF_INIT;
     WIRE_FOREACH (app, ingress, route) {
         int at = ingress_route_port_index(app, route);

@@ -76,8 +76,7 @@ bool asker_check_namespace(struct rest_call *c, const char *user, const char *sp
                            const char *name)
 {
     const char *holder = roster_find_namespace_owner(c->marathon->options.roster, space);
-    bool is_reserved = owner_is_project(holder) || c->marathon->options.has_personal_groups;
-    if (!asker_is_member(c) || holder == NULL || !is_reserved || text_is_equal(holder, user))
+    if (!asker_is_member(c) || holder == NULL || text_is_equal(holder, user))
         return true;
     marathon_answer_error(
         c->answer, 403, "'%s' may not use '%s': names below '%s' belong to '%s'. %s", user, name,

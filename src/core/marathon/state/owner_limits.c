@@ -89,7 +89,7 @@ int owner_limits_parse(const char *text, struct owner_limits *ret_limits, struct
     struct owner_limits limits = {0};
     for (size_t kind = 0; kind < LIMIT_COUNT; kind++)
         limits.most[kind] = -1;
-    bool has_base = text == NULL;
+    bool has_base = false;
     for (char *rest = copy, *item; (item = strsep(&rest, ", ")) != NULL;) {
         limits.is_standard |= strcmp(item, STANDARD) == 0;
         if (strcmp(item, STANDARD) == 0 || strcmp(item, NONE) == 0)
@@ -112,8 +112,7 @@ int owner_limits_parse(const char *text, struct owner_limits *ret_limits, struct
 // Appends the present setting, with a place for a new amount of that row.
 static void put_setting(const struct marathon *m, const struct row *row, struct buf *out)
 {
-    AUTO_FREE char *copy =
-        mem_strdup(m->options.owner_limits != NULL ? m->options.owner_limits : NONE);
+    AUTO_FREE char *copy = mem_strdup(m->options.owner_limits);
     for (char *rest = copy, *item; (item = strsep(&rest, ", ")) != NULL;)
         if (item[0] != '\0' &&
             !(text_starts_with(item, row->name) && item[strlen(row->name)] == '='))

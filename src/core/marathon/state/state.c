@@ -40,9 +40,3 @@ void marathon_call(struct marathon *m, Mesos__V1__Scheduler__Call *call,
     call->type = type;
     m->effects.call(m->ctx, call);
 }
-
-bool marathon_acts_as_0_4(const struct marathon *m)
-{
-    enum compatibility_level level = m->options.compatibility;
-    return level == COMPATIBILITY_OF_STATE ? m->is_from_0_4 : level == COMPATIBILITY_AS_0_4;
-}

@@ -30,7 +30,6 @@ struct marathon {
     uint64_t roster_version; // that the last step has followed
     // The store.
     bool is_recovered;    // the stored state has been loaded
-    bool is_from_0_4;     // it came from release 0.4.0 or earlier, and not by way of 0.5.0
     struct map unwritten; // key -> struct stored_kind: to be written at the end of the step
     // The master.
     char *framework_id;   // "" while there is none

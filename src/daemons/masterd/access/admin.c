@@ -539,10 +539,7 @@ static void serve_projects(void *ctx, struct http_request *r)
                                 &change)) {
         buf_puts(&what, "change the project ");
         wire_json_encode(&change->base, &what);
-        int result = access_change_project(s->core, change, &err);
-        if (result == 0 && s->server->confines_projects)
-            access_confine_projects(s->core);
-        finish_change(s, r, result, &err, what.data);
+        finish_change(s, r, access_change_project(s->core, change, &err), &err, what.data);
     }
 }
 

@@ -427,10 +427,6 @@ void master_access_begin(struct master_server *server)
     } else if (s->founding != NULL) {
         remove_founding(s);
     }
-    if (server->confines_projects) {
-        access_confine_projects(s->core);
-        access_commit(s);
-    }
     access_give_up_removed_agents(s);
     access_settings_load(s);
     s->founding = NULL;

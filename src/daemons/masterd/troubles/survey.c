@@ -5,6 +5,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "api/locking.h"
+#include "api/router.h"
 #include "api/understood.h"
 #include "base/host.h"
 #include "base/mem.h"
@@ -61,6 +63,11 @@ static const char *name_node(void *ctx, const char *host)
     return NULL;
 }
 
+static bool may_be_root(const void *acls, const char *login)
+{
+    return acls_allow(acls, login, ACTION_RUN_TASK, "root", NULL);
+}
+
 static void go_on(struct env_hook *hook, struct instant now)
 {
     struct master_troubles *t = CONTAINER_OF(hook, struct master_troubles, step);
@@ -76,6 +83,8 @@ static void go_on(struct env_hook *hook, struct instant now)
         t->hides_paths = troubles_peers_must_hide(t);
         checkup_hide_paths(t->checkup, t->hides_paths);
         checkup_raise(t->checkup, t->set, t->name, false);
+        api_locking_judge_logins(server->router, may_be_root, server->router->acls, t->set, t->name,
+                                 "mesos-master");
         troubles_masters_judge(t, now);
         if (server->recovered)
             judge_leader(t, now);
@@ -253,7 +262,7 @@ void master_troubles_new(struct master_server *server, const struct master_serve
                                                        .unit = "mesos-master",
                                                        .work_dir = options->move.work_dir});
     const struct master_flags *flags = options->flag_values;
-    if (flags != NULL && flags->backup_dir != NULL && flags->backup_dir[0] != '\0')
+    if (flags != NULL && flags->backup_dir[0] != '\0')
         t->backup_flags = flags;
     troubles_alerts_new(t, flags);
     troubles_peers_begin(t);

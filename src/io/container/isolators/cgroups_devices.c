@@ -359,7 +359,7 @@ const struct isolator isolator_gpu_devices = {
     .enter = enter_for_gpus,
 };
 
-// ---- --isolate_gpus ----
+// ---- every node with GPUs ----
 
 // Version 1 needs a further hierarchy, and so a new driver. A failure may leave no driver.
 static int add_controller(struct containerizer *c, struct error *err)
@@ -394,6 +394,33 @@ int gpus_isolate(struct containerizer *c, struct error *err)
         isolation_add(&c->isolation, "gpu/devices", NULL);
         return 0;
     }
-    log_warning("Tasks can open each other's GPUs, despite --isolate_gpus: %s", why.text);
+    log_warning("Tasks can open each other's GPUs: %s", why.text);
     return c->driver != NULL ? 0 : cgroup_driver_new(&c->options, former, false, &c->driver, err);
+}
+
+// With version 2, a container that an agent without the isolator has started has no program.
+static bool has_device_rules(const struct cgroup *cgroup)
+{
+    if (cgroup == NULL || !cgroup_driver_has(cgroup->driver, CGROUP_DEVICES))
+        return false;
+    if (cgroup->driver->ops->version == 1)
+        return true;
+    uint32_t ids[ATTACHED_MAX];
+    AUTO_CLOSE int fd =
+        openat(cgroup->driver->bases[0].fd, cgroup->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 || list_attached(fd, ids) > 0; // without its directory, it has just ended
+}
+
+size_t gpus_count_unisolated(const struct containerizer *c)
+{
+    size_t count = 0;
+    if (containerizer_gpu_count(c) == 0)
+        return 0;
+    MAP_FOREACH (&c->containers, entry) {
+        const struct container *one = entry->value;
+        // An image has only the device files of its own GPUs.
+        count += one->state == CONTAINER_RUNNING && one->parent == NULL && !one->has_root &&
+                 !one->spec->is_docker && !has_device_rules(one->cgroup);
+    }
+    return count;
 }

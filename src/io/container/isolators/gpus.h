@@ -47,3 +47,5 @@ size_t gpus_of_others(const struct container *container,
 // Adds the isolator gpu/devices if the node has GPUs, or logs why the node cannot. Call it before
 // the recovery. It fails only if the agent has lost its cgroups.
 int gpus_isolate(struct containerizer *c, struct error *err);
+// Counts the running containers that can open GPUs which they do not have.
+size_t gpus_count_unisolated(const struct containerizer *c);

@@ -36,7 +36,7 @@
     ROW(docker_runtime, "Applies an image's entry point and environment (always on)")              \
     ROW(docker_volume, "Mounts volumes of Docker's volume drivers")                                \
     ROW(filesystem_linux, "Mounts host volumes, in a mount namespace")                             \
-    ROW(job_shm, "Gives a job its own /dev/shm, with --private_job_shm (always on)")               \
+    ROW(job_shm, "Gives a job its own /dev/shm (always on)")                                       \
     ROW(gpu_nvidia, "Gives containers whole NVIDIA GPUs, by the resource 'gpus'")                  \
     ROW(gpu_numbers, "Tells a task its GPUs, unless --no-gpu_variables (always on)")               \
     ROW(filesystem_posix, "Links persistent volumes into the sandbox (always on)")                 \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// With --private_job_shm, a batch job gets an empty /dev/shm on each of its nodes. Its steps, ranks
+// A batch job gets an empty /dev/shm on each of its nodes. Its steps, ranks
 // and sessions there are in its mount namespace, so they share it. The kernel frees it with the
 // job's last process, so nothing has to be deleted.
 
@@ -31,7 +31,7 @@ static bool uses_nodes_shm(const struct container *container)
 static bool is_wanted(const struct container *container)
 {
     const struct container_spec *spec = container->spec;
-    if (!container->owner->options.private_job_shm || !spec->is_command_task || spec->is_docker ||
+    if (!container->owner->gives_job_shm || !spec->is_command_task || spec->is_docker ||
         container_wants_image(container) != NULL)
         return false;
     if (spec->info != NULL && spec->info->linux_info != NULL &&
@@ -42,15 +42,14 @@ static bool is_wanted(const struct container *container)
            !uses_nodes_shm(container);
 }
 
-// Only warns if the agent cannot mount, since the flag is a default of clusters.
+// An agent that cannot mount runs jobs all the same.
 static int start(struct containerizer *c, struct error *err)
 {
     struct error why = {.text = "It has no " SHM};
     (void)err;
-    if (c->options.private_job_shm && (access(SHM, F_OK) < 0 || features_try_mounts(c, &why) < 0)) {
-        log_warning("Jobs get no " SHM " of their own on this node: %s", why.text);
-        c->options.private_job_shm = false;
-    }
+    c->gives_job_shm = access(SHM, F_OK) == 0 && features_try_mounts(c, &why) == 0;
+    if (!c->gives_job_shm)
+        log_info("Jobs get no " SHM " of their own on this node: %s", why.text);
     return 0;
 }
 

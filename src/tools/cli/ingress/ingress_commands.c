@@ -189,10 +189,9 @@ const struct cli_command cli_ingress_commands[] = {
      .run = free_name},
     {.name = "ingress give",
      .summary = "Give a host name or a domain to a project or user.",
-     .help =
-         "Only an admin can. The former owner's apps keep running, but get no more requests "
-         "for that name. With the setting owned_domains, the new owner also gets the free names "
-         "below it. The name is free again after 30 days without use.",
+     .help = "Only an admin can. The former owner's apps keep running, but get no more requests "
+             "for that name. The new owner also gets the free names "
+             "below it. The name is free again after 30 days without use.",
      .words = {ONE("HOST", CLI_TEXT)},
      .flags = {AT_SERVICE,
                {0, "project", "NAME", "Give it to this project. Default: $MESOS_PROJECT.", NULL, 0},

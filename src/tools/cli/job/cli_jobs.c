@@ -13,7 +13,6 @@
 #include "cli/frame/shared/cli_owner.h"
 #include "cli/frame/shared/cli_parts.h"
 #include "cli/job/cli_runs.h"
-#include "model/compatibility.h"
 #include "remote/cli_log.h"
 #include "remote/cli_progress.h"
 #include "remote/cli_service.h"
@@ -203,16 +202,6 @@ static void put_pending(struct cli *cli, const struct json_tree *job)
     }
 }
 
-static bool has_batch_jobs_in_json(struct cli *cli)
-{
-    struct json_tree *info;
-    struct error ignored;
-    if (cli_has_flag(cli, "cron") || cli_has_flag(cli, "all"))
-        return !cli_has_flag(cli, "cron");
-    return cli_app_ask(cli, "GET", "/v2/info", NULL, &info, &ignored) != 0 ||
-           !cli_app_has_feature(info, COMPATIBILITY_0_4_FEATURE);
-}
-
 int cli_job_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"JOB", CLI_COLUMN_TEXT},
@@ -228,7 +217,7 @@ int cli_job_list(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        if (has_batch_jobs_in_json(cli))
+        if (!cli_has_flag(cli, "cron"))
             cli_run_add_active(cli, jobs);
         cli_app_put_json(cli, jobs);
         return 0;

@@ -28,11 +28,6 @@ static bool is_in_project(const struct json_tree *account, const struct json_tre
                          json_tree_text(project, "name"));
 }
 
-static bool has_node_access(const struct json_tree *project)
-{
-    return !json_tree_has(project, "node_access") || json_tree_is_true(project, "node_access");
-}
-
 static struct json_tree *describe(struct arena *arena, const struct json_tree *roster,
                                   const struct json_tree *project)
 {
@@ -48,7 +43,8 @@ static struct json_tree *describe(struct arena *arena, const struct json_tree *r
     json_tree_set(row, "user", json_tree_new(arena, JSON_TREE_TEXT, project_to_owner(arena, name)));
     json_tree_set(row, "people", people);
     json_tree_set(row, "service_accounts", logins);
-    json_tree_set(row, "node_access", json_tree_new_bool(arena, has_node_access(project)));
+    json_tree_set(row, "node_access",
+                  json_tree_new_bool(arena, json_tree_is_true(project, "node_access")));
     return row;
 }
 
@@ -65,7 +61,7 @@ static void tell_node_access(const struct json_tree *roster)
 {
     AUTO_BUF struct buf names = BUF_INIT;
     JSON_TREE_FOREACH (json_tree_get(roster, "projects"), project)
-        if (has_node_access(project) && !json_tree_is_true(project, "is_deleted"))
+        if (json_tree_is_true(project, "node_access") && !json_tree_is_true(project, "is_deleted"))
             buf_printf(&names, " %s", json_tree_text(project, "name"));
     JSON_TREE_FOREACH (json_tree_get(roster, "accounts"), guest)
         if (json_tree_is_true(guest, "node_access"))

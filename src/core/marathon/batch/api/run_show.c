@@ -90,7 +90,7 @@ static void show_place(const struct run *run, uint32_t position, struct json_wri
     if (e->state == ELEMENT_PENDING || e->started_at == 0)
         return;
     const char *hosts = at + size, *names = show_list("hosts", hosts, w);
-    if (*hosts != '\0' && !marathon_acts_as_0_4(run->marathon)) {
+    if (*hosts != '\0') {
         if (*names != '\0')
             show_list("nodeNames", names, w);
         else

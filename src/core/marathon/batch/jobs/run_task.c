@@ -66,8 +66,7 @@ static void set_ranks(struct making *t)
     for (uint32_t rank = 0; rank < t->run->nodes; rank++) {
         const char *comma = rank > 0 ? "," : "";
         buf_printf(&hosts, "%s%s", comma, i->host);
-        buf_printf(&names, "%s%s", comma,
-                   marathon_acts_as_0_4(i->marathon) ? i->host : instance_node_name(i));
+        buf_printf(&names, "%s%s", comma, instance_node_name(i));
         buf_printf(&ips, "%s%s", comma, i->agent_ip != NULL ? i->agent_ip : i->host);
         if (i->port_count > 0)
             buf_printf(&ports, "%s%d", comma, i->ports[0]);
@@ -101,8 +100,6 @@ static void set_variables(struct making *t)
     set_ranks(t);
     if (run->marathon->options.roster != NULL)
         set(t, "MESOS_JOB_SECURE", "1");
-    if (run->marathon->options.names_slurm_nodes)
-        set(t, "MESOS_JOB_USES_NAMES", "1");
     if (run->overtime_s > 0)
         set(t, TASK_GRACE_AT_OOM_VARIABLE, "1");
     if (run->nodes > 1)
@@ -600,8 +597,7 @@ void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, s
     // One request to the registry serves all its tasks.
     if ((run->indices.count > 1 || run->nodes > 1) && app_lacks_digest(i->app, launch->version))
         task->container->mesos->image->cached = false;
-    if (oci == NULL && WIRE_GET(task->container, mesos) != NULL && t.command->value == NULL &&
-        !marathon_acts_as_0_4(run->marathon)) {
+    if (oci == NULL && WIRE_GET(task->container, mesos) != NULL && t.command->value == NULL) {
         WIRE_RESERVE(arena, t.command->environment, variables, 1);
         set(&t, IMAGE_CMD_VARIABLE, IMAGE_CMD_REPLACE);
     }

@@ -27,7 +27,7 @@ static void count_holdings(struct marathon *m)
     size_t count;
     struct node_user *users = nodes_framework_users(m, &count);
     for (size_t i = 0; i < count; i++) {
-        if (!holding_limits_user(m, users[i].name))
+        if (!holding_counts_user(m, users[i].name))
             continue;
         map_put(&found, users[i].name, &users[i]);
         share_set_frameworks(m, share_get(m, users[i].name), users[i].held);
@@ -79,7 +79,7 @@ static void add_account(const struct marathon *m, struct account *account, limit
     for (size_t i = 0; i < account->user_count; i++) {
         const struct share *user = account->users[i];
         by_frameworks = amounts_sum(by_frameworks, user->by_frameworks);
-        if (holding_limits_user(m, user->name))
+        if (holding_counts_user(m, user->name))
             WIRE_PUSH(one, users, TEXT(user->name));
     }
     account_lower_allowance(order_of(m), account, &left);
@@ -115,8 +115,7 @@ static void tell_master(struct marathon *m)
     WIRE_RESERVE(arena, limits, allowances, order->shares.count);
     MAP_FOREACH (&order->shares, entry) {
         const struct share *share = entry->value;
-        if ((share_has_terms(share) || share_holds_some(share) || share->has_limits) &&
-            !marathon_acts_as_0_4(m))
+        if (share_has_terms(share) || share_holds_some(share) || share->has_limits)
             add_allowance(m, share, limits, arena);
     }
     WIRE_RESERVE(arena, limits, accounts, order->accounts.count);

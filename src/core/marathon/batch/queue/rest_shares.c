@@ -415,19 +415,14 @@ void rest_accounts(struct rest_call *c)
 
 // ---- reservations ----
 
-static void show_booking(const struct marathon *m, const struct booking *booking,
-                         struct json_writer *w)
+static void show_booking(const struct booking *booking, struct json_writer *w)
 {
     const Marathon__QueueReservation *given = booking->given;
     json_object_open(w);
     JSON_KEY_STRING(w, "name", booking->name);
     JSON_KEY_I64(w, "start", given->start);
     JSON_KEY_I64(w, "end", given->end);
-    DOC_OPEN_ARRAY(w, "hosts");
-    // Release 0.4.0 stored only hosts. Scripts for 0.5.0 get a host back as they gave it.
-    for (size_t i = 0; i < given->n_hosts; i++)
-        json_string(w, m->is_from_0_4 ? nodes_shown_name(m, given->hosts[i]) : given->hosts[i]);
-    json_array_close(w);
+    doc_put_texts(w, "hosts", given->hosts, given->n_hosts);
     doc_put_texts(w, "users", given->users, given->n_users);
     user_list_put_members(&booking->users, w);
     doc_put_texts(w, "accounts", given->accounts, given->n_accounts);
@@ -440,13 +435,13 @@ static void show_bookings(struct rest_call *c)
     struct json_writer w;
     if (c->id != NULL) {
         rest_open(c, &w);
-        show_booking(c->marathon, map_get(all, c->id), &w);
+        show_booking(map_get(all, c->id), &w);
         return;
     }
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "reservations");
     for (const char **name = sort_keys(c, all); *name != NULL; name++)
-        show_booking(c->marathon, map_get(all, *name), &w);
+        show_booking(map_get(all, *name), &w);
     json_array_close(&w);
     json_object_close(&w);
 }

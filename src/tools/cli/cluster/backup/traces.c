@@ -23,8 +23,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cluster/backup/cli_cluster_backup.h"
-#include "cli/cluster/join/defaults.h"
 #include "cli/frame/cli_story.h"
+#include "membership/restored.h"
 #include "wire/shape.h"
 
 struct search {

@@ -9,7 +9,6 @@
 #include <stddef.h>
 
 #define DEFAULT_ROLE "services"
-#define DEFAULT_BACKUP_DIR "/var/backups/meseta"
 #define DEFAULT_DNS_PORT 8053
 
 // What must be judged before a running cluster gets a default (cli_adopt.c).
