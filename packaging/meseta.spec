@@ -38,6 +38,8 @@ The programs are static. The notices of the libraries in them are in
 mkdir -p %{buildroot}
 cp -a %{_topdir}/tree/. %{buildroot}
 
+%pre -f %{_topdir}/retired-settings
+
 # No daemon is started or enabled, and an upgrade stops none.
 %post
 # Settings and work of Meseta or Apache Mesos may be left from before, or installed without a package.

@@ -76,7 +76,8 @@ def test_the_reference_has_each_command_flag_and_problem(site):
         flags = re.findall(r"--(?:\[no-\])?[\w-]+", subprocess.check_output([BIN + "/" + program, "--help"], text=True))
         text = read_text(site / ("reference/%s.html" % page))
         assert len(flags) > 50 and [flag for flag in flags if flag not in text] == []
-    kinds = re.findall(r'K\(\w+, "(\w+)"', "".join(path.read_text("utf-8") for path in pathlib.Path(ROOT, "src/core/model").glob("trouble_kinds*.h")))
+    tables = pathlib.Path(ROOT, "src/core/model").glob("trouble_kinds*.h")
+    kinds = re.findall(r'K\(\w+, "(\w+)"', "".join(path.read_text("utf-8") for path in tables))
     text = (site / "reference/problems.html").read_text("utf-8")
     assert len(kinds) > 60 and [kind for kind in kinds if 'id="%s"' % kind.replace("_", "-") not in text] == []
     assert "The problem clears below 94 %" in text
