@@ -197,7 +197,7 @@ static void test_only_an_allowed_project_gets_paths_or_the_network_of_a_node(voi
     };
     struct world w;
     open_shop(&w, state);
-    ask_for_all(&w, "ann", wishes[0], 201, ""); // nobody has decided, as after an upgrade
+    ask_for_all(&w, "ann", wishes[0], 403, ""); // nobody has decided, as after an upgrade
     set_project(&w, DENIED);
     for (size_t i = 0; i < ARRAY_COUNT(wishes); i++) {
         ask_for_all(&w, "ann", wishes[i], 403, "mesos project allow shop");
@@ -307,6 +307,8 @@ static void test_work_in_another_owners_namespace_is_named(void **state)
 {
     struct world w;
     open_shop(&w, state);
+    w.options.role = "services";
+    world_crash(&w);
     add_id(&w, "cat", "/team/web", 201, "");
     add_id(&w, "cat", "/db-team", 201, "");
     add_id(&w, "cat", "/cat/a-team", 201, "");
