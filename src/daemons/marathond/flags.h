@@ -46,8 +46,8 @@ struct marathon_flags {
     int64_t dns_ttl; // seconds
     char *hostname;
     char *framework_name;
-    char *cluster_id;          // NULL: that of the state
-    char *launch_ports;        // NULL: the cluster has chosen none
+    char *cluster_id; // NULL: that of the state
+    char *launch_ports;
     char *mail_program;        // NULL: jobs send no mail
     char *take_over_framework; // NULL: only one whose state was kept in the same place
     char *from_marathon;       // NULL: there is none to take over

@@ -50,7 +50,7 @@ static const struct flag rows[] = {
     ROW(launch_ports, FLAG_TEXT, NULL, 0,
         "The TCP ports on which this command and MPI listen, here and on the agents. With 'any' "
         "the kernel and MPI's own settings choose them. Without it: $" LAUNCH_PORTS_VARIABLE
-        ", or else the master's --launch_ports. Without any, this command "
+        ", or else the master's --launch_ports. Under Apache's master, this command "
         "takes " LAUNCH_PORTS_DEFAULT ", and MPI chooses its own."),
     ROW(wait, FLAG_DURATION, NULL, 0,
         "How long to wait until there is room for all ranks. Without it: for ever."),

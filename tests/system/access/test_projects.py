@@ -48,6 +48,7 @@ def test_a_team_shares_its_work(secure, cluster):
     for words, text in ("Shop", "lowercase"), ("ann", "another name"), ("shop ann eve", "no account"), ("shop vic", "viewer"):
         assert text in refusal(secure, "admin", "project create " + words)
     mesos("admin", "project create shop ann")
+    mesos("admin", "project allow shop")  # this node has no bridge
     token = mesos("admin", "logins add ci --project=shop -q").strip()
     ci = {"environment": {"MESOS_TOKEN": token, "MESOS_MEMBERSHIP": ""}}
     assert mesos("bob", "project list").splitlines()[1].split() == ["shop", "ann", "ci"]
@@ -134,6 +135,7 @@ def test_a_project_without_node_access_pulls_from_localhost_only_by_the_default_
             "image_providers": "docker", "docker_registry": f"http://127.0.0.1:{usual}", "docker_store_dir": cluster.path("store"),
             "isolation": "filesystem/linux", "launcher": "linux", "launcher_dir": find_programs(cluster)})
         secure.mesos("admin", "project", "create", "shop", "ann")
+        secure.mesos("admin", "project", "allow", "shop")
         for name, image in ("usual", "usual"), ("other", f"localhost:{other}/other"):
             app = {"id": "/shop/" + name, "user": "project:shop", "cpus": 0.1, "mem": 32, "networks": [{"mode": "host"}], "cmd": "true",
                    "backoffSeconds": 1, "backoffFactor": 1, "container": {"docker": {"image": image}}}

@@ -30,7 +30,6 @@ MB = 1 << 20
 STOPPED = "filling the disk of its node"
 DELETED = "has deleted the files of this task"
 WRITE = "dd status=none if=/dev/zero bs=500K count=1 of="  # a redirected file would be closed by the shell, which goes on
-OWN_SHM = {"private_job_shm": "true"}
 NO_FANOTIFY = ["setpriv", "--bounding-set=-sys_admin"]
 
 
@@ -205,7 +204,7 @@ def test_a_task_with_a_busy_volume_fills_the_disk_by_short_processes(cluster, ma
 @pytest.mark.parametrize("prefix, deep, wrapper", [(NO_FANOTIFY, "/d" * 300, ""), ([], "/d", "unshare --mount")],
                          ids=["beyond-the-search", "short-containers"])
 def test_a_filler_that_leaves_no_trace_is_stopped_within_the_reserve(cluster, master, prefix, deep, wrapper):
-    site = Site(cluster, master, prefix=prefix, **OWN_SHM)
+    site = Site(cluster, master, prefix=prefix)
     subprocess.run(["mkdir", "-p", site.disk.inside + deep], check=True)
     quiet, volume = site.start_quiet_job(30), site.create_volume("db", 2)
     filler = submit(site.service, slowly(f"{wrapper} {WRITE.replace('500K', '200K')}{site.disk.path}{deep}/$i 2>&-", 200))
@@ -216,7 +215,7 @@ def test_a_filler_that_leaves_no_trace_is_stopped_within_the_reserve(cluster, ma
 
 
 def test_a_busy_job_stays_while_another_of_its_user_fills_the_disk(cluster, master):
-    site = Site(cluster, master, **OWN_SHM)
+    site = Site(cluster, master)
     os.mkdir(site.disk.inside + "/home")
     site.create_volume("db", 25)
     busy = submit(site.service, "while :; do head -c 1M /dev/zero 1<>checkpoint; sleep 0.02; done")
@@ -305,7 +304,8 @@ def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table, kind):
 
 
 @pytest.mark.parametrize("prefix, uid, step", [
-    ([], 0, "mv {0}.new {0}"), (NO_FANOTIFY, 1, "mv {0}.new {0}"), ([], 0, "i=$((i + 1)); mv {0}.new {0}$i; rm -f {0}$((i - 1)); touch {0}"),
+    ([], 0, "mv {0}.new {0}"), (NO_FANOTIFY, 1, "mv {0}.new {0}"),
+    ([], 0, "i=$((i + 1)); mv {0}.new {0}$i; rm -f {0}$((i - 1)); touch {0}"),
 ], ids=["watched", "searched", "numbered"])
 def test_a_job_that_rewrites_its_checkpoint_stays(cluster, master, prefix, uid, step):
     """`uid` owns the files that fill the disk. A search knows no more of their writer."""

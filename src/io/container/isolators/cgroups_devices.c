@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/cgroup_driver.h"
+#include "container/features/features.h"
 #include "container/isolators/gpus.h"
 #include "container/isolators/isolator.h"
 
@@ -381,9 +382,18 @@ static int add_controller(struct containerizer *c, struct error *err)
     return error_set(err, -ENOTSUP, "Mount the cgroup controller 'devices'");
 }
 
+// Whether the node has real GPUs that the agent knows only as a number in --resources.
+static bool has_counted_gpus(const struct containerizer *c)
+{
+    return c->gpus != NULL && !c->gpus->has_devices && c->gpus->count > 0 &&
+           features_see_nvidia_gpu();
+}
+
 int gpus_isolate(struct containerizer *c, struct error *err)
 {
     struct error why;
+    if (has_counted_gpus(c))
+        log_warning("Tasks can open each other's GPUs: add gpu/nvidia to --isolation");
     if (containerizer_gpu_count(c) == 0 ||
         (isolation_controllers(&c->isolation) & CGROUP_BIT(DEVICES)) != 0 ||
         c->isolation.takes_all_cgroups)
@@ -414,7 +424,7 @@ static bool has_device_rules(const struct cgroup *cgroup)
 size_t gpus_count_unisolated(const struct containerizer *c)
 {
     size_t count = 0;
-    if (containerizer_gpu_count(c) == 0)
+    if (containerizer_gpu_count(c) == 0 && !has_counted_gpus(c))
         return 0;
     MAP_FOREACH (&c->containers, entry) {
         const struct container *one = entry->value;

@@ -349,6 +349,8 @@ Marathon__Submission *run_load_given(const struct run *run, struct arena *arena)
 struct app *run_app(struct run *run);    // makes `app` and `given`, if need be
 char *run_app_id(const struct run *run); // the caller frees it
 void run_drop_app(struct run *run);
+// Makes a project's waiting job follow what the roster now says of its node access.
+void run_review_node_access(struct run *run);
 
 // ---- run_wait.c ----
 void run_link(struct run *run); // to its parents and namesakes, while it is active

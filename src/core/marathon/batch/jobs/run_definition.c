@@ -593,6 +593,14 @@ void run_redefine(struct run *run, const char *record)
         define_app(run);
 }
 
+void run_review_node_access(struct run *run)
+{
+    if (run->app == NULL || run_running(run) > 0 || !owner_is_project(run->given->run->user))
+        return;
+    define_app(run);
+    run_touch(run);
+}
+
 void run_drop_app(struct run *run)
 {
     if (run->app == NULL)

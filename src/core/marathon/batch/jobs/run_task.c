@@ -100,6 +100,7 @@ static void set_variables(struct making *t)
     set_ranks(t);
     if (run->marathon->options.roster != NULL)
         set(t, "MESOS_JOB_SECURE", "1");
+    set(t, "MESOS_JOB_USES_NAMES", "1"); // for a node of 0.6.0
     if (run->overtime_s > 0)
         set(t, TASK_GRACE_AT_OOM_VARIABLE, "1");
     if (run->nodes > 1)

@@ -260,6 +260,7 @@ void runs_review_owners(struct marathon *m)
 {
     TREE_FOREACH (&m->runs->active, node) {
         struct run *run = CONTAINER_OF(node, struct run, in_active);
+        run_review_node_access(run);
         if (run->ready_count > 0 && run->in_queue.is_in == is_barred(run))
             run_touch(run);
     }
