@@ -44,7 +44,7 @@ LOOSE_FILES_MAX = 3  # C files and headers at the top of tools/cli
 # Longer than the habit allows, each for its reason.
 LINES_MAX = 900
 LONG_FILES = {}
-RELEASE_LINES_MAX = 40
+RELEASE_LINES_MAX = 29
 
 
 def find_sources(folders=("src", "tests", "bench"), ends=(".c", ".h")):
