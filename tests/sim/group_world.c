@@ -254,6 +254,7 @@ void machine_start(struct machine *machine)
         .seed = prng_u64(&site->prng),
         .founding = founding,
         .left_id = machine->left_id,
+        .protocol = machine->protocol,
         .tuning = site->tuning,
     };
     options.disk_count = machine_list_disk(machine, &disk);

@@ -40,6 +40,7 @@ struct machine {
     int64_t bytes_per_s, busy_until; // of the line to this machine; 0: no limit
     enum group_kind kind;
     bool has_other_state; // to found a group from
+    unsigned protocol;    // of its release
     uint64_t left_id;     // the group that it has taken that state out of
     bool dies_voting, dies_in_turn;
     bool may_stand_aside;

@@ -304,14 +304,33 @@ void group_lead_leave(struct group *g)
     g->hand_at = g->clock;
 }
 
+// Whether members of the previous release must not get the lead. Once a majority was upgraded, the
+// state may be migrated, and they would exit. Until then they have to lead.
+static bool skips_older_heirs(const struct group *g)
+{
+    size_t upgraded = 0;
+    bool has_heir = false;
+    for (size_t i = 0; i < g->roster.count; i++) {
+        const struct peer *peer = group_seat_peer(g, &g->roster.seats[i]);
+        bool is_upgraded =
+            peer != NULL ? peer->said.protocol >= g->protocol : g->roster.seats[i].id == g->id;
+        if (g->roster.seats[i].role != GROUP_VOTER || !is_upgraded)
+            continue;
+        upgraded++;
+        has_heir |= peer != NULL && group_peer_is_near(g, peer);
+    }
+    return has_heir && upgraded > group_count_voters(g, NULL, NULL) / 2;
+}
+
 // Asks the voter that has the whole log, and has answered last, to take over.
 static void hand_over(struct group *g)
 {
     const struct peer *heir = NULL;
+    uint64_t protocol_min = skips_older_heirs(g) ? g->protocol : 0;
     for (size_t i = 0; i < g->roster.count; i++) {
         const struct peer *peer = group_seat_peer(g, &g->roster.seats[i]);
         if (peer != NULL && g->roster.seats[i].role == GROUP_VOTER &&
-            peer->match == group_log_last(g) &&
+            peer->match == group_log_last(g) && peer->said.protocol >= protocol_min &&
             (heir == NULL || peer->promised_at > heir->promised_at))
             heir = peer;
     }

@@ -91,6 +91,24 @@ static void a_hand_over_waits_for_no_timeout(void **state)
     assert_true(handed.is_done);
 }
 
+static void an_upgraded_majority_keeps_the_lead(void **state)
+{
+    (void)state;
+    site_init(site, 4, 3, &result);
+    m[0].protocol = m[1].protocol = 1;
+    for (size_t i = 0; i < 3; i++)
+        machine_start(&m[i]);
+    site_settle(site);
+    for (int round = 0; round < 20; round++) {
+        run_s(1);
+        struct machine *leader = site_leader(site);
+        group_hand_over(leader->group, NULL, NULL);
+        machine_turn(leader);
+        assert_in_range(ms_until_next_leader(leader), 1, 100);
+        assert_int_equal(site_leader(site)->protocol, 1);
+    }
+}
+
 static void a_leader_whose_disk_hangs_hands_over(void **state)
 {
     (void)state;
@@ -328,6 +346,7 @@ int main(void)
         STORY(a_killed_leader_is_followed_within_a_second),
         STORY(a_short_pause_costs_the_lease_but_not_the_reign),
         STORY(a_hand_over_waits_for_no_timeout),
+        STORY(an_upgraded_majority_keeps_the_lead),
         STORY(a_leader_whose_disk_hangs_hands_over),
         STORY(an_empty_disk_helps_to_elect_nobody),
         STORY(a_newer_disk_is_not_called_lost),
